@@ -11,7 +11,7 @@ import { askUcpNode, askUcpPing } from '../ucp/facts.ts'
 import { listSwarmHosts, pickActiveManager, listManagersInUnknownState } from './plays.ts'
 import { askNodes, askSwarm, swarmServicesFact } from '../docker/swarmFacts.ts'
 
-/** Returns the facts that decide how to uninstall, and whether the hosts belong to this cluster. */
+/** Lists the queries that tell a reset how to uninstall UCP, and whether the hosts belong to this cluster. */
 export function listResetQueries(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   return [
@@ -24,7 +24,7 @@ export function listResetQueries(topology: Topology): readonly FactRef[] {
   ]
 }
 
-/** Reports foreign swarms, unlisted nodes, managers in an unknown state, and services that a reset would stop. */
+/** Checks what a reset would hit: other swarms, nodes outside the playbook, running services, silent managers. */
 export function checkReset(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   const spec = getClusterSpec(topology)
@@ -33,15 +33,18 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
     'name them in the playbook, those that are gone for good under absent.nodes; or take them out of the swarm first'
   const unknownManagers = ucp ? listManagersInUnknownState(ucp, facts) : []
   const manager = pickActiveManager(spec, facts)
-  const running =
-    spec.managers.map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts)).find(seen => seen) ??
-    []
+  const runningServices =
+    spec.managers
+      .map(host => lookUpAnswer(factQuery(swarmServicesFact, host), facts))
+      .find(services => services) ?? []
   return applyAcceptances(topology, ucpFindingPages, [
     ...checkForeignSwarms(topology, spec, manager, facts).map((finding): Finding =>
       finding.code === 'RB0840' ? finding : { ...finding, code: 'RB0835', severity: 'error', help },
     ),
     ...checkDuplicateNodeNames(topology, spec, manager, facts),
-    ...(running.length > 0 ? [warnOfRunningServices(running, getClusterSectionName(topology))] : []),
+    ...(runningServices.length > 0
+      ? [warnOfRunningServices(runningServices, getClusterSectionName(topology))]
+      : []),
     ...unknownManagers.map((host): Finding => ({
       code: 'RB0836',
       severity: 'error',
@@ -53,18 +56,19 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
   ])
 }
 
-const MAX_NAMES = 10
+const MAX_LISTED_SERVICES = 10
 
 function warnOfRunningServices(
-  names: readonly string[],
-  section: ReturnType<typeof getClusterSectionName>,
+  services: readonly string[],
+  playbookSection: ReturnType<typeof getClusterSectionName>,
 ): Finding {
-  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
+  const more =
+    services.length > MAX_LISTED_SERVICES ? ` and ${services.length - MAX_LISTED_SERVICES} more` : ''
   return {
     code: 'RB0839',
     severity: 'warning',
-    message: `the reset will delete these services${section === 'ucp' ? ', which are not part of UCP' : ''}: ${names.slice(0, MAX_NAMES).join(', ')}${more}`,
-    path: [section],
+    message: `the reset will delete these services${playbookSection === 'ucp' ? ', which are not part of UCP' : ''}: ${services.slice(0, MAX_LISTED_SERVICES).join(', ')}${more}`,
+    path: [playbookSection],
     help: 'ask the owners of these services before you reset the cluster; their secrets, configs and networks are deleted too',
   }
 }

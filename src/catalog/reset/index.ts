@@ -7,7 +7,7 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { checkReset, listResetQueries } from './findings.ts'
 import { listAddressQueries, removeSharedAddress, removeDtr, dissolveSwarm, uninstallUcp } from './plays.ts'
 
-/** Removal order. Registries go first, because DTR needs UCP. Load balancers lose only their shared IP address. */
+/** The order in which a reset removes products. Registries go first, because DTR needs UCP. */
 const removalPlays: readonly (readonly [string, Play])[] = [
   ['registry', removeMembers],
   ['dtr', removeDtr],
@@ -16,20 +16,17 @@ const removalPlays: readonly (readonly [string, Play])[] = [
   ['loadBalancer', removeSharedAddress],
 ]
 
-/**
- * The product definitions for `runbook reset`.
- * They protect no quorums, and check only that no other cluster's resources are removed.
- */
+/** The product definitions for `runbook reset`. They protect no quorums, since everything is being removed. */
 export const resetProducts: readonly Product[] = [
   ...removalPlays.flatMap(([name, converge]) =>
     products.filter(product => product.name === name).map(product => adaptProductForReset(product, converge)),
   ),
-  // The remaining products plan no steps and only provide their host queries.
+  // The other products plan no steps in a reset. They are included because they define facts about the hosts.
   ...products.filter(product => !removalPlays.some(([name]) => name === product.name)).map(disableProduct),
 ]
 
-function adaptProductForReset(product: Product, converge: Play): Product {
-  const adapted = { ...disableProduct(product), wanted: canReset, plays: { converge } }
+function adaptProductForReset(product: Product, planRemoval: Play): Product {
+  const adapted = { ...disableProduct(product), wanted: canReset, plays: { converge: planRemoval } }
   if (product.name === 'docker') return { ...adapted, asks: listResetQueries, findings: checkReset }
   return product.name === 'loadBalancer' ? { ...adapted, asks: listAddressQueries } : adapted
 }

@@ -1,6 +1,7 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
 import { askHelper, askReplica } from '../dtr/questions.ts'
 import { sweepScript } from '../dtr/scripts.ts'
 import { getSwarmField } from '../docker/preflight.ts'
@@ -22,7 +23,6 @@ const irreversibleStep = { ...stepDefaults, risk: 'irreversible' } as const
 
 /** Removes DTR's containers and volumes from every host. Images on shared storage are kept. */
 export const removeDtr: Play = ({ topology, after }) =>
-  // DTR cannot exist without UCP.
   (topology.ucp ? listSwarmHosts(topology) : []).map((host): Step => ({
     ...irreversibleStep,
     id: `dtr.sweep@${host}`,
@@ -71,7 +71,7 @@ export function listAddressQueries({ loadBalancer: spec }: Topology): readonly F
   return hasSharedAddress(spec) ? spec.hosts.map(askKeepalived) : []
 }
 
-/** Removes the shared IP address and leaves the load balancers installed. */
+/** Removes the load balancers' virtual IP address and leaves the load balancers themselves installed. */
 export const removeSharedAddress: Play = ({ topology: { loadBalancer: spec }, facts, after }) =>
   hasSharedAddress(spec)
     ? buildRemoveAddressSteps(listKeepalivedHostsHolderLast(spec.hosts, facts), after)
@@ -82,21 +82,19 @@ export const dissolveSwarm: Play = ({ topology, facts, after }: Context) => {
   const { ucp } = topology
   const spec = getClusterSpec(topology)
   if (!spec) return []
-  const last = pickActiveManager(spec, facts)
-  const managers = [...spec.managers.filter(host => host !== last), last]
+  const lastManager = pickActiveManager(spec, facts)
+  const managers = [...spec.managers.filter(host => host !== lastManager), lastManager]
   const requires = (host: HostName): readonly Check[] => (ucp ? [{ ...askReplica({ host }), is: null }] : [])
   const workers = spec.workers.map(host => buildLeaveSwarmStep(host, requires(host), after))
-  let needs: readonly StepId[] = workers.length > 0 ? workers.map(step => step.id) : after
-  const managerSteps = managers.map(host => {
-    const step = buildLeaveSwarmStep(host, requires(host), needs)
-    needs = [step.id]
-    return step
-  })
+  const managerSteps = chainSteps(
+    workers.length > 0 ? workers.map(step => step.id) : after,
+    managers.map(host => buildLeaveSwarmStep(host, requires(host), [])),
+  )
   if (!ucp) return [...workers, ...managerSteps]
-  const uninstalls = findManagerToUninstallUcp(ucp, facts)?.host
+  const uninstallerHost = findManagerToUninstallUcp(ucp, facts)?.host
   return [...workers, ...managerSteps].flatMap(step => [
     step,
-    buildRemoveUcpLeftoversStep(step.host, [step.id], uninstalls),
+    buildRemoveUcpLeftoversStep(step.host, [step.id], uninstallerHost),
   ])
 }
 
@@ -110,7 +108,7 @@ function buildLeaveSwarmStep(host: HostName, requires: readonly Check[], needs: 
     host,
     needs,
     requires,
-    // Managers need --force to leave, and the last nodes have no manager left to notify.
+    // A swarm manager can only leave with --force.
     run: [{ exec: { argv: ['docker', 'swarm', 'leave', '--force'] }, timeoutSeconds: 120 }],
     goal: [{ fact: 'docker.swarm', host, is: { state: 'inactive' } }],
     withinSeconds: 60,
@@ -118,16 +116,13 @@ function buildLeaveSwarmStep(host: HostName, requires: readonly Check[], needs: 
   }
 }
 
-/**
- * Builds the step that removes UCP's leftover containers and volumes from a host.
- * @param uninstalls the manager that runs UCP's uninstaller, which may already have cleaned this host
- */
+/** Removes UCP's leftover containers and volumes from a host, unless UCP's uninstaller has already done so. */
 function buildRemoveUcpLeftoversStep(
   host: HostName,
   needs: readonly StepId[],
-  uninstalls: HostName | undefined,
+  uninstallerHost: HostName | undefined,
 ): Step {
-  const clear: Check = { fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }
+  const noLeftoversCheck: Check = { fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }
   return {
     ...irreversibleStep,
     id: `ucp.sweep@${host}`,
@@ -138,15 +133,16 @@ function buildRemoveUcpLeftoversStep(
     needs,
     requires: [{ fact: 'docker.swarm', host, is: { state: 'inactive' } }],
     run: [{ exec: { argv: ['sh', '-c', CLEANUP_SCRIPT, 'runbook-ucp-sweep'] }, timeoutSeconds: 300 }],
-    goal: [clear],
-    // A short timeout is enough, because no cleanup is still running at this point.
+    goal: [noLeftoversCheck],
     withinSeconds: 5,
     takes: { p50Seconds: 10, p90Seconds: 60 },
-    ...(uninstalls === undefined ? {} : { mayFollow: { checks: [clear], hosts: [uninstalls] } }),
+    ...(uninstallerHost === undefined
+      ? {}
+      : { mayFollow: { checks: [noLeftoversCheck], hosts: [uninstallerHost] } }),
   }
 }
 
-/** Returns a manager known to be able to run UCP's uninstaller, with the image of its UCP version. */
+/** Returns a manager that can run UCP's uninstaller, with the installer image of the running UCP version. */
 function findManagerToUninstallUcp(
   ucp: UcpSpec,
   facts: Facts,
@@ -155,13 +151,11 @@ function findManagerToUninstallUcp(
   const node = lookUpAnswer(askUcpNode(host), facts)
   if (!getSwarmField(facts, host, 'quorum') || !node) return undefined
   const { version, image } = node
-  return { host, version, image: `${image.split('/').slice(0, -1).join('/')}/ucp:${version}` }
+  const repository = image.split('/').slice(0, -1).join('/')
+  return { host, version, image: `${repository}/ucp:${version}` }
 }
 
-/**
- * Returns the managers of which it is unknown whether they can run UCP's uninstaller.
- * Empty if some manager is known to be able to.
- */
+/** If no manager is known to be able to run UCP's uninstaller, returns the managers that could not be queried. */
 export function listManagersInUnknownState(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   if (findManagerToUninstallUcp(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {
@@ -175,7 +169,6 @@ export function listSwarmHosts(topology: Topology): readonly HostName[] {
   return spec ? [...new Set([...spec.managers, ...spec.workers])] : []
 }
 
-/** Picks a manager that is still in the swarm, if any. */
 export function pickActiveManager(spec: ClusterSpec, facts: Facts): HostName {
   const manager = pickPrimaryManager(spec, facts)
   if (getSwarmField(facts, manager, 'state') !== 'inactive') return manager

@@ -9,14 +9,12 @@ import type { ClusterSpec } from '../swarm/clusterSpec.ts'
 import { askUcpConfig, askLicense, askUcpPing, getUcpVersion } from './facts.ts'
 import { parseLicenseExpiryMs } from './licenseEnd.ts'
 
-/**
- * Picks the manager that runs cluster commands. Order of preference: a manager with quorum and healthy UCP, with quorum
- * and any UCP, with quorum, the first manager in the playbook.
- */
+/** Picks the swarm manager that runs cluster-wide commands, preferring one with quorum and a healthy UCP. */
 export function pickPrimaryManager(spec: ClusterSpec, facts: Facts): HostName {
   const [first = ''] = spec.managers
   const withQuorum = findManagersWithQuorum(spec.managers, facts)
-  if (!('version' in spec)) return withQuorum[0] ?? first
+  const hasUcp = 'version' in spec
+  if (!hasUcp) return withQuorum[0] ?? first
   const withUcp = withQuorum.filter(host => getUcpVersion(host, facts) !== undefined)
   const healthy = withUcp.find(host => lookUpAnswer(askUcpPing(spec, host), facts)?.healthy === true)
   return healthy ?? withUcp[0] ?? withQuorum[0] ?? first
@@ -29,18 +27,25 @@ export function findManagerWithCertificate(
 ): HostName | undefined {
   if (!certificates) return undefined
   const { ca, cert } = certificates
-  const is = { ca: ca.sha256, cert: cert.sha256, key: true }
-  return managers.find(host => checkHolds({ fact: 'ucp.certificates', host, is }, facts))
+  const expectedFiles = { ca: ca.sha256, cert: cert.sha256, key: true }
+  return managers.find(host => checkHolds({ fact: 'ucp.certificates', host, is: expectedFiles }, facts))
 }
 
-/** Checks that the manager's UCP controller answers /_ping with 200. */
 export function buildUcpHealthyCheck(ucp: UcpSpec, host: HostName): Check {
   return { ...askUcpPing(ucp, host), is: { status: 200, healthy: true } }
 }
 
-/** Checks a node's fields as listed by `manager`. The node's hostname equals its name in the playbook. */
+/** Returns a check that the swarm's node list, read on `manager`, has the given values for the named node. */
 export function buildNodeByNameCheck(manager: HostName, name: HostName, is: Check['is']): Check {
   return { fact: 'docker.node', host: manager, args: { name }, is }
+}
+
+export function buildManagerReachableCheck(viaManager: HostName, host: HostName): Check {
+  return buildNodeByNameCheck(viaManager, host, {
+    role: 'manager',
+    state: 'ready',
+    reachability: 'reachable',
+  })
 }
 
 /** Checks that UCP's etcd and auth store containers are running on the host. */
@@ -48,29 +53,23 @@ export function buildDatabasesRunningCheck(host: HostName): Check {
   return { ...askContainers(host, 'ucp-'), is: { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } } }
 }
 
-/** Describes the outage of UCP's databases while a manager or its engine is stopped. */
+/** Describes the expected outage of UCP's two databases on a manager while that manager is stopped. */
 export function buildDatabasesDownCheck(host: HostName): Check {
   return { ...askContainers(host, 'ucp-'), is: { 'ucp-kv': { up: false }, 'ucp-auth-store': { up: false } } }
 }
 
-/** Checks that the node runs UCP in the playbook's version. */
 export function buildUcpVersionCheck(ucp: UcpSpec, host: HostName): Check {
   return { fact: 'ucp.node', host, is: { version: ucp.version } }
 }
 
-/** Checks that both the host itself and the manager `primary` report the host as a manager. */
+/** Returns the checks that a host is a swarm manager, according to both itself and the primary manager. */
 export function buildSwarmManagerChecks(host: HostName, primaryManager: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
-    buildNodeByNameCheck(primaryManager, host, {
-      role: 'manager',
-      state: 'ready',
-      reachability: 'reachable',
-    }),
+    buildManagerReachableCheck(primaryManager, host),
   ]
 }
 
-/** Checks that both the host itself and the manager `primary` report the host as a worker. */
 export function buildSwarmWorkerChecks(host: HostName, primaryManager: HostName): readonly Check[] {
   return [
     { fact: 'docker.swarm', host, is: { state: 'active', worker: true } },
@@ -118,7 +117,7 @@ export function buildAdminSchedulingCheck(ucp: UcpSpec, primaryManager: HostName
   }
 }
 
-/** Returns the expiry of the playbook's licence if that is later than the expiry of the installed licence. */
+/** Returns when the playbook's UCP licence expires, but only if that is later than the installed licence. */
 export function getRenewedLicenseExpiry(
   { license }: UcpSpec,
   facts: Facts,

@@ -1,6 +1,6 @@
 import { factQuery } from '../../plan/fact.ts'
 import type { Command, HostName, Op, Value } from '../../plan/step.ts'
-import type { Topology, UcpSpec } from '../../playbook/topology.ts'
+import type { Topology, UcpSpec, CertificateSpec } from '../../playbook/topology.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import { FATAL_LINE } from '../docker/api.ts'
 import { containerFact } from '../docker/facts.ts'
@@ -79,7 +79,7 @@ export function askBootstrapper(host: HostName) {
   return factQuery(containerFact, host, { name: BOOTSTRAPPER })
 }
 
-/** Path of the licence file on the first manager during installation. */
+/** Path to which the licence file is copied on the first manager, for UCP's installer to read. */
 export const LICENSE_PATH = '/etc/runbook/docker_subscription.lic'
 export const CERTIFICATE_VOLUME = 'ucp-controller-server-certs'
 
@@ -107,7 +107,9 @@ export function buildInstallCommand(topology: Topology, ucp: UcpSpec, host: Host
   }
 }
 
-/** Builds `ucp upgrade`. Credentials go in environment variables; that UCP 3.x reads them is unconfirmed. */
+/**
+ * Builds `ucp upgrade`. The password goes in the environment, as for `install`; the 3.x manual does not confirm this.
+ */
 export function buildUpgradeCommand(ucp: UcpSpec, host: HostName, mayPull = false): Command {
   return {
     argv: [
@@ -127,20 +129,16 @@ export function buildUpgradeCommand(ucp: UcpSpec, host: HostName, mayPull = fals
   }
 }
 
-/** Returns `--pull never`, since earlier steps pull the images, unless the playbook sets `--pull` itself. */
+/** Stops UCP's installer from pulling images, which earlier steps do, unless the playbook sets `--pull` itself. */
 function buildPullNeverFlags(ucp: UcpSpec): readonly string[] {
   return pickExtraFlags(ucp, ['--pull']).length > 0 ? [] : ['--pull', 'never']
 }
 
-/**
- * Returns how many workers to upgrade per batch.
- * Undefined if UCP upgrades the workers itself, as it always does before 3.2.
- */
+/** Returns how many workers to upgrade per batch; undefined if UCP upgrades them itself, as it does before 3.2. */
 export function getWorkerBatchSize({ upgrade, version }: UcpSpec): number | undefined {
   return isVersionAtLeast(version, '3.2.0') ? upgrade?.workersAtOnce : undefined
 }
 
-/** Returns the entries of `extraFlags` that have one of the given flag names. */
 export function pickExtraFlags(
   { extraFlags }: Pick<UcpSpec, 'extraFlags'>,
   names: readonly string[],
@@ -150,16 +148,8 @@ export function pickExtraFlags(
 
 /** Builds `uninstall-ucp`, which removes UCP from all nodes and deletes its swarm configs. */
 export function buildUninstallCommand(image: string, host: HostName): Command {
-  return {
-    argv: [
-      ...buildInstallerRunArgs([]),
-      image,
-      'uninstall-ucp',
-      '--id',
-      buildSwarmIdRef(host),
-      '--purge-config',
-    ],
-  }
+  const flags = ['--id', buildSwarmIdRef(host), '--purge-config']
+  return { argv: [...buildInstallerRunArgs([]), image, 'uninstall-ucp', ...flags] }
 }
 
 /** Returns the `docker run` arguments for UCP's installer. SELinux labels are disabled to allow socket access. */
@@ -171,7 +161,7 @@ export function buildInstallerRunArgs(extraArgs: readonly string[]): readonly st
   ]
 }
 
-/** Builds the command that lets a held-back worker upgrade. Runs on a manager. */
+/** Builds the command that lets UCP upgrade a worker, by removing the worker's upgrade-hold label on a manager. */
 export function buildReleaseWorkerCommand(worker: HostName): Command {
   return { argv: ['sh', '-c', RELEASE_WORKER_SCRIPT, 'runbook-ucp-release', buildNodeIdRef(worker)] }
 }
@@ -188,16 +178,10 @@ export function runInstallerOp(command: Command): Op {
 
 /** Formats credentials as one line of JSON for a script's stdin. */
 export function buildLoginBody(credentials: { readonly username: string; readonly password: Value }): Value {
-  return {
-    join: [
-      `{"username":${JSON.stringify(credentials.username)},"password":`,
-      { json: credentials.password },
-      '}',
-    ],
-  }
+  const { username, password } = credentials
+  return { join: [`{"username":${JSON.stringify(username)},"password":`, { json: password }, '}'] }
 }
 
-/** Builds the command that prints one section of UCP's TOML configuration. */
 export function getConfigCommand(
   port: number,
   section: string,
@@ -212,11 +196,11 @@ export function getConfigCommand(
 /** Builds the command that sets one key of UCP's configuration. `value` is a TOML literal. */
 export function buildSetConfigCommand(
   port: number,
-  key: { readonly section: string; readonly key: string; readonly value: string },
+  { section, key, value }: { readonly section: string; readonly key: string; readonly value: string },
   ucp: UcpSpec,
 ): Command {
   return {
-    argv: ['sh', '-c', CONFIG_SET, 'runbook-ucp-config-set', String(port), key.section, key.key, key.value],
+    argv: ['sh', '-c', CONFIG_SET, 'runbook-ucp-config-set', String(port), section, key, value],
     stdin: buildLoginBody({ username: ucp.adminUsername, password: ucp.adminPassword }),
   }
 }
@@ -232,10 +216,18 @@ export function buildUploadLicenseCommand(
   }
 }
 
-/** Builds the command that writes a PEM file to the certificate volume, readable only by root. */
+/** Builds the command that writes a PEM file to UCP's certificate volume, readable only by root. */
 export function buildWriteCertificateCommand(
   name: 'ca.pem' | 'cert.pem' | 'key.pem',
   content: Value,
 ): Command {
   return { argv: ['sh', '-c', CERTIFICATE_PUT, 'runbook-ucp-certificate-put', name], stdin: content }
+}
+
+export function buildWriteCertificateOps({ ca, cert, key }: CertificateSpec): readonly Op[] {
+  return [
+    buildWriteCertificateCommand('ca.pem', { file: ca.file, sha256: ca.sha256 }),
+    buildWriteCertificateCommand('cert.pem', { file: cert.file, sha256: cert.sha256 }),
+    buildWriteCertificateCommand('key.pem', key),
+  ].map(command => ({ exec: command, timeoutSeconds: 60 }))
 }

@@ -31,7 +31,7 @@ export function askDtrContainers(host: HostName) {
   return askContainers(host, 'dtr-')
 }
 
-/** Reports a UCP that listens on another port than the playbook's. A plan would try to install UCP again. */
+/** Reports that UCP listens on another port than the playbook says, which would make it look uninstalled. */
 function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const running = ucp.managers.filter(host =>
     checkHolds({ ...askContainers(host, 'ucp-'), is: { 'ucp-controller': { up: true } } }, facts),
@@ -51,7 +51,7 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** Queries UCP's configuration for the pod range, unless another configuration query already returns it. */
+/** Queries UCP's configuration for the Kubernetes pod address range, unless another query already returns it. */
 export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
   return ucp && first !== undefined && !dtr && !ucp.config ? [askUcpConfig(ucp, first, POD_SECTION)] : []
@@ -60,7 +60,7 @@ export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] 
 const POD_SECTION = 'cluster_config'
 export const DEFAULT_POD_CIDR = '192.168.0.0/16'
 
-/** Reports a pod range that differs from the playbook's. The range cannot be changed after installation. */
+/** Reports a Kubernetes pod address range that differs from the playbook. It cannot be changed after installation. */
 function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const sections = ['scheduling_configuration', POD_SECTION, ...Object.keys(ucp.config ?? {})]
   const installedCidr = ucp.managers
@@ -70,7 +70,7 @@ function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   return [
     {
       code: 'RB0829',
-      // Only warn for the default range, since the playbook may not specify a range at all.
+      // A playbook with the default range may not have chosen a range at all, so a mismatch is then only a warning.
       severity: ucp.podCidr === DEFAULT_POD_CIDR ? 'warning' : 'error',
       message: `UCP was installed with the pod address range ${installedCidr}, but the playbook says ${ucp.podCidr}`,
       path: ['ucp', 'podCidr'],
@@ -86,10 +86,9 @@ export function askDtrNetwork(host: HostName) {
 
 /** True if DTR's overlay network exists, or if no manager could be queried. */
 export function mayHaveDtrNetwork({ managers }: UcpSpec, facts: Facts): boolean {
-  const answers = managers.map(host => lookUpAnswer(askDtrNetwork(host), facts))
-  return (
-    answers.every(answer => answer === undefined) || answers.some(answer => answer?.names.includes('dtr-ol'))
-  )
+  const networkLists = managers.map(host => lookUpAnswer(askDtrNetwork(host), facts))
+  const noManagerAnswered = networkLists.every(networks => networks === undefined)
+  return noManagerAnswered || networkLists.some(networks => networks?.names.includes('dtr-ol'))
 }
 
 /** Reports nodes to be removed that run DTR although the playbook has no `dtr` section. */
@@ -100,31 +99,21 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
     const dtrContainers = host === undefined ? undefined : lookUpAnswer(askDtrContainers(host), facts)
     return host !== undefined && Object.keys(dtrContainers ?? {}).length > 0 ? [host] : []
   })
-  // Dead nodes are ignored: a DTR replica on a dead node is already out of service.
+  // Nodes that are down are ignored, because a DTR replica on them is already out of service.
   const unchecked = removals.flatMap(({ host, alive, name }) => (host === undefined && alive ? [name] : []))
-  if (dtrHosts.length === 0 && unchecked.length > 0 && mayHaveDtrNetwork(ucp, facts))
-    return [
-      {
-        code: 'RB0834',
-        severity: 'error',
-        message: `apply would remove ${unchecked.join(', ')} from the swarm, but has not checked whether a DTR registry runs there that is missing from the playbook`,
-        path: ['ucp'],
-        help: 'to keep DTR, add the `dtr:` section and its hosts back to the playbook. If DTR no longer exists, accept RB0834, or delete its leftover network on a manager: docker network rm dtr-ol',
-      },
-    ]
-  if (dtrHosts.length === 0) return []
-  return [
-    {
-      code: 'RB0834',
-      severity: 'error',
-      message: `${dtrHosts.join(', ')} would be removed from the swarm while running a DTR registry that is not in the playbook`,
-      path: ['ucp'],
-      help: "to keep DTR, add the `dtr:` section back to the playbook. To remove DTR, back it up first, then accept RB0834 with the backup's location as the reason",
-    },
-  ]
+  if (dtrHosts.length > 0) {
+    const message = `${dtrHosts.join(', ')} would be removed from the swarm while running a DTR registry that is not in the playbook`
+    const help =
+      "to keep DTR, add the `dtr:` section back to the playbook. To remove DTR, back it up first, then accept RB0834 with the backup's location as the reason"
+    return [{ code: 'RB0834', severity: 'error', message, path: ['ucp'], help }]
+  }
+  if (unchecked.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
+  const message = `apply would remove ${unchecked.join(', ')} from the swarm, but a DTR registry that the playbook omits may run there, and runbook could not check that`
+  const help =
+    'to keep DTR, add the `dtr:` section and its hosts back to the playbook. If DTR no longer exists, accept RB0834, or delete its leftover network on a manager: docker network rm dtr-ol'
+  return [{ code: 'RB0834', severity: 'error', message, path: ['ucp'], help }]
 }
 
-/** Reports nodes whose swarm role (manager or worker) differs from the playbook. */
 function checkNodeRoles(ucp: UcpSpec, primaryManager: HostName, facts: Facts): readonly Finding[] {
   return listSwarmNodes(ucp, facts).flatMap((node): readonly Finding[] => {
     const host = node.hostname

@@ -10,22 +10,21 @@ import {
 } from '../docker/estate.ts'
 import { isEngineTooNewForUcp } from './modelReleases.ts'
 
-/** State of the simulated UCP, stored in `estate.shared.ucp` once UCP is installed. */
 export interface TwinUcp {
-  /** Id of UCP's swarm, a key of `estate.shared.swarms`. */
+  /** Id of the simulated swarm in which UCP is installed. */
   swarm: string
   version: string
   /** Installer image without its tag, e.g. 'docker/ucp'. */
   repository: string
   controllerPort: number
   adminUsername: string
-  /** Only the hash is stored, because tests print the simulated state. */
+  /** Only the password's hash is stored, because tests print the simulated state. */
   adminPasswordSha256: string
   sans: string[]
   podCidr: string
-  /** Response body of `GET /api/ucp/config-toml`. */
+  /** UCP's configuration file, as its API returns it. */
   toml: string
-  /** Response body of `GET /ca`, in PEM format. */
+  /** The CA certificate that UCP generated at installation, in PEM format. */
   ca: string
   /** Simulated time of UCP's last backup, if any. */
   backedUpMs?: number
@@ -37,7 +36,7 @@ export interface TwinUcp {
   served?: { [host: string]: string }
   /** CA certificate (PEM) that each manager's controller loaded at its last restart. */
   servedCa?: { [host: string]: string }
-  /** Marks the databases that still list managers abandoned by `--force-new-cluster`. */
+  /** Which of UCP's two databases still list the lost managers after `docker swarm init --force-new-cluster`. */
   stale?: { etcd: boolean; auth: boolean }
 }
 
@@ -45,6 +44,10 @@ export interface TwinUcp {
 export function splitImageTag(image: string): readonly [repository: string, version: string] {
   const index = image.lastIndexOf(':')
   return [image.slice(0, index), image.slice(index + 1)]
+}
+
+export function deleteKeysWhere(record: object, shouldDelete: (key: string) => boolean): void {
+  for (const key of Object.keys(record).filter(shouldDelete)) Reflect.deleteProperty(record, key)
 }
 
 /** Returns the mutable state of the simulated UCP, or undefined if UCP is not installed. */
@@ -59,7 +62,7 @@ export function findControllerOnHost(
 ): { readonly ucp: TwinUcp; readonly healthy: boolean } | undefined {
   const ucp = getSimulatedUcp(estate)
   const swarm = findSwarmOfHost(estate, host)
-  // If the managers abandoned by a quorum recovery restart together, their UCP databases regain a quorum too.
+  // After a quorum recovery, the abandoned managers may revive the old swarm, where UCP also keeps working.
   const isInFormerSwarm = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
   if (!ucp || !swarm || !(isInFormerSwarm || swarm.id === ucp.swarm) || !isEngineUp(estate, host))
     return undefined
@@ -75,7 +78,6 @@ export function findControllerOnHost(
   }
 }
 
-/** Returns the CA certificate that the manager serves at `GET /ca`. */
 export function getServedCa(ucp: TwinUcp, host: string): string {
   return ucp.servedCa?.[host] ?? ucp.external?.['ca.pem'] ?? ucp.ca
 }
@@ -89,7 +91,7 @@ function findNewestLicenseNumber({ configs }: TwinSwarm): number {
   return Math.max(-1, ...numbers)
 }
 
-/** Returns the newest licence stored in the swarm's configs [docker/licensing: storage.go]. */
+/** Returns the newest UCP licence. Licences are stored as numbered swarm configs (docker/licensing, storage.go). */
 export function getStoredLicense(swarm: TwinSwarm | undefined): string | undefined {
   return swarm?.configs[`${LICENSE_CONFIG_PREFIX}${findNewestLicenseNumber(swarm)}`]
 }
@@ -101,12 +103,13 @@ export function storeLicense(swarm: TwinSwarm, text: string): void {
 
 /** Returns the raw value of a key in a TOML section, or undefined if the key is not set. */
 export function readTomlSetting(toml: string, section: string, key: string): string | undefined {
-  return readTomlSection(toml, section)
-    .map(line => /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(line))
-    .find(match => match?.[1] === key)?.[2]
+  for (const line of readTomlSection(toml, section)) {
+    const [, name, value] = /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(line) ?? []
+    if (name === key) return value
+  }
+  return undefined
 }
 
-/** Returns the lines of a TOML section, without its heading. */
 export function readTomlSection(toml: string, section: string): readonly string[] {
   const lines: string[] = []
   let inSection = false
@@ -117,7 +120,6 @@ export function readTomlSection(toml: string, section: string): readonly string[
   return lines
 }
 
-/** Returns the TOML document with one key added or replaced. */
 export function withTomlSetting(toml: string, section: string, key: string, value: string): string {
   const lines = toml.replace(/\n$/, '').split('\n')
   const sectionStart = lines.findIndex(line => line.trim() === `[${section}]`)

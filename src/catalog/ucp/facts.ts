@@ -67,7 +67,7 @@ export const ucpMinVersionFact: Fact<{ readonly reached: boolean }> = {
   },
 }
 
-/** Health of one manager: HTTP 200 is healthy; 500 or 503 means that a component is failing. */
+/** Health of UCP on one manager: HTTP 200 is healthy; 500 or 503 means that a component is failing. */
 export const ucpPingFact: Fact<{ readonly status: number; readonly healthy: boolean }> = {
   name: 'ucp.ping',
   subject: (_, host) => `UCP on ${host}`,
@@ -75,17 +75,8 @@ export const ucpPingFact: Fact<{ readonly status: number; readonly healthy: bool
   scope: 'cluster',
   probe: args => ({
     argv: [
-      ...[
-        'curl',
-        '--silent',
-        '--show-error',
-        '--insecure',
-        '--max-time',
-        '10',
-        '--user-agent',
-        'runbook-ucp',
-      ],
-      ...['--output', '/dev/null', '--write-out', '%{http_code}'],
+      ...['curl', '--silent', '--show-error', '--insecure', '--max-time', '10'],
+      ...['--user-agent', 'runbook-ucp', '--output', '/dev/null', '--write-out', '%{http_code}'],
       `https://127.0.0.1:${textArg(args, 'port')}/_ping`,
     ],
     wake: wakeOnPing(textArg(args, 'port')),
@@ -108,7 +99,7 @@ type Config = {
   readonly podCidr?: string
 }
 
-/** Each query logs in, and UCP limits the sessions per user, so query this fact sparingly. */
+/** Reads one section of UCP's configuration. Each query logs in, and UCP limits the sessions per user. */
 export const ucpConfigFact: Fact<Config> = {
   name: 'ucp.config',
   subject: (_, host) => `UCP's settings on ${host}`,
@@ -127,24 +118,20 @@ export const ucpConfigFact: Fact<Config> = {
     if (exit.code === 22 && exit.stderr.includes('UCP refused the login')) return { login: 'refused' }
     if (exit.code !== 0 || !/^# end$/m.test(exit.stdout)) return undefined
     const settings: Record<string, Json> = {}
-    for (const match of exit.stdout.matchAll(/^\s*([A-Za-z0-9_-]+)\s*=\s*(.*?)\s*$/gm)) {
-      const [, key = '', value = ''] = match
-      settings[key] = /^(true|false)$/.test(value)
-        ? value === 'true'
-        : /^-?\d+$/.test(value)
-          ? Number(value)
-          : parseTomlString(value)
-    }
-    // Normalise the range: UCP keeps a value such as 10.1.2.3/16 as typed, but playbooks must use 10.1.0.0/16.
+    for (const [, key = '', value = ''] of exit.stdout.matchAll(/^\s*([A-Za-z0-9_-]+)\s*=\s*(.*?)\s*$/gm))
+      settings[key] = parseTomlValue(value)
+    // UCP stores the pod address range as typed (such as 10.1.2.3/16), so normalize it before comparing.
     const pods = parseCidr(/^# pod_cidr="([^"]*)"$/m.exec(exit.stdout)?.[1] ?? '')
     return { login: 'ok', settings, ...(pods && { podCidr: formatCidr(pods) }) }
   },
 }
 
-/** Parses a TOML string. Double-quoted strings use JSON escapes; single-quoted strings have no escapes. */
-function parseTomlString(value: string): string {
-  const plain = value.startsWith('"') ? parseJson(value) : undefined
-  return typeof plain === 'string' ? plain : value.replace(/^(["'])(.*)\1$/, '$2')
+function parseTomlValue(literal: string): Json {
+  if (literal === 'true' || literal === 'false') return literal === 'true'
+  if (/^-?\d+$/.test(literal)) return Number(literal)
+  // In TOML, double-quoted strings use the same escapes as JSON, and single-quoted strings have none.
+  const unescaped = literal.startsWith('"') ? parseJson(literal) : undefined
+  return typeof unescaped === 'string' ? unescaped : literal.replace(/^(["'])(.*)\1$/, '$2')
 }
 
 export const ucpCaFact: Fact<{ readonly pem: string }> = {
@@ -161,7 +148,7 @@ export const ucpCaFact: Fact<{ readonly pem: string }> = {
   parse: parseCaResponse,
 }
 
-/** Reads the certificate files in the volume ucp-controller-server-certs. */
+/** Reads the digests of the TLS certificate files in UCP's volume ucp-controller-server-certs. */
 export const certificateFilesFact: Fact<{
   readonly ca: string | null
   readonly cert: string | null
@@ -205,17 +192,18 @@ export const webCertificateFact: Fact<{ readonly expires: string; readonly missi
 export function parseWebCertificate(
   exit: Exit,
 ): { readonly expires: string; readonly names: readonly string[] } | null | undefined {
-  if (exit.code === 4) return null
+  const servesNoCertificate = exit.code === 4
+  if (servesNoCertificate) return null
   const fields = parseKeyValueLines(exit.stdout)
-  const endMs = Date.parse(fields.get('notAfter') ?? '')
-  if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(endMs)) return undefined
+  const expiryMs = Date.parse(fields.get('notAfter') ?? '')
+  if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(expiryMs)) return undefined
   const names = (fields.get('names') ?? '')
     .split(',')
     .map(name => name.trim().replace(/^(DNS|IP Address):/, ''))
-  return { expires: new Date(endMs).toISOString(), names }
+  return { expires: new Date(expiryMs).toISOString(), names }
 }
 
-/** Reads the host port that maps to the UCP controller's port 8443. The result is null while the controller is stopped. */
+/** Reads the host port on which the UCP controller is published. The port is null while the controller is stopped. */
 export const controllerPortFact: Fact<{ readonly port: number | null }> = {
   name: 'ucp.front',
   about: "Where UCP's controller listens on a manager: null without one, else {port}.",
@@ -247,7 +235,7 @@ export const certificateNamesFact: Fact<{ readonly names: readonly string[] }> =
   },
 }
 
-/** Reads the expiry of the stored licence without verifying its signature. Undefined for unknown formats. */
+/** Reads when the installed UCP licence expires. The licence's signature is not verified. */
 export const ucpLicenseFact: Fact<{ readonly expires: string }> = {
   name: 'ucp.license',
   about: 'The licence stored in the swarm, read on a manager: null without one, else {expires}, an ISO time.',
@@ -266,7 +254,7 @@ export const ucpLicenseFact: Fact<{ readonly expires: string }> = {
   },
 }
 
-/** Detects a running installation. UCP's agents keep deploying after the installer container has exited. */
+/** Detects a UCP installation in progress. UCP's agents keep deploying after the installer container has exited. */
 export const ucpDeployingFact: Fact<{ readonly atWork: boolean }> = {
   name: 'ucp.deploying',
   subject: (_, host) => `an installation of UCP on ${host}`,
@@ -342,14 +330,13 @@ export function askUcpPing({ controllerPort }: UcpSpec, host: HostName) {
   return factQuery(ucpPingFact, host, { port: controllerPort })
 }
 
-/** Queries one section of UCP's configuration with the playbook's administrator credentials. */
 export function askUcpConfig(ucp: UcpSpec, host: HostName, section: string) {
   const { adminPassword, adminUsername, controllerPort } = ucp
   const password = { ...adminPassword }
   return factQuery(ucpConfigFact, host, { port: controllerPort, username: adminUsername, password, section })
 }
 
-/** Returns a reference to UCP's CA certificate for `--ucp-ca`, which is read from `manager` at run time. */
+/** Returns a placeholder for UCP's CA certificate, which is read from `manager` when the step runs. */
 export function buildUcpCaRef(ucp: UcpSpec, manager: HostName): Value {
   return { fact: factQuery(ucpCaFact, manager, { port: ucp.controllerPort }), pick: 'pem' }
 }

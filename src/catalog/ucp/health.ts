@@ -10,7 +10,7 @@ import { pickPrimaryManager } from './cluster.ts'
 import { askLicense, askUcpNode, askUcpPing } from './facts.ts'
 import { getUcpQuorums } from './quorums.ts'
 
-/** Assesses UCP's health from the quorum of its two databases and each manager's /_ping. */
+/** Assesses UCP's health from the quorum of its two databases and the health check of each manager. */
 export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth {
   const { ucp } = topology
   if (!ucp) throw new Error('the playbook wants no UCP')
@@ -26,46 +26,36 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
       : { ...common, state: 'unknown', verdict: ['could not tell'] }
   }
   // A manager that could not be queried may be up, so only observed failures count towards quorum loss.
-  const lost = getUcpQuorums(topology, facts).filter(quorum => isMajorityLost(countQuorum(quorum, facts)))
+  const lostQuorums = getUcpQuorums(topology, facts).filter(quorum =>
+    isMajorityLost(countQuorum(quorum, facts)),
+  )
   const startAdvice = ucp.managers.flatMap(host => suggestStartingStoppedContainers(host, facts))
-  const names = lost.map(quorum => quorum.name).join(' and ')
-  if (lost.length > 0 && recoveryAdvice.length > 0)
-    return {
+  const allAdvice = [...recoveryAdvice, ...startAdvice].join('; ')
+  if (lostQuorums.length > 0) {
+    const names = lostQuorums.map(quorum => quorum.name).join(' and ')
+    const lost = (recipe: string): ProductHealth => ({
       ...common,
       state: 'lost',
       verdict: ['lost majority'],
-      recipe: `${names} without a majority: ${[...recoveryAdvice, ...startAdvice].join('; ')}`,
-    }
-  // Restarting the stopped containers is enough only if the swarm itself still has a leader.
-  if (lost.length > 0 && startAdvice.length > 0 && findManagersWithQuorum(ucp.managers, facts).length > 0)
-    return {
-      ...common,
-      state: 'lost',
-      verdict: ['lost majority'],
-      recipe: `${names} without a majority, and the swarm has its own: ${startAdvice.join('; ')}; where they do not get well, restore UCP from its backup`,
-    }
-  if (lost.length > 0)
-    return {
-      ...common,
-      state: 'lost',
-      verdict: ['lost majority'],
-      recipe: `${names} without a majority: bring managers back (engine, network, disk); when they are gone for good, \`runbook recover ucp-quorum-loss\`, or restore UCP from its backup`,
-    }
-  if (recoveryAdvice.length > 0)
-    return {
-      ...common,
-      state: 'degraded',
-      verdict: ['degraded'],
-      recipe: `a manager is not well: ${[...recoveryAdvice, ...startAdvice].join('; ')}`,
-    }
+      recipe,
+    })
+    if (recoveryAdvice.length > 0) return lost(`${names} without a majority: ${allAdvice}`)
+    // Starting UCP's stopped containers restores its quorum only if the swarm itself still has a leader.
+    if (startAdvice.length > 0 && findManagersWithQuorum(ucp.managers, facts).length > 0)
+      return lost(
+        `${names} without a majority, and the swarm has its own: ${allAdvice}; where they do not get well, restore UCP from its backup`,
+      )
+    return lost(
+      `${names} without a majority: bring managers back (engine, network, disk); when they are gone for good, \`runbook recover ucp-quorum-loss\`, or restore UCP from its backup`,
+    )
+  }
+  const degraded = { ...common, state: 'degraded', verdict: ['degraded'] } as const
+  if (recoveryAdvice.length > 0) return { ...degraded, recipe: `a manager is not well: ${allAdvice}` }
   const pings = withUcp.map(host => lookUpAnswer(askUcpPing(ucp, host), facts))
-  if (pings.some(ping => ping === null || ping?.healthy === false) || withUcp.length < ucp.managers.length)
-    return {
-      ...common,
-      state: 'degraded',
-      verdict: ['degraded'],
-      recipe: `a manager is not well: ${startAdvice.length > 0 ? startAdvice.join('; ') : 'see its row'}; a controller that was started a while ago and does not get well is replaced by a new manager`,
-    }
+  if (pings.some(ping => ping === null || ping?.healthy === false) || withUcp.length < ucp.managers.length) {
+    const recipe = `a manager is not well: ${allAdvice || 'see its row'}; a controller that was started a while ago and does not get well is replaced by a new manager`
+    return { ...degraded, recipe }
+  }
   return pings.includes(undefined)
     ? { ...common, state: 'unknown', verdict: ['could not tell'] }
     : { ...common, state: 'healthy', verdict: ['healthy'] }
@@ -74,7 +64,7 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
 /** Matches swarm task containers (SERVICE.SLOT.TASK). Swarm replaces stopped tasks by itself. */
 const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
 
-/** Returns the command that starts a manager's stopped UCP containers. `ucp-reconcile` exits by design. */
+/** Suggests the command that starts a manager's stopped UCP containers, except `ucp-reconcile`, which always exits. */
 function suggestStartingStoppedContainers(host: HostName, facts: Facts): readonly string[] {
   const containers = lookUpAnswer(askContainers(host, 'ucp-'), facts)
   const stoppedNames = Object.entries(containers ?? {})
@@ -83,7 +73,6 @@ function suggestStartingStoppedContainers(host: HostName, facts: Facts): readonl
   return stoppedNames.length === 0 ? [] : [`on ${host}: docker start ${stoppedNames.sort().join(' ')}`]
 }
 
-/** Returns the extra fact that the status report needs: the licence expiry. */
 export function listUcpStatusQueries({ ucp }: Topology, facts: Facts): readonly FactRef[] {
   return ucp?.license ? [askLicense(pickPrimaryManager(ucp, facts))] : []
 }

@@ -5,7 +5,7 @@ import { minorVersionOf, findUpgradePath, specAtVersion, type UpgradePath } from
 /** UCP's minor versions in order. An upgrade cannot skip a minor version. */
 const MINOR_VERSIONS = ['3.0', '3.1', '3.2', '3.3', '3.4', '3.5', '3.6', '3.7', '3.8', '3.9']
 
-/** Patch release to install when an upgrade passes through a minor version. */
+/** The UCP patch release to install when an upgrade passes through a minor version. */
 const INTERMEDIATE_RELEASES: { readonly [line: string]: string } = {
   '3.1': '3.1.15',
   '3.2': '3.2.8',
@@ -17,29 +17,21 @@ const INTERMEDIATE_RELEASES: { readonly [line: string]: string } = {
   '3.8': '3.8.12',
 }
 
-/** Upgrading to MKE 3.9 requires 3.8.11, or 3.8.12 with MetalLB [docs.mirantis.com/mke4/3.9/release-notes]. */
-const entries = { '3.9': { least: '3.8.11', stop: '3.8.12' } }
+/** Upgrading to UCP (now MKE) 3.9 requires at least 3.8.11, or 3.8.12 with MetalLB, according to its release notes. */
+const MIN_VERSION_BEFORE = { '3.9': { least: '3.8.11', stop: '3.8.12' } }
 
 /** Returns the UCP versions to install in order, including the target version. */
-export function findUcpUpgradePath(from: string, to: string, newest?: string): UpgradePath {
-  return findUpgradePath(
-    { lines: MINOR_VERSIONS, stations: INTERMEDIATE_RELEASES, entries },
-    from,
-    to,
-    newest,
-  )
+export function findUcpUpgradePath(from: string, to: string, newestRunning?: string): UpgradePath {
+  const releases = { lines: MINOR_VERSIONS, stations: INTERMEDIATE_RELEASES, entries: MIN_VERSION_BEFORE }
+  return findUpgradePath(releases, from, to, newestRunning)
 }
 
-/** Returns a copy of the UCP spec for another version. */
 export function ucpSpecAtVersion(ucp: UcpSpec, version: string): UcpSpec {
   return specAtVersion(ucp, 'ucp', version, getUcpImageOrganization)
 }
 
-/** Returns the Docker Hub organisation that publishes a UCP version. */
 export function getUcpImageOrganization(version: string): 'docker' | 'mirantis' {
   const firstMirantisRelease = INTERMEDIATE_RELEASES[minorVersionOf(version)]
-  return isVersionAtLeast(version, '3.4.0') ||
-    (firstMirantisRelease !== undefined && isVersionAtLeast(version, firstMirantisRelease))
-    ? 'mirantis'
-    : 'docker'
+  if (firstMirantisRelease !== undefined && isVersionAtLeast(version, firstMirantisRelease)) return 'mirantis'
+  return isVersionAtLeast(version, '3.4.0') ? 'mirantis' : 'docker'
 }

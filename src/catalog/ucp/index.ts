@@ -1,4 +1,3 @@
-import type { Facts } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
@@ -29,7 +28,7 @@ export const ucp: Product = {
   asks: listUcpPreflightQueries,
   plays: { converge: convergeUcp },
   quorums: getUcpQuorums,
-  healthy: topology => buildClusterHealthChecks(topology, new Map()),
+  healthy: buildClusterHealthChecks,
   status: buildUcpStatusRows,
   health: assessUcpHealth,
   reports: listUcpStatusQueries,
@@ -40,10 +39,10 @@ export const ucp: Product = {
   model: ucpModel,
 }
 
-function buildClusterHealthChecks(topology: Topology, knownFacts: Facts): readonly Check[] {
+function buildClusterHealthChecks(topology: Topology): readonly Check[] {
   const spec = topology.ucp
   if (!spec) return []
-  const primary = pickPrimaryManager(spec, knownFacts)
+  const primary = pickPrimaryManager(spec, new Map())
   return [
     ...spec.managers.flatMap(host => buildUcpManagerChecks(spec, host, primary)),
     ...spec.workers.flatMap(host => buildUcpWorkerChecks(spec, host, primary)),

@@ -8,23 +8,21 @@ import { usedHosts } from '../usedHosts.ts'
 import { pickPrimaryManager } from './cluster.ts'
 import { askNodes, swarmMembersFact } from '../docker/swarmFacts.ts'
 
-/** A swarm node that the plan removes. */
 export interface NodeToRemove {
   readonly id: string
-  /** The node's hostname. */
   readonly name: string
   readonly manager: boolean
-  /** True unless the managers list the node as down. */
+  /** False if the swarm lists the node as down. */
   readonly alive: boolean
-  /** Set if a playbook host confirms that it is this node. The host can then run `docker swarm leave`. */
+  /** The playbook host that reports this node's id, if any. Only such a host can be told to leave the swarm. */
   readonly host?: HostName
-  /** 'rebuilt': a stale entry of a reinstalled host. 'unwanted': the node was removed from the playbook. */
+  /** Why the node is removed: its host was reinstalled ('rebuilt'), or the playbook drops it ('unwanted'). */
   readonly why: 'rebuilt' | 'unwanted'
 }
 
 /**
- * Returns the nodes to remove, managers first: nodes in `absent.nodes`, unlisted nodes with `--prune`, and stale
- * entries of rebuilt hosts. A playbook node that is merely down is kept.
+ * Returns the swarm nodes to remove, managers first: those that the playbook marks absent or prunes, and stale entries
+ * of reinstalled hosts. A playbook node that is merely down is kept.
  */
 export function findNodesToRemove(topology: Topology, facts: Facts): readonly NodeToRemove[] {
   const spec = getClusterSpec(topology)
@@ -58,8 +56,7 @@ export function findHostsToRemove(topology: Topology, spec: ClusterSpec): readon
   return usedHosts(topology).filter(
     host =>
       !clusterHosts.has(host) &&
-      ((topology.prune === true && !isInKeepNodes(spec, host)) ||
-        topology.absent?.nodes.includes(host) === true),
+      ((topology.prune === true && !isInKeepNodes(spec, host)) || isMarkedAbsent(topology, host)),
   )
 }
 
@@ -73,7 +70,7 @@ export function isLinuxNode(spec: ClusterSpec, facts: Facts, id: string): boolea
   return list?.find(node => node.id === id)?.os.toLowerCase() === 'linux'
 }
 
-/** True if the host reports another node id or no swarm. A locked or failed host may still be this node. */
+/** True if the host reports another swarm node id, or no swarm at all, as after it was reinstalled. */
 export function isNodeIdStaleForHost(facts: Facts, host: HostName, id: string): boolean {
   const reportedId = getSwarmField(facts, host, 'nodeId')
   return typeof reportedId === 'string'
@@ -86,7 +83,7 @@ export function listSwarmNodes(spec: ClusterSpec, facts: Facts): readonly Node[]
   return lookUpAnswer(askNodes(pickPrimaryManager(spec, facts)), facts) ?? []
 }
 
-/** Returns the managers that the playbook does not list as managers. They count towards quorum until demoted. */
+/** Returns the swarm managers that the playbook does not list as such. They count towards quorum until demoted. */
 export function findUnlistedVoters(topology: Topology, facts: Facts): readonly Voter[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
@@ -98,11 +95,11 @@ export function findUnlistedVoters(topology: Topology, facts: Facts): readonly V
     .filter(({ id, name }) => rebuilt.includes(id) || !spec.managers.includes(name))
     .sort((a, b) => (`${a.name} ${a.id}` < `${b.name} ${b.id}` ? -1 : 1))
     .map(({ id, name }) => {
-      const ask = { host: primary, args: { id } }
+      const nodeQuery = { host: primary, args: { id } }
       return {
         name: rebuilt.includes(id) ? `${name} as it was` : name,
-        member: { ...ask, fact: 'docker.duty', is: { manager: true } },
-        up: { ...ask, fact: 'docker.node', is: { reachability: 'reachable' } },
+        member: { ...nodeQuery, fact: 'docker.duty', is: { manager: true } },
+        up: { ...nodeQuery, fact: 'docker.node', is: { reachability: 'reachable' } },
       }
     })
 }

@@ -1,20 +1,26 @@
 import { isObject, getProperty, parseJson } from '../os/text.ts'
 
 /**
- * Returns a licence's expiry in epoch milliseconds, or undefined for an unknown format. Docker licences are base64 JSON
- * with `expiration` in the payload [docker/licensing: model/license.go]; Mirantis licences are JWTs.
+ * Returns a licence's expiry in epoch milliseconds, or undefined for an unknown format. Mirantis licences are JWTs;
+ * Docker licences are base64-encoded JSON (docker/licensing, model/license.go).
  */
-export function parseLicenseExpiryMs(signed: string): number | undefined {
-  const [, claims, signature] = signed.trim().split('.')
-  if (claims !== undefined && signature !== undefined) {
-    const seconds = getProperty(decodeBase64Json(claims), 'exp')
+export function parseLicenseExpiryMs(license: string): number | undefined {
+  const [, jwtClaims, jwtSignature] = license.trim().split('.')
+  if (jwtClaims !== undefined && jwtSignature !== undefined) {
+    const seconds = getProperty(decodeBase64Json(jwtClaims), 'exp')
     return typeof seconds === 'number' ? seconds * 1000 : undefined
   }
-  const payload = getProperty(decodeBase64Json(signed), 'payload')
+  const payload = getProperty(decodeBase64Json(license), 'payload')
   const expiration =
     typeof payload === 'string' ? getProperty(decodeBase64Json(payload), 'expiration') : undefined
-  const endMs = typeof expiration === 'string' ? Date.parse(expiration) : Number.NaN
-  return Number.isNaN(endMs) ? undefined : endMs
+  const expiryMs = typeof expiration === 'string' ? Date.parse(expiration) : Number.NaN
+  return Number.isNaN(expiryMs) ? undefined : expiryMs
+}
+
+/** Returns the signed, non-secret part of a licence file, which for a JWT is the whole file. */
+export function extractSignedLicense(licenseFile: string): string | undefined {
+  const isJwt = licenseFile.startsWith('eyJ')
+  return isJwt ? licenseFile : /"authorization": *"([^"]*)"/.exec(licenseFile)?.[1]
 }
 
 /** Decodes a JSON object from base64 or base64url. Returns undefined for invalid input. */

@@ -1,4 +1,4 @@
-/** Values shown in the simulated install log. The texts come from real UCP 2.x logs in test/fixtures/ucp. */
+/** Values shown in the simulated log of UCP's installer. The log's texts come from real runs of UCP 2.x. */
 export interface InstallLogValues {
   readonly version: string
   readonly address: string
@@ -10,7 +10,6 @@ export interface InstallLogValues {
   readonly instance: string
 }
 
-/** Returns the log lines of a successful install as [level, message] pairs. */
 export function buildInstallLogLines(values: InstallLogValues): readonly (readonly ['info', string])[] {
   const { address, instance, licensed, newSwarm, nodes, port, username, version } = values
   return [
@@ -60,7 +59,6 @@ export function formatTerminalLogLine(
   return `${short}[${String(seconds).padStart(4, '0')}] ${message}`
 }
 
-/** Returns Docker's error message for an existing container named "ucp". */
 export function nameConflictMessage(): string {
   return `docker: Error response from daemon: Conflict. The container name "/ucp" is already in use by container "${'0'.repeat(64)}". You have to remove (or rename) that container to be able to reuse that name.\nSee 'docker run --help'.\n`
 }

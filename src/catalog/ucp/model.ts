@@ -11,7 +11,7 @@ import {
 } from '../docker/estate.ts'
 import { commandNotFound } from '../docker/model.ts'
 import { simulateBootstrapper, UPGRADE_HOLD_LABEL, sha256 } from './modelBootstrapper.ts'
-import { ownCertificateModel } from './ownCertificateModel.ts'
+import { ownCertificateModel, formatCertificateDigests } from './ownCertificateModel.ts'
 import { simulateUninstall } from './modelUninstall.ts'
 import { simulateEtcdHealth, simulateRepairScript } from './repairModel.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -27,15 +27,16 @@ import {
   getSimulatedUcp,
   withTomlSetting,
 } from './estate.ts'
+import { extractSignedLicense } from './licenseEnd.ts'
 
 /** Simulates UCP's installer, its HTTP API and the `runbook-ucp-*` scripts. */
 export const ucpModel: CommandModel = (line, host, estate) => {
   const [program, ...args] = line.argv
-  const imageAt = args.findIndex(word => /(^|\/)ucp:\d/.test(word))
-  if (program === 'docker' && imageAt > 0 && args[imageAt + 1] === 'uninstall-ucp')
-    return simulateUninstall(args.slice(imageAt + 2), host, estate)
-  if (program === 'docker' && imageAt > 0 && args.includes('run'))
-    return simulateBootstrapper(line, imageAt + 1, host, estate)
+  const imageIndex = args.findIndex(word => /(^|\/)ucp:\d/.test(word))
+  if (program === 'docker' && imageIndex > 0 && args[imageIndex + 1] === 'uninstall-ucp')
+    return simulateUninstall(args.slice(imageIndex + 2), host, estate)
+  if (program === 'docker' && imageIndex > 0 && args.includes('run'))
+    return simulateBootstrapper(line, imageIndex + 1, host, estate)
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
   const certificate = ownCertificateModel(line, host, estate)
   if (certificate !== undefined) return certificate
@@ -70,8 +71,8 @@ export const ucpModel: CommandModel = (line, host, estate) => {
     const label = findNodeOfHost(estate, host)?.node.labels['com.docker.ucp.SANs'] ?? ''
     const names = [...controller.ucp.sans, ...label.split(',').filter(name => name !== '')]
     const text = names.map(name => `${/^[\d.]+$/.test(name) ? 'IP Address' : 'DNS'}:${name}`).join(', ')
-    const ends = controller.ucp.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
-    return exit(0, `notAfter=${ends}\nnames=${text}\nend=1\n`)
+    const expiry = controller.ucp.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
+    return exit(0, `notAfter=${expiry}\nnames=${text}\nend=1\n`)
   }
   if (scriptName === 'runbook-ucp-front') {
     if (!isEngineUp(estate, host)) return commandNotFound('docker')
@@ -115,7 +116,7 @@ function simulateAdminScript(
   const [port = '', section = '', key = '', value = ''] = parameters
   const controller = findControllerOnHost(estate, host)
   if (!controller || String(controller.ucp.controllerPort) !== port) return connectionRefused(port)
-  const [login = '', ...rest] = stdin.split('\n')
+  const [login = '', ...licenseLines] = stdin.split('\n')
   const { username, password } = JSON.parse(login) as { username: string; password: string }
   if (username !== controller.ucp.adminUsername || sha256(password) !== controller.ucp.adminPasswordSha256) {
     return exit(22, '', 'UCP refused the login of its administrator\n')
@@ -135,7 +136,7 @@ function simulateAdminScript(
   }
   if (scriptName === 'runbook-ucp-license-put') {
     const swarm = findSwarmOfHost(estate, host)?.swarm
-    if (swarm) storeLicense(swarm, rest.join('\n'))
+    if (swarm) storeLicense(swarm, licenseLines.join('\n'))
     return exit(0)
   }
   return undefined
@@ -146,21 +147,16 @@ function simulateCertificateListing(estate: Estate, host: string): Exit {
   if (!isEngineUp(estate, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
   const volume = peekEngine(estate, host).volumes[CERTIFICATE_VOLUME]
   if (!volume) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
-  const files = volume.files
-  const lines = ['ca.pem', 'cert.pem'].flatMap(name =>
-    files[name] === undefined ? [] : [`${name}=${sha256(files[name])}`],
-  )
-  return exit(0, [...lines, ...(files['key.pem'] ? ['key.pem=yes'] : []), 'end=1\n'].join('\n'))
+  return exit(0, [...formatCertificateDigests(volume.files), 'end=1\n'].join('\n'))
 }
 
 function simulateLicenseRead(estate: Estate, host: string): Exit {
   if (!isEngineUp(estate, host)) return commandNotFound('docker')
-  const ownNode = findNodeOfHost(estate, host)
-  if (ownNode?.node.role !== 'manager')
+  if (findNodeOfHost(estate, host)?.node.role !== 'manager')
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
-  const text = getStoredLicense(findSwarmOfHost(estate, host)?.swarm)
-  if (text === undefined) return exit(0, 'none=1\nend=1\n')
-  const signed = /^eyJ/.test(text) ? text : /"authorization": *"([^"]*)"/.exec(text)?.[1]
+  const license = getStoredLicense(findSwarmOfHost(estate, host)?.swarm)
+  if (license === undefined) return exit(0, 'none=1\nend=1\n')
+  const signed = extractSignedLicense(license)
   return exit(0, `${signed === undefined ? '' : `signed=${signed}\n`}end=1\n`)
 }
 
@@ -174,10 +170,7 @@ function simulateRemoveUpgradeHold(nodeId: string, host: string, estate: Estate)
   return exit(0)
 }
 
-function listUcpLeftovers(
-  estate: Estate,
-  host: string,
-): { readonly containers: string[]; readonly volumes: string[] } {
+function listUcpLeftovers(estate: Estate, host: string) {
   return {
     containers: Object.keys(listContainersOnHost(estate, host)).filter(name => /^(ucp-|k8s_)/.test(name)),
     volumes: Object.keys(peekEngine(estate, host).volumes).filter(name => name.startsWith('ucp-')),

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
+import type { Estate, PendingCommand } from '../../twin/estate.ts'
+import type { CommandLine } from '../../hosts/session.ts'
 import {
   ensureEngineState,
   getEngineVersion,
@@ -18,34 +19,33 @@ import { splitImageTag, storeLicense, readTomlSetting, getSimulatedUcp, type Twi
 import { nameConflictMessage, formatInstallLog, formatLogLine } from './logText.ts'
 import { findUpgradeBlocker } from './modelReleases.ts'
 
-/** An install takes about a minute when the images are already pulled. */
+/** A UCP install takes about a minute when the images are already pulled. */
 const INSTALL_TAKES_MS = 60_000
 
-/** Node label that holds a worker back during an upgrade. */
+/** The swarm node label that stops UCP from upgrading a worker until the label is removed. */
 export const UPGRADE_HOLD_LABEL = 'com.docker.ucp.upgrade-hold'
 
-type Line = Parameters<CommandModel>[0]
+type Flags = ReadonlyMap<string, readonly string[]>
 
-/** Simulates `ucp install` and `ucp upgrade`. `commandAt` is the subcommand's index in docker's arguments. */
 export function simulateBootstrapper(
-  line: Line,
-  commandAt: number,
+  line: CommandLine,
+  commandIndex: number,
   host: string,
   estate: Estate,
 ): Exit | PendingCommand | undefined {
   const args = line.argv.slice(1)
-  const image = args[commandAt - 1] ?? ''
-  const command = args[commandAt]
-  if (command === 'upgrade') return simulateUpgrade(line, commandAt, host, estate)
+  const image = args[commandIndex - 1] ?? ''
+  const command = args[commandIndex]
+  if (command === 'upgrade') return simulateUpgrade(line, commandIndex, host, estate)
   if (command !== 'install') return undefined
   if (!args.includes('/var/run/docker.sock:/var/run/docker.sock')) {
     return fatalExit('unable to connect to the Docker engine: is /var/run/docker.sock mounted?')
   }
-  const state = ensureEngineState(estate, host)
-  if (state.containers['ucp']) return exit(125, '', nameConflictMessage())
+  const engine = ensureEngineState(estate, host)
+  if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
   if (args.includes('--tty') || args.includes('-t') || args.includes('-it'))
     return exit(1, '', 'the input device is not a TTY\n')
-  const flags = parseFlags(args.slice(commandAt + 1))
+  const flags = parseFlags(args.slice(commandIndex + 1))
   const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
   if (password.length < 8) return fatalExit('Your admin password must be at least 8 characters long')
   if (getSimulatedUcp(estate)) return fatalExit('UCP is already installed on this cluster')
@@ -59,53 +59,44 @@ export function simulateBootstrapper(
     return fatalExit('this node is a worker of a swarm: UCP is installed on a manager')
   if (isImageMissingWithPullDisabled(flags, image, host, estate))
     return fatalExit(`images of ${image} are missing on this node`)
-  state.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
-  // Tests set `ucpTrouble` to make the installer exit before UCP is fully deployed.
-  if (estate.shared['ucpTrouble'] === 'leaves')
-    return {
-      tookMs: 5_000,
-      goesOn: true,
-      finish: laterEstate => failInstallEarly(laterEstate, host, image, flags, line),
-    }
+  engine.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
+  // A test can make the simulated installer exit with an error before UCP is fully deployed.
+  const failsEarly = estate.shared['ucpTrouble'] === 'leaves'
+  const finish = failsEarly ? failInstallEarly : finishInstall
   return {
-    tookMs: INSTALL_TAKES_MS,
+    tookMs: failsEarly ? 5_000 : INSTALL_TAKES_MS,
     goesOn: true,
-    finish: laterEstate => finishInstall(laterEstate, host, image, flags, line),
+    finish: laterEstate => finish(laterEstate, host, image, flags, line),
   }
 }
 
-/** True if `--pull never` was given and the images are not on the host. */
-function isImageMissingWithPullDisabled(
-  flags: ReadonlyMap<string, readonly string[]>,
-  image: string,
-  host: string,
-  estate: Estate,
-): boolean {
+function isImageMissingWithPullDisabled(flags: Flags, image: string, host: string, estate: Estate): boolean {
   return flags.get('--pull')?.[0] === 'never' && !peekEngine(estate, host).images?.[image]
 }
 
-function fatalExit(message: string): Exit {
+export function fatalExit(message: string): Exit {
   return exit(1, '', `${formatLogLine('fatal', message)}\n`)
 }
 
-function parseFlags(args: readonly string[]): ReadonlyMap<string, readonly string[]> {
-  const flags = new Map<string, string[]>()
-  args.forEach((word, i) => {
-    if (!word.startsWith('--')) return
-    const [name = '', inline] = word.split('=')
-    const next = args[i + 1]
-    flags.set(name, [...(flags.get(name) ?? []), inline ?? (next?.startsWith('--') ? '' : (next ?? ''))])
+function parseFlags(args: readonly string[]): Flags {
+  const valuesByFlag = new Map<string, string[]>()
+  args.forEach((arg, i) => {
+    if (!arg.startsWith('--')) return
+    const [name = '', inlineValue] = arg.split('=')
+    const nextArg = args[i + 1] ?? ''
+    const value = inlineValue ?? (nextArg.startsWith('--') ? '' : nextArg)
+    valuesByFlag.set(name, [...(valuesByFlag.get(name) ?? []), value])
   })
-  return flags
+  return valuesByFlag
 }
 
-/** Simulates an installer that fails early while UCP's agents continue the deployment. */
+/** Simulates that UCP's installer fails early while UCP's agents continue the deployment. */
 function failInstallEarly(
   estate: Estate,
   host: string,
   image: string,
-  flags: ReadonlyMap<string, readonly string[]>,
-  line: Line,
+  flags: Flags,
+  line: CommandLine,
 ): Exit {
   Reflect.deleteProperty(estate.shared, 'ucpTrouble')
   finishInstall(estate, host, image, flags, line)
@@ -121,19 +112,13 @@ function failInstallEarly(
   return fatalExit('lost contact with the engine')
 }
 
-function finishInstall(
-  estate: Estate,
-  host: string,
-  image: string,
-  flags: ReadonlyMap<string, readonly string[]>,
-  line: Line,
-): Exit {
+function finishInstall(estate: Estate, host: string, image: string, flags: Flags, line: CommandLine): Exit {
   Reflect.deleteProperty(ensureEngineState(estate, host).containers, 'ucp')
   const address = flags.get('--host-address')?.[0] ?? getOsState(estate, host).address
-  const fresh = findSwarmOfHost(estate, host) === undefined
+  const isNewSwarm = findSwarmOfHost(estate, host) === undefined
   const swarmId = findSwarmOfHost(estate, host)?.id ?? startSwarm(estate, host, address)
   const swarm = findSwarmOfHost(estate, host)?.swarm
-  if (!swarm) return exit(1, '', `${formatLogLine('fatal', 'the swarm is gone')}\n`)
+  if (!swarm) return fatalExit('the swarm is gone')
   const [repository, version] = splitImageTag(image)
   const port = Number(flags.get('--controller-port')?.[0] ?? '443')
   const podCidr = flags.get('--pod-cidr')?.[0] ?? '192.168.0.0/16'
@@ -158,7 +143,7 @@ function finishInstall(
     ? estate.hosts[host]?.files[LICENSE_PATH]?.content
     : undefined
   if (license !== undefined) storeLicense(swarm, license)
-  // Backdate existing nodes so that their UCP containers are up when the install ends.
+  // Backdate the simulated nodes' join times, so that their UCP containers are already up when the install ends.
   for (const node of Object.values(swarm.nodes))
     node.joinedMs = Math.min(node.joinedMs, estate.clockMs - INSTALL_TAKES_MS)
   for (const agent of swarm.agents) agent.sinceMs = estate.clockMs - INSTALL_TAKES_MS
@@ -169,28 +154,24 @@ function finishInstall(
     port,
     username: ucp.adminUsername,
     nodes,
-    newSwarm: fresh,
+    newSwarm: isNewSwarm,
     licensed: license !== undefined,
     instance: swarmId,
   })
   return exit(0, '', log)
 }
 
-/** Returns UCP's containers per role, with the delays after a join until each starts and becomes healthy. */
+/** Lists the containers that the simulated UCP runs on managers and workers, with their start-up delays. */
 export function listUcpAgents(repository: string, version: string, sinceMs: number): readonly TwinAgent[] {
   const container = (
     role: 'manager' | 'worker',
     name: string,
     afterMs: number,
     healthyAfterMs: number | null,
-  ): TwinAgent => ({
-    role,
-    name,
-    image: `${repository}/${getImageForContainer(name)}:${version}`,
-    afterMs,
-    healthyAfterMs,
-    sinceMs,
-  })
+  ): TwinAgent => {
+    const image = `${repository}/${getImageForContainer(name)}:${version}`
+    return { role, name, image, afterMs, healthyAfterMs, sinceMs }
+  }
   return [
     container('manager', 'ucp-proxy', 10_000, null),
     container('manager', 'ucp-kv', 20_000, 50_000),
@@ -215,21 +196,26 @@ export function sha256(text: string): string {
   return createHash('sha256').update(text).digest('hex')
 }
 
-/** Typical duration of an upgrade of a small cluster. */
+/** Typical duration of a UCP upgrade in a small cluster. */
 const UPGRADE_TAKES_MS = 240_000
 
-function simulateUpgrade(line: Line, commandAt: number, host: string, estate: Estate): Exit | PendingCommand {
+function simulateUpgrade(
+  line: CommandLine,
+  commandIndex: number,
+  host: string,
+  estate: Estate,
+): Exit | PendingCommand {
   const args = line.argv.slice(1)
-  const image = args[commandAt - 1] ?? ''
-  const state = ensureEngineState(estate, host)
-  if (state.containers['ucp']) return exit(125, '', nameConflictMessage())
+  const image = args[commandIndex - 1] ?? ''
+  const engine = ensureEngineState(estate, host)
+  if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
   const ucp = getSimulatedUcp(estate)
   if (!ucp) return fatalExit('UCP is not installed on this cluster')
   if (findNodeOfHost(estate, host)?.node.role !== 'manager')
     return fatalExit('this command must be run on a manager')
-  if (parseFlags(args.slice(commandAt + 1)).get('--id')?.[0] !== ucp.swarm)
+  const flags = parseFlags(args.slice(commandIndex + 1))
+  if (flags.get('--id')?.[0] !== ucp.swarm)
     return fatalExit('the instance id does not match the one of this cluster')
-  const flags = parseFlags(args.slice(commandAt + 1))
   const [, version] = splitImageTag(image)
   const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
   if (sha256(password) !== ucp.adminPasswordSha256)
@@ -243,16 +229,16 @@ function simulateUpgrade(line: Line, commandAt: number, host: string, estate: Es
   if (blocker !== undefined) return fatalExit(blocker)
   if (readTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
     return fatalExit('image or trust data does not exist for the upgrade images: content trust is enforced')
-  const unknown = [
+  const unknownFlag = [
     ...(minor(version) < 3 ? ['--force-recent-backup'] : []),
     ...(minor(version) < 2 ? ['--manual-worker-upgrade'] : []),
   ].find(name => flags.has(name))
-  if (unknown !== undefined) return fatalExit(`flag provided but not defined: ${unknown.slice(1)}`)
+  if (unknownFlag !== undefined) return fatalExit(`flag provided but not defined: ${unknownFlag.slice(1)}`)
   if (isImageMissingWithPullDisabled(flags, image, host, estate))
     return fatalExit(`images of ${image} are missing on this node`)
   if (minor(version) >= 3 && !flags.has('--force-recent-backup') && ucp.backedUpMs === undefined)
     return fatalExit('no recent backup of this cluster was found')
-  state.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
+  engine.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
   return {
     tookMs: UPGRADE_TAKES_MS,
     goesOn: true,
@@ -263,31 +249,35 @@ function simulateUpgrade(line: Line, commandAt: number, host: string, estate: Es
   }
 }
 
-/** Upgrades all nodes, or only the managers if `holdsWorkers` is set. Held workers get the hold label. */
+/** Upgrades the simulated UCP on all nodes. With `holdsWorkers`, workers get the upgrade-hold label instead. */
 function finishUpgrade(estate: Estate, image: string, holdsWorkers: boolean): Exit {
   const ucp = getSimulatedUcp(estate)
   const swarm = (estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm })[ucp?.swarm ?? '']
-  if (!ucp || !swarm) return exit(1, '', `${formatLogLine('fatal', 'UCP is gone')}\n`)
+  if (!ucp || !swarm) return fatalExit('UCP is gone')
   const [repository, version] = splitImageTag(image)
   ucp.version = version
   ucp.repository = repository
-  const fresh = listUcpAgents(repository.replace(/\/ucp$/, ''), version, estate.clockMs - INSTALL_TAKES_MS)
+  const upgradedAgents = listUcpAgents(
+    repository.replace(/\/ucp$/, ''),
+    version,
+    estate.clockMs - INSTALL_TAKES_MS,
+  )
   const labelled = (agent: TwinAgent, is: boolean): TwinAgent => ({
     ...agent,
     labelled: { name: UPGRADE_HOLD_LABEL, is },
   })
-  const old = swarm.agents.filter(agent => agent.role === 'worker' && agent.labelled?.is !== true)
-  // A repeated upgrade must not hold back workers that were already released.
-  const isRepeat = old.some(agent => agent.image.endsWith(`:${version}`))
-  const held = isRepeat ? swarm.agents.filter(agent => agent.labelled?.is === true) : old
+  const workerAgents = swarm.agents.filter(agent => agent.role === 'worker' && agent.labelled?.is !== true)
+  // If the same UCP upgrade runs twice, workers that already have the new version must not be held back again.
+  const isRepeat = workerAgents.some(agent => agent.image.endsWith(`:${version}`))
+  const heldAgents = isRepeat ? swarm.agents.filter(agent => agent.labelled?.is === true) : workerAgents
   if (holdsWorkers && !isRepeat)
     for (const node of Object.values(swarm.nodes))
       if (node.role === 'worker') node.labels[UPGRADE_HOLD_LABEL] = 'true'
   swarm.agents = holdsWorkers
     ? [
-        ...fresh.map(agent => (agent.role === 'worker' ? labelled(agent, false) : agent)),
-        ...held.map(agent => labelled(agent, true)),
+        ...upgradedAgents.map(agent => (agent.role === 'worker' ? labelled(agent, false) : agent)),
+        ...heldAgents.map(agent => labelled(agent, true)),
       ]
-    : [...fresh]
+    : [...upgradedAgents]
   return exit(0, '', `${formatLogLine('info', `Upgrade to ${version} complete`)}\n`)
 }

@@ -1,10 +1,10 @@
 import { compareVersions } from '../../plan/version.ts'
 import { minorVersionOf } from '../hops.ts'
 
-/** Minimum engine per UCP version [docs.mirantis.com/mke/3.8/ops/upgrades-and-migrations, mke4/3.9/release-notes]. */
+/** The oldest Docker Engine that each UCP version accepts, according to the 3.8 manual and the 3.9 release notes. */
 const MIN_ENGINE_VERSIONS: { readonly [line: string]: string } = { '3.8': '23.0.1', '3.9': '25.0.12' }
 
-/** Returns the reason why UCP would refuse the upgrade, if any. The wording is not the vendor's. */
+/** Returns the error with which the simulated UCP refuses an upgrade, if any. The real wording is not known. */
 export function findUpgradeBlocker(from: string, to: string, engine = ''): string | undefined {
   const minEngineVersion = MIN_ENGINE_VERSIONS[minorVersionOf(to)]
   if (minEngineVersion !== undefined && compareVersions(engine, minEngineVersion) < 0)
@@ -15,13 +15,12 @@ export function findUpgradeBlocker(from: string, to: string, engine = ''): strin
 }
 
 /**
- * True if the engine rejects UCP's API version. Engine 29.0 requires API 1.44, which MKE supports from 3.8.11
- * [docker/docs#23910]. Engine 29.7.2 reportedly accepts API 1.40 again.
+ * True if Docker Engine no longer supports the API version that UCP uses. Engine 29.0 requires API 1.44, which UCP
+ * supports from 3.8.11 (docker/docs#23910). Engine 29.7.2 reportedly accepts older versions again.
  */
-export function isEngineTooNewForUcp(ucp: string, engine = ''): boolean {
-  return (
-    compareVersions(engine, '29') >= 0 &&
-    compareVersions(engine, '29.7.2') < 0 &&
-    compareVersions(ucp, '3.8.11') < 0
-  )
+export function isEngineTooNewForUcp(ucpVersion: string, engineVersion = ''): boolean {
+  const engineRejectsOldApi =
+    compareVersions(engineVersion, '29') >= 0 && compareVersions(engineVersion, '29.7.2') < 0
+  const ucpUsesOldApi = compareVersions(ucpVersion, '3.8.11') < 0
+  return engineRejectsOldApi && ucpUsesOldApi
 }

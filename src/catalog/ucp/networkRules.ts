@@ -6,14 +6,11 @@ import { findFlagValue } from '../extraFlags.ts'
 import { listUcpPorts } from '../ports.ts'
 import { isIpAddress } from './address.ts'
 
-/** Docker's default address pool for overlay networks. */
-const swarmPool = '10.0.0.0/8'
-/** Ranges most likely to be in use: the first 256 overlay networks of the default pool, and DTR's network. */
-const earlyOverlays = ['10.0.0.0/16', '10.1.0.0/24']
-/** Default subnets of docker0 and docker_gwbridge. */
-const bridges = ['172.17.0.0/16', '172.18.0.0/16']
-/** Default of `--service-cluster-ip-range`. */
-const serviceRangeDefault = '10.96.0.0/16'
+const DEFAULT_SWARM_POOL = '10.0.0.0/8'
+/** Ranges that overlay networks most likely use: the start of Docker's default address pool, and DTR's network. */
+const LIKELY_OVERLAY_RANGES = ['10.0.0.0/16', '10.1.0.0/24']
+const DOCKER_BRIDGE_SUBNETS = ['172.17.0.0/16', '172.18.0.0/16']
+const DEFAULT_KUBERNETES_SERVICE_RANGE = '10.96.0.0/16'
 
 export const networkPages: readonly RulePage[] = [
   {
@@ -151,114 +148,73 @@ function checkDataPathAddress(ucp: UcpSpec): readonly Finding[] {
   ]
 }
 
-function checkPodCidr({ hosts, docker }: Topology, ucp: UcpSpec): readonly Finding[] {
-  const path = ['ucp', 'podCidr']
-  const pods = parseCidr(ucp.podCidr)
-  if (pods === undefined)
-    return [
-      createFinding(
-        'RB0705',
-        path,
-        `${ucp.podCidr} is no address range`,
-        'use four numbers from 0 to 255 with dots, then a slash and a number from 0 to 32',
-      ),
-    ]
-  if (formatCidr(pods) !== ucp.podCidr)
-    return [
-      createFinding(
-        'RB0705',
-        path,
-        `${ucp.podCidr} is an address inside a range, not a range`,
-        `write ${formatCidr(pods)}`,
-      ),
-    ]
-  const findings: Finding[] = []
-  if (findFlagValue(ucp.extraFlags, '--cloud-provider')?.value.toLowerCase() === 'azure') {
-    const outside = docker.hosts.find(name => {
-      const ip = parseIpv4(hosts[name]?.address ?? '')
-      return ip !== undefined && !rangeContains(pods, ip)
-    })
+function checkPodCidr({ hosts, docker }: Topology, { podCidr, extraFlags }: UcpSpec): readonly Finding[] {
+  const report = (code: string, message: string, help: string) =>
+    createFinding(code, ['ucp', 'podCidr'], message, help)
+  const podRange = parseCidr(podCidr)
+  if (podRange === undefined) {
+    const help = 'use four numbers from 0 to 255 with dots, then a slash and a number from 0 to 32'
+    return [report('RB0705', `${podCidr} is no address range`, help)]
+  }
+  if (formatCidr(podRange) !== podCidr) {
+    const message = `${podCidr} is an address inside a range, not a range`
+    return [report('RB0705', message, `write ${formatCidr(podRange)}`)]
+  }
+  const ipv4Hosts = docker.hosts.flatMap(name => {
+    const address = hosts[name]?.address ?? ''
+    const ip = parseIpv4(address)
+    return ip === undefined ? [] : [{ name, address, isInPodRange: rangeContains(podRange, ip) }]
+  })
+  if (findFlagValue(extraFlags, '--cloud-provider')?.value.toLowerCase() === 'azure') {
+    const outside = ipv4Hosts.find(host => !host.isInPodRange)
     if (outside === undefined) return []
-    return [
-      createFinding(
-        'RB0711',
-        path,
-        `on Azure this is the range of the hosts' subnet, and '${outside}' (${hosts[outside]?.address ?? ''}) is not in ${ucp.podCidr}`,
-        'write the range of the subnet that all nodes are in',
-      ),
-    ]
+    const message = `on Azure this is the range of the hosts' subnet, and '${outside.name}' (${outside.address}) is not in ${podCidr}`
+    return [report('RB0711', message, 'write the range of the subnet that all nodes are in')]
   }
-  for (const name of docker.hosts) {
-    const ip = parseIpv4(hosts[name]?.address ?? '')
-    if (ip === undefined || !rangeContains(pods, ip)) continue
-    findings.push(
-      createFinding(
-        'RB0701',
-        path,
-        `pods (${ucp.podCidr}) would get addresses of the hosts: '${name}' is ${hosts[name]?.address ?? ''}`,
-        'choose a range that contains no host',
-      ),
-    )
-    break
+  const findings: Finding[] = []
+  const inside = ipv4Hosts.find(host => host.isInPodRange)
+  if (inside !== undefined) {
+    const message = `pods (${podCidr}) would get addresses of the hosts: '${inside.name}' is ${inside.address}`
+    findings.push(report('RB0701', message, 'choose a range that contains no host'))
   }
-  const clashes = (range: string) => {
-    const other = parseCidr(range)
-    return other !== undefined && rangesOverlap(pods, other)
+  const overlapsPods = (cidr: string) => {
+    const range = parseCidr(cidr)
+    return range !== undefined && rangesOverlap(podRange, range)
   }
-  if (clashes(swarmPool))
-    findings.push(
-      createFinding(
-        'RB0702',
-        path,
-        `pods (${ucp.podCidr}) overlap the swarm's pool ${swarmPool}: the installation would hang`,
-        'choose a range outside that pool, such as the default 192.168.0.0/16',
-      ),
-    )
-  const services = findFlagValue(ucp.extraFlags, '--service-cluster-ip-range')?.value ?? serviceRangeDefault
-  if (clashes(services))
-    findings.push(
-      createFinding(
-        'RB0703',
-        path,
-        `pods (${ucp.podCidr}) overlap the services (${services})`,
-        'choose pod and service ranges that do not overlap',
-      ),
-    )
-  const bridge = bridges.find(clashes)
+  if (overlapsPods(DEFAULT_SWARM_POOL)) {
+    const message = `pods (${podCidr}) overlap the swarm's pool ${DEFAULT_SWARM_POOL}: the installation would hang`
+    const help = 'choose a range outside that pool, such as the default 192.168.0.0/16'
+    findings.push(report('RB0702', message, help))
+  }
+  const services =
+    findFlagValue(extraFlags, '--service-cluster-ip-range')?.value ?? DEFAULT_KUBERNETES_SERVICE_RANGE
+  if (overlapsPods(services)) {
+    const message = `pods (${podCidr}) overlap the services (${services})`
+    findings.push(report('RB0703', message, 'choose pod and service ranges that do not overlap'))
+  }
+  const bridge = DOCKER_BRIDGE_SUBNETS.find(overlapsPods)
   if (bridge !== undefined)
     findings.push(
-      createFinding(
-        'RB0704',
-        path,
-        `pods (${ucp.podCidr}) overlap the engine's bridge ${bridge}`,
-        'choose another range',
-      ),
+      report('RB0704', `pods (${podCidr}) overlap the engine's bridge ${bridge}`, 'choose another range'),
     )
   return findings
 }
 
-/** Warns about hosts whose address lies in a range used for overlay networks. */
+/** Warns about hosts whose IP address lies in a range that Docker uses for overlay networks. */
 export function checkOverlayOverlap({ hosts, docker, dtr, swarm }: Topology): readonly Finding[] {
-  const chosen = findFlagValue(dtr?.extraFlags ?? [], '--overlay-subnet')
+  const dtrSubnet = findFlagValue(dtr?.extraFlags ?? [], '--overlay-subnet')
   const ranges =
-    swarm?.defaultAddrPool ?? (chosen === undefined && !swarm ? earlyOverlays : earlyOverlays.slice(0, 1))
+    swarm?.defaultAddrPool ??
+    (dtrSubnet === undefined && !swarm ? LIKELY_OVERLAY_RANGES : LIKELY_OVERLAY_RANGES.slice(0, 1))
   return docker.hosts.flatMap(name => {
     const address = hosts[name]?.address ?? ''
     const ip = parseIpv4(address)
-    const range =
-      ip === undefined
-        ? undefined
-        : ranges.find(cidr => rangeContains(parseCidr(cidr) ?? { base: 0, bits: 32 }, ip))
-    return range === undefined
-      ? []
-      : [
-          createFinding(
-            'RB0707',
-            ['hosts', name, 'address'],
-            `'${name}' (${address}) lies in ${range}, from which overlay networks are taken`,
-            '`runbook explain RB0707` lists the possible fixes',
-          ),
-        ]
+    if (ip === undefined) return []
+    const range = ranges.find(cidr => rangeContains(parseCidr(cidr) ?? { base: 0, bits: 32 }, ip))
+    if (range === undefined) return []
+    const message = `'${name}' (${address}) lies in ${range}, from which overlay networks are taken`
+    const help = '`runbook explain RB0707` lists the possible fixes'
+    return [createFinding('RB0707', ['hosts', name, 'address'], message, help)]
   })
 }
 

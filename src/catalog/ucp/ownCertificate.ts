@@ -1,10 +1,10 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
-import type { Check, Command, HostName, Value } from '../../plan/step.ts'
+import type { Check, Command, HostName } from '../../plan/step.ts'
 import type { CertificateSpec, UcpSpec } from '../../playbook/topology.ts'
 import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
 import { REQUIRE_OPENSSL } from './scripts.ts'
 
-/** Prints the digests of the certificate files and whether the controller on port $1 serves that certificate. */
+/** Prints the digests of UCP's certificate files, and whether the controller on port $1 serves that certificate. */
 export const READ_CERTIFICATE_SCRIPT = `${REQUIRE_OPENSSL}
 folder=$(LC_ALL=C docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
@@ -15,7 +15,7 @@ there=$(openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | openss
 if [ -z "$there" ]; then echo served=none; elif [ "$there" = "$mine" ]; then echo served=yes; else echo served=no; fi
 echo end=1`
 
-/** Backs up the certificate files as `.before-$1.*`, unless already done, and deletes older backups. */
+/** Backs up UCP's certificate files under the tag $1, unless that is already done, and deletes older backups. */
 export const BACKUP_CERTIFICATE_SCRIPT = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
@@ -25,7 +25,7 @@ for name in ca.pem cert.pem key.pem; do
   [ -e ".before-$1.$name" ] || { cp -p "$name" ".new.$name" && mv -f ".new.$name" ".before-$1.$name"; } || exit
 done`
 
-/** Restores the certificate files from the backup tagged $1. */
+/** Restores UCP's certificate files from the backup tagged $1. */
 export const RESTORE_CERTIFICATE_SCRIPT = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
@@ -67,7 +67,6 @@ export function askOwnCertificate({ controllerPort }: UcpSpec, host: HostName) {
   return factQuery(ownCertificateFact, host, { port: controllerPort })
 }
 
-/** Checks that the manager stores and serves the playbook's certificate. */
 export function buildCertificateServedCheck(
   ucp: UcpSpec,
   { ca, cert }: CertificateSpec,
@@ -79,16 +78,15 @@ export function buildCertificateServedCheck(
   }
 }
 
-/** Backs up the current certificate files. `tag` identifies the replacement certificate. */
-export const buildBackupCertificateCommand = (tag: string): Command => ({
-  argv: ['sh', '-c', BACKUP_CERTIFICATE_SCRIPT, 'runbook-ucp-certificate-keep', tag],
+export const buildBackupCertificateCommand = (backupTag: string): Command => ({
+  argv: ['sh', '-c', BACKUP_CERTIFICATE_SCRIPT, 'runbook-ucp-certificate-keep', backupTag],
 })
 
-export const buildRestoreCertificateCommand = (tag: string): Command => ({
-  argv: ['sh', '-c', RESTORE_CERTIFICATE_SCRIPT, 'runbook-ucp-certificate-back', tag],
+export const buildRestoreCertificateCommand = (backupTag: string): Command => ({
+  argv: ['sh', '-c', RESTORE_CERTIFICATE_SCRIPT, 'runbook-ucp-certificate-back', backupTag],
 })
 
-/** Restarts the controller so that it reloads its certificate. The controller is down for a few seconds. */
-export const restartControllerCommand: Command & { readonly argv: readonly Value[] } = {
+/** Restarts the UCP controller so that it loads its new certificate. The controller is down for a few seconds. */
+export const restartControllerCommand: Command = {
   argv: ['docker', 'restart', '--time', '10', 'ucp-controller'],
 }

@@ -4,10 +4,10 @@ import { listContainersOnHost, isEngineUp, ensureEngineState, peekEngine } from 
 import { commandNotFound } from '../docker/model.ts'
 import { exit } from '../os/model.ts'
 import { CERTIFICATE_VOLUME } from './commands.ts'
-import { findControllerOnHost, getSimulatedUcp } from './estate.ts'
+import { findControllerOnHost, getSimulatedUcp, deleteKeysWhere } from './estate.ts'
 import { sha256 } from './modelBootstrapper.ts'
 
-/** Simulates certificate replacement. A controller serves the files that it loaded at its last start. */
+/** Simulates replacing UCP's certificate. A controller serves the files that it loaded at its last start. */
 export const ownCertificateModel: CommandModel = (line, host, estate) => {
   const [program, ...args] = line.argv
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
@@ -23,14 +23,13 @@ export const ownCertificateModel: CommandModel = (line, host, estate) => {
 
 const CERTIFICATE_FILES = ['ca.pem', 'cert.pem', 'key.pem']
 
-/** Returns a manager's certificate files. Managers that joined later have the files from the installation. */
+/** Returns a simulated manager's certificate files. Managers that joined later have those of the installation. */
 function getCertificateFiles(estate: Estate, host: string): { readonly [name: string]: string } | undefined {
   const files = peekEngine(estate, host).volumes[CERTIFICATE_VOLUME]?.files
   if (files !== undefined) return files
   return findControllerOnHost(estate, host) === undefined ? undefined : getInitialCertificateFiles(estate)
 }
 
-/** Returns the certificate files supplied at installation, or else UCP's self-generated files. */
 function getInitialCertificateFiles(estate: Estate): { readonly [name: string]: string } {
   const ucp = getSimulatedUcp(estate)
   return (
@@ -50,37 +49,38 @@ function simulateCertificateRead(estate: Estate, host: string, port: string): Ex
   const servedDigest =
     controller?.ucp.served?.[host] ?? sha256(getInitialCertificateFiles(estate)['cert.pem'] ?? '')
   const isListening = controller !== undefined && String(controller.ucp.controllerPort) === port
-  const lines = CERTIFICATE_FILES.slice(0, 2).flatMap(name =>
-    files[name] === undefined ? [] : [`${name}=${sha256(files[name])}`],
-  )
-  const served = !isListening ? 'none' : sha256(files['cert.pem'] ?? '') === servedDigest ? 'yes' : 'no'
-  return exit(
-    0,
-    [...lines, ...(files['key.pem'] ? ['key.pem=yes'] : []), `served=${served}`, 'end=1\n'].join('\n'),
-  )
+  const servesStoredFile = sha256(files['cert.pem'] ?? '') === servedDigest ? 'yes' : 'no'
+  const servedLine = `served=${isListening ? servesStoredFile : 'none'}`
+  return exit(0, [...formatCertificateDigests(files), servedLine, 'end=1\n'].join('\n'))
 }
 
-function simulateCertificateBackup(estate: Estate, host: string, tag: string): Exit {
+export function formatCertificateDigests(files: { readonly [name: string]: string }): readonly string[] {
+  const digestLines = ['ca.pem', 'cert.pem'].flatMap(name =>
+    files[name] === undefined ? [] : [`${name}=${sha256(files[name])}`],
+  )
+  return files['key.pem'] ? [...digestLines, 'key.pem=yes'] : digestLines
+}
+
+function simulateCertificateBackup(estate: Estate, host: string, backupTag: string): Exit {
   const files = getCertificateFiles(estate, host)
   if (!files) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
-  const volumes = ensureEngineState(estate, host).volumes
-  const volumeFiles = (volumes[CERTIFICATE_VOLUME] ??= { driver: 'local', options: {}, files: { ...files } })
-    .files
-  for (const name of Object.keys(volumeFiles))
-    if (name.startsWith('.before-') && !name.startsWith(`.before-${tag}.`))
-      Reflect.deleteProperty(volumeFiles, name)
+  const { volumes } = ensureEngineState(estate, host)
+  const volume = (volumes[CERTIFICATE_VOLUME] ??= { driver: 'local', options: {}, files: { ...files } })
+  const backupPrefix = `.before-${backupTag}.`
+  const isOlderBackup = (name: string) => name.startsWith('.before-') && !name.startsWith(backupPrefix)
+  deleteKeysWhere(volume.files, isOlderBackup)
   for (const name of CERTIFICATE_FILES)
-    if (volumeFiles[name] !== undefined) volumeFiles[`.before-${tag}.${name}`] ??= volumeFiles[name]
+    if (volume.files[name] !== undefined) volume.files[backupPrefix + name] ??= volume.files[name]
   return exit(0)
 }
 
-function simulateCertificateRestore(estate: Estate, host: string, tag: string): Exit {
+function simulateCertificateRestore(estate: Estate, host: string, backupTag: string): Exit {
   const volumeFiles = ensureEngineState(estate, host).volumes[CERTIFICATE_VOLUME]?.files
   for (const name of CERTIFICATE_FILES) {
-    const kept = volumeFiles?.[`.before-${tag}.${name}`]
-    if (volumeFiles === undefined || kept === undefined)
-      return exit(1, '', `what was there before ${tag} is not kept\n`)
-    volumeFiles[name] = kept
+    const backup = volumeFiles?.[`.before-${backupTag}.${name}`]
+    if (volumeFiles === undefined || backup === undefined)
+      return exit(1, '', `what was there before ${backupTag} is not kept\n`)
+    volumeFiles[name] = backup
   }
   return exit(0)
 }

@@ -21,10 +21,10 @@ import { checkHostResources } from './minimums.ts'
 import { askOwnCertificate } from './ownCertificate.ts'
 import { ucpFindingPages } from './pages.ts'
 import { getOldestUcpVersion, planUcpUpgradePath } from './plays/upgrade.ts'
-import { getContentTrustSetting, getContentTrustOffConfig } from './trust.ts'
+import { willEnforceContentTrust } from './trust.ts'
 import { checkUpgrades } from '../upgrades/findings.ts'
 
-/** Returns the facts to collect before planning, in addition to those that the steps' checks need. */
+/** Lists the queries that planning UCP needs, in addition to those in the checks of its steps. */
 export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -50,7 +50,6 @@ export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] 
   ]
 }
 
-/** Runs all preflight checks for UCP against the facts collected from the hosts. */
 export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -71,7 +70,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   ])
 }
 
-/** Code of the finding that an operator accepts to confirm that verified backups exist. */
+/** The finding that a UCP upgrade needs a backup. By accepting it, the operator confirms that one exists. */
 const BACKUP_FINDING_CODE = 'RB0830'
 
 function checkVersionChange(
@@ -82,7 +81,7 @@ function checkVersionChange(
 ): readonly Finding[] {
   const from = getOldestUcpVersion(ucp, facts)
   const path = ['ucp', 'version']
-  const newer = [...ucp.managers, ...ucp.workers].flatMap((host): readonly Finding[] => {
+  const downgrades = [...ucp.managers, ...ucp.workers].flatMap((host): readonly Finding[] => {
     const version = getUcpVersion(host, facts)
     if (version === undefined || compareVersions(version, ucp.version) <= 0) return []
     const message = `${host} runs UCP ${version}, the playbook wants ${ucp.version}`
@@ -90,7 +89,7 @@ function checkVersionChange(
     return [{ code: 'RB0841', severity: 'error', message, path, host, help }]
   })
   const route = planUcpUpgradePath(ucp, facts)
-  if (newer.length > 0 || from === undefined || route === undefined) return newer
+  if (downgrades.length > 0 || from === undefined || route === undefined) return downgrades
   if (route.kind === 'no-station')
     return [
       {
@@ -103,33 +102,27 @@ function checkVersionChange(
     ]
   if (route.kind !== 'hops' || route.versions.length === 0) return []
   const needsUcpBackup = route.versions.some(version => compareVersions(version, '3.3.0') >= 0)
-  const forced = ucp.upgrade?.forceRecentBackup === true || !needsUcpBackup
+  const ucpChecksForBackup = needsUcpBackup && ucp.upgrade?.forceRecentBackup !== true
+  const backupFinding: Finding = {
+    code: BACKUP_FINDING_CODE,
+    severity: 'error',
+    message: `UCP will be upgraded from ${[from, ...route.versions].join(' to ')}, which can only be undone by restoring a backup`,
+    path,
+    help: `back up the swarm and UCP, and verify both backups. Then accept ${BACKUP_FINDING_CODE} in the playbook, with the backups' location as the reason${ucpChecksForBackup ? '. UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup' : ''}`,
+  }
   return [
-    ...(getContentTrustSetting(ucp, primaryManager, facts) === true &&
-    getContentTrustOffConfig(ucp) === undefined
-      ? [
-          {
-            code: 'RB0832',
-            severity: 'error',
-            message:
-              'UCP cannot be upgraded while it enforces content trust, because it would reject the images of the new version',
-            path: ['ucp'],
-            help: 'turn content trust off in the playbook with ucp.config: {trust_configuration: {require_content_trust: false}}. runbook applies this setting before the upgrade',
-          } as const,
-        ]
-      : []),
-    downgradeIfBackedUp(
-      {
-        code: BACKUP_FINDING_CODE,
-        severity: 'error',
-        message: `UCP will be upgraded from ${[from, ...route.versions].join(' to ')}, which can only be undone by restoring a backup`,
-        path,
-        help: `back up the swarm and UCP, and verify both backups. Then accept ${BACKUP_FINDING_CODE} in the playbook, with the backups' location as the reason${forced ? '' : '. UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup'}`,
-      },
-      topology,
-      facts,
-    ),
+    ...checkContentTrust(ucp, primaryManager, facts),
+    downgradeIfBackedUp(backupFinding, topology, facts),
   ]
+}
+
+function checkContentTrust(ucp: UcpSpec, manager: HostName, facts: Facts): readonly Finding[] {
+  if (!willEnforceContentTrust(ucp, manager, facts)) return []
+  const message =
+    'UCP cannot be upgraded while it enforces content trust, because it would reject the images of the new version'
+  const help =
+    'turn content trust off in the playbook with ucp.config: {trust_configuration: {require_content_trust: false}}. runbook applies this setting before the upgrade'
+  return [{ code: 'RB0832', severity: 'error', message, path: ['ucp'], help }]
 }
 
 function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] {
@@ -170,13 +163,13 @@ function checkAdminLogin(topology: Topology, ucp: UcpSpec, host: HostName, facts
 }
 
 function checkInstallAddress(topology: Topology, host: HostName): readonly Finding[] {
-  const configured = topology.hosts[host]?.address ?? ''
-  if (isIpAddress(configured)) return []
+  const address = topology.hosts[host]?.address ?? ''
+  if (isIpAddress(address)) return []
   return [
     {
       code: 'RB0847',
       severity: 'error',
-      message: `the UCP installer needs an IP address for ${host}, but the playbook gives the DNS name '${configured}'`,
+      message: `the UCP installer needs an IP address for ${host}, but the playbook gives the DNS name '${address}'`,
       path: ['hosts', host, 'address'],
       host,
       help: "set the host's address to the IP address at which the other hosts reach it",

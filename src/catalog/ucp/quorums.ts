@@ -6,19 +6,19 @@ import { askContainers } from '../docker/facts.ts'
 
 /** Returns the quorums of UCP's etcd and auth store, including managers that the playbook does not name. */
 export function getUcpQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
-  const others = findUnlistedVoters(topology, facts)
+  const unlistedVoters = findUnlistedVoters(topology, facts)
   const database = (name: string, container: string): Quorum => ({
     name,
     voters: [
       ...(topology.ucp?.managers ?? []).map(host => {
-        const ask = askContainers(host, 'ucp-')
+        const query = askContainers(host, 'ucp-')
         return {
           name: host,
-          member: { ...ask, is: { [container]: {} } },
-          up: { ...ask, is: { [container]: { up: true } } },
+          member: { ...query, is: { [container]: {} } },
+          up: { ...query, is: { [container]: { up: true } } },
         }
       }),
-      ...others,
+      ...unlistedVoters,
     ],
   })
   return [database('UCP etcd', 'ucp-kv'), database('UCP auth store', 'ucp-auth-store')]

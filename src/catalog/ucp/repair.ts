@@ -4,7 +4,7 @@ import { LEAVE_STALE_SWARM_SCRIPT } from '../docker/forceNewCluster.ts'
 import { UNLOCK_FUNCTION } from '../docker/unlock.ts'
 import { CLEANUP_SCRIPT } from './scripts.ts'
 
-/** Commands that repair UCP's databases on the surviving manager, with their sources. */
+/** The vendor commands that repair UCP's databases after a loss of quorum, with their sources. */
 export const repairCommands = [
   {
     name: 'etcd health',
@@ -28,11 +28,11 @@ export const repairCommands = [
   },
 ] as const
 
-/** Patterns of known transient errors, after which the repair scripts retry. */
+/** Patterns of known transient errors, after which the scripts that repair UCP's databases try again. */
 export const retryableErrors = {
-  /** On this error the script restarts Docker once and recreates the container. */
+  /** After this error the etcd repair restarts Docker once and tries again. */
   etcd: 'OCI runtime create failed',
-  /** On these errors the script restarts the auth store container and retries. */
+  /** After these errors the repair restarts the container of UCP's auth store and tries again. */
   authStore: 'unable to connect to database cluster|connection reset by peer',
 } as const
 
@@ -94,7 +94,7 @@ done`
 export const CLEAR_MANAGER_SCRIPT = `${LEAVE_STALE_SWARM_SCRIPT}
 ${CLEANUP_SCRIPT}`
 
-/** Tries the etcdctl v2 syntax first, then v3, which is the default from etcd 3.4 (etcd-io/etcd#9600). */
+/** Checks the health of UCP's etcd with the etcdctl v2 syntax, then with v3, which is the default from etcd 3.4. */
 const ETCD_HEALTH = `at=https://127.0.0.1:2379 tls=/etc/docker/ssl
 said=$(docker exec ucp-kv etcdctl --endpoint $at --ca-file $tls/ca.pem --cert-file $tls/cert.pem --key-file $tls/key.pem cluster-health 2>&1)
 code=$?
@@ -122,35 +122,24 @@ export const etcdHealthFact: Fact = {
   },
 }
 
-/** `key` unlocks the swarm if the script has to restart Docker. */
-export function buildRebuildEtcdCommand(image: string, key: Value): Command {
+export function buildRebuildEtcdCommand(image: string, swarmUnlockKey: Value): Command {
   return {
     argv: ['sh', '-c', REBUILD_ETCD_SCRIPT, 'runbook-ucp-etcd-alone', image, retryableErrors.etcd],
-    stdin: key,
+    stdin: swarmUnlockKey,
   }
 }
 
-/** `address` is the manager's swarm address, where its auth store listens. */
-export function buildRepairAuthStoreCommand(image: string, address: Value): Command {
-  return {
-    argv: [
-      'sh',
-      '-c',
-      REPAIR_AUTH_STORE_SCRIPT,
-      'runbook-ucp-auth-alone',
-      image,
-      address,
-      '1',
-      retryableErrors.authStore,
-    ],
-  }
+export function buildRepairAuthStoreCommand(image: string, managerAddress: Value): Command {
+  const replicaCount = '1'
+  const args = [image, managerAddress, replicaCount, retryableErrors.authStore]
+  return { argv: ['sh', '-c', REPAIR_AUTH_STORE_SCRIPT, 'runbook-ucp-auth-alone', ...args] }
 }
 
 export function buildClearManagerCommand(): Command {
   return { argv: ['sh', '-c', CLEAR_MANAGER_SCRIPT, 'runbook-ucp-clear'] }
 }
 
-/** Returns a reference to the address that the host advertises in the swarm. */
+/** Returns a placeholder for the address that the host advertises in the swarm, which is read when the step runs. */
 export function buildNodeAddressRef(host: HostName): Value {
   return { fact: { fact: 'docker.swarm', host }, pick: 'nodeAddr' }
 }

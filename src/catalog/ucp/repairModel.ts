@@ -15,17 +15,20 @@ import { getSimulatedUcp } from './estate.ts'
 const ETCD_TAKES_MS = 30_000
 const AUTH_TAKES_MS = 20_000
 
-/** Simulates the scripts in `repair.ts`. Returns undefined for any other script. */
+/** Simulates the scripts that repair UCP's databases. Returns undefined for any other script. */
 export function simulateRepairScript(
   name: string,
   host: string,
   estate: Estate,
-  sweep: (estate: Estate, host: string) => Exit,
+  removeUcpLeftovers: (estate: Estate, host: string) => Exit,
 ): Exit | PendingCommand | undefined {
   if (!['runbook-ucp-etcd-alone', 'runbook-ucp-auth-alone', 'runbook-ucp-clear'].includes(name))
     return undefined
   if (!isEngineUp(estate, host)) return commandNotFound('docker')
-  if (name === 'runbook-ucp-clear') return simulateClearManager(host, estate, sweep)
+  if (name === 'runbook-ucp-clear') {
+    const leaveResult = simulateLeaveStaleSwarm(host, estate)
+    return leaveResult.stdout === '' ? removeUcpLeftovers(estate, host) : leaveResult
+  }
   const membership = findSwarmOfHost(estate, host)
   if (
     !membership ||
@@ -47,16 +50,7 @@ export function simulateRepairScript(
     : repairDatabase('auth', AUTH_TAKES_MS)
 }
 
-function simulateClearManager(
-  host: string,
-  estate: Estate,
-  removeUcpLeftovers: (estate: Estate, host: string) => Exit,
-): Exit {
-  const leaveResult = simulateLeaveStaleSwarm(host, estate)
-  return leaveResult.stdout === '' ? removeUcpLeftovers(estate, host) : leaveResult
-}
-
-/** Simulates the etcdctl health check. Errors go to stdout, as in the real script. */
+/** Simulates the health check of UCP's etcd. Errors go to stdout, as in the real script. */
 export function simulateEtcdHealth(host: string, estate: Estate): Exit {
   const membership = findSwarmOfHost(estate, host)
   const container = listContainersOnHost(estate, host)['ucp-kv']
@@ -65,13 +59,9 @@ export function simulateEtcdHealth(host: string, estate: Estate): Exit {
     return exit(1, 'Error response from daemon: Container ucp-kv is not running\n')
   const ucp = getSimulatedUcp(estate)
   const healthy = membership !== undefined && hasQuorum(estate, membership.swarm) && ucp?.stale?.etcd !== true
-  return healthy
-    ? exit(
-        0,
-        'member 8e9e05c52164694d is healthy: got healthy result from https://198.51.100.11:12379\ncluster is healthy\n',
-      )
-    : exit(
-        1,
-        'cluster may be unhealthy: failed to list members\nError:  client: etcd cluster is unavailable or misconfigured\n',
-      )
+  const healthyOutput =
+    'member 8e9e05c52164694d is healthy: got healthy result from https://198.51.100.11:12379\ncluster is healthy\n'
+  const unhealthyOutput =
+    'cluster may be unhealthy: failed to list members\nError:  client: etcd cluster is unavailable or misconfigured\n'
+  return healthy ? exit(0, healthyOutput) : exit(1, unhealthyOutput)
 }

@@ -48,23 +48,13 @@ function checkClusterSize(topology: Topology, { managers }: UcpSpec): readonly F
   const count = managers.length
   const findings = [...checkManagerCount(path, count)]
   const replicas = topology.dtr?.replicas.length ?? 0
-  if (replicas >= 3 && count < 3)
-    findings.push(
-      createFinding(
-        'RB0325',
-        path,
-        `${replicas} registry replicas, but ${count} ${count === 1 ? 'manager' : 'managers'}: the registry needs UCP to log in`,
-        'use 3 managers',
-      ),
-    )
-  if (count >= 3 && replicas > 0 && replicas < 3)
-    findings.push(
-      createFinding(
-        'RB0325',
-        ['dtr', 'replicas'],
-        `${count} managers, but ${replicas} registry ${replicas === 1 ? 'replica' : 'replicas'}`,
-        'use 3 replicas',
-      ),
-    )
+  if (replicas >= 3 && count < 3) {
+    const message = `${replicas} registry replicas, but ${count} ${count === 1 ? 'manager' : 'managers'}: the registry needs UCP to log in`
+    findings.push(createFinding('RB0325', path, message, 'use 3 managers'))
+  }
+  if (count >= 3 && replicas > 0 && replicas < 3) {
+    const message = `${count} managers, but ${replicas} registry ${replicas === 1 ? 'replica' : 'replicas'}`
+    findings.push(createFinding('RB0325', ['dtr', 'replicas'], message, 'use 3 replicas'))
+  }
   return [...findings, ...checkManagerSites(topology, path, managers)]
 }

@@ -1,31 +1,28 @@
-/**
- * POSIX shell scripts, run as `sh -c SCRIPT NAME ARGS…`. NAME identifies the script in plans and simulations. Passwords
- * and tokens are passed on stdin, never as process arguments, and are sent only to 127.0.0.1.
- */
+/** Shell scripts for UCP. Passwords and tokens are passed on stdin, never as arguments, and sent only to 127.0.0.1. */
 
 export const LOGIN_REFUSED = 'UCP refused the login of its administrator'
 
-/** Logs in with the JSON in $body and sets $token, which stays empty if UCP refuses. Exits with curl's code if curl fails. */
+/** Shell code that logs in to UCP with the credentials in $body and sets $token, which stays empty if UCP refuses. */
 const FETCH_TOKEN = `url=https://127.0.0.1:$1
 said=$(printf '%s' "$body" | curl -sSk --max-time 20 -H 'Content-Type: application/json' --data-binary @- "$url/auth/login") || exit
 token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')`
 
-/** Logs in and defines `as_admin`, a curl with the token. Exits with 22 if UCP refuses. */
+/** Shell code that logs in to UCP and defines `as_admin`, which runs curl with the session token. */
 export const LOGIN = `${FETCH_TOKEN}
 [ -n "$token" ] || { echo '${LOGIN_REFUSED}' >&2; exit 22; }
 as_admin() { printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -sSk --fail --max-time 60 --config - "$@"; }`
 
-/** Runs curl as the administrator, or prints LOGIN_REFUSED. Arguments: PORT CURL-ARGUMENTS…; stdin has the credentials. */
+/** Logs in to UCP with the credentials on stdin, then runs curl with the token. Arguments: PORT CURL-ARGUMENTS… */
 export const CURL_AS_ADMIN_SCRIPT = `body=$(cat)
 ${FETCH_TOKEN}
 [ -n "$token" ] || { echo '${LOGIN_REFUSED}'; exit 0; }
 shift
 printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -k --config - "$@"`
 
-/** Go template that finds the swarm config holding ucp.toml. UCP 3.0 has no configuration API. */
+/** Go template that finds the swarm config holding UCP's configuration, for UCP 3.0, which has no API for it. */
 const AGENT_CONFIG_TEMPLATE = `'{{range .Spec.TaskTemplate.ContainerSpec.Configs}}{{if eq "/etc/ucp/ucp.toml" .File.Name}}{{.ConfigName}}{{end}}{{end}}'`
 
-/** Reads UCP's configuration into $all. Sets $name if the configuration came from a swarm config (UCP 3.0). */
+/** Shell code that reads UCP's configuration into $all, from the API or else from the swarm config $name (UCP 3.0). */
 const READ_CONFIG = `name=
 all=$(as_admin -H 'Accept: application/toml' "$url/api/ucp/config-toml") || {
   code=$?
@@ -74,7 +71,7 @@ trap 'rm -f "$new"' EXIT
 ${LOGIN}
 as_admin -X POST -H 'Content-Type: application/json' --data-binary "@$new" "$url/api/config/license"`
 
-/** Writes stdin to file $1 in the certificate volume, creating the volume if needed. */
+/** Writes stdin to the file $1 in UCP's certificate volume, creating the volume if needed. */
 export const CERTIFICATE_PUT = `set -u; umask 077
 docker volume create ucp-controller-server-certs >/dev/null || exit
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
@@ -109,7 +106,7 @@ echo "containers=$(printf '%s' "$containers" | grep -c .)"
 echo "volumes=$(printf '%s\\n' "$volumes" | grep -c '^ucp-')"
 echo end=1`
 
-/** Prints the signed, non-secret part of the swarm's newest licence, or `none=1` [docker/licensing: storage.go]. */
+/** Prints the signed, non-secret part of the newest UCP licence in the swarm's configs, or `none=1`. */
 export const READ_LICENSE_SCRIPT = `names=$(docker config ls --format '{{.Name}}') || exit
 name=$(printf '%s\\n' "$names" | grep -E '^com\\.docker\\.license(-[0-9]+)?$' | sort -t - -k 2n | tail -n 1)
 [ -n "$name" ] || { echo none=1; echo end=1; exit 0; }
@@ -125,10 +122,7 @@ echo end=1`
 export const CONTROLLER_PORTS_SCRIPT = `docker ps --all --no-trunc --filter name=ucp-controller --format '{{.Names}}|{{.Ports}}' || exit
 echo end`
 
-/**
- * Shell code that exits if openssl is missing.
- * It also skips loading the system's CAs (30 ms), since no certificate is verified.
- */
+/** Shell code that exits if openssl is missing, and saves openssl 30 ms by not loading the system's unused CAs. */
 export const REQUIRE_OPENSSL = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
 export SSL_CERT_FILE=/dev/null`
 
@@ -139,7 +133,7 @@ printf '%s\\n' "$text" | sed -n 's/^ *Not After *: */notAfter=/p'
 printf '%s\\n' "$text" | sed -n '/Subject Alternative Name/{n;s/^ */names=/p;}'
 echo end=1`
 
-/** Polls /_ping of UCP or DTR on port $1. Exits as soon as it answers 200, or after about 5 s. */
+/** Polls the health check of UCP or DTR on port $1. Exits as soon as it succeeds, or after about 5 seconds. */
 export const AWAIT_PING_SCRIPT = `command -v curl >/dev/null || exit
 for try in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16; do
   sleep 0.3 || exit

@@ -9,11 +9,9 @@ import {
 import { engineShortcut, filterParameter, itemsOf, textAt } from '../docker/engineApi.ts'
 import { configsPath } from '../docker/shortcuts.ts'
 import { CURL_AS_ADMIN_SCRIPT, LOGIN_REFUSED } from './scripts.ts'
+import { extractSignedLicense } from './licenseEnd.ts'
 
-/**
- * Faster HTTP replacements for UCP's query scripts in scripts.ts.
- * Each prints the same output as the script that it replaces.
- */
+/** Faster HTTP replacements for UCP's query scripts. Each prints the same output as the script that it replaces. */
 
 export const proxyImageShortcut = engineShortcut(['/containers/ucp-proxy/json'], proxy => [
   textAt(proxy, 'Config.Image'),
@@ -41,14 +39,14 @@ export const countLeftoversShortcut = engineShortcut(
 export const licenseShortcut = engineShortcut([configsPath('com.docker.license')], configs => {
   const newest = itemsOf(configs)
     .flatMap(config => {
-      const found = /^com\.docker\.license(?:-(\d+))?$/.exec(textAt(config, 'Spec.Name'))
-      return found ? [{ config, version: Number(found[1] ?? -1) }] : []
+      const match = /^com\.docker\.license(?:-(\d+))?$/.exec(textAt(config, 'Spec.Name'))
+      return match ? [{ config, version: Number(match[1] ?? -1) }] : []
     })
     .sort((a, b) => a.version - b.version)
     .at(-1)
   if (newest === undefined) return ['none=1', 'end=1']
   const text = Buffer.from(textAt(newest.config, 'Spec.Data'), 'base64').toString().replaceAll('\n', '')
-  const signed = text.startsWith('eyJ') ? text : /"authorization": *"([^"]*)"/.exec(text)?.[1]
+  const signed = extractSignedLicense(text)
   return [...(signed === undefined ? [] : [`signed=${signed}`]), 'end=1']
 })
 
@@ -60,23 +58,23 @@ export function configSectionShortcut(port: string, section: string): Shortcut {
     onlyIfShared: true,
     toExit: ([response]) =>
       response?.status === 200
-        ? { code: 0, stdout: printSection(response.body, section), stderr: '' }
+        ? { code: 0, stdout: extractSectionAndPodCidr(response.body, section), stderr: '' }
         : undefined,
-    // If the login was refused, report that for all sections. Retrying the login per section could lock the account.
+    // If UCP refused the login, report that for all sections: one failed login per section could lock the account.
     toExitWithoutResponses: stdout =>
       stdout === `${LOGIN_REFUSED}\n` ? { code: 22, stdout: '', stderr: stdout } : undefined,
   }
 }
 
-function printSection(toml: string, section: string): string {
+function extractSectionAndPodCidr(toml: string, section: string): string {
   const lines: string[] = []
   let isInSection = false
-  let podRange: string | undefined
+  let podCidrComment: string | undefined
   for (const line of toml.split('\n')) {
-    const packed = line.replaceAll(/[ \t\r]/g, '')
-    if (packed.startsWith('pod_cidr=')) podRange = `# ${packed}`
-    if (packed.startsWith('[')) isInSection = packed === `[${section}]`
+    const withoutSpaces = line.replaceAll(/[ \t\r]/g, '')
+    if (withoutSpaces.startsWith('pod_cidr=')) podCidrComment = `# ${withoutSpaces}`
+    if (withoutSpaces.startsWith('[')) isInSection = withoutSpaces === `[${section}]`
     else if (isInSection) lines.push(line)
   }
-  return `${[...lines, ...(podRange === undefined ? [] : [podRange]), '# end'].join('\n')}\n`
+  return `${[...lines, ...(podCidrComment === undefined ? [] : [podCidrComment]), '# end'].join('\n')}\n`
 }

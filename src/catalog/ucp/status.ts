@@ -24,8 +24,8 @@ function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): Stat
   const node = lookUpAnswer(askUcpNode(host), facts)
   const ping = lookUpAnswer(askUcpPing(ucp, host), facts)
   if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }
-  const halted = getSwarmOutage(facts, host)
-  if (halted) return { item, host, state: 'degraded', detail: swarmOutageLabels[halted] }
+  const swarmOutage = getSwarmOutage(facts, host)
+  if (swarmOutage) return { item, host, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
   if (node === null) return { item, host, state: 'absent', detail: 'UCP is not installed' }
   const { version } = node
   if (ping === undefined)
@@ -70,7 +70,6 @@ function buildLicenseStatusRow(primaryManager: HostName, facts: Facts): StatusRo
     : { item, state: 'ok', detail: 'stored in the swarm; when it ends could not be told' }
 }
 
-/** Returns a status row with the expiry of a manager's web certificate, or no row if the expiry is unknown. */
 function buildCertificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
   const certificate = lookUpAnswer(askWebCertificate(ucp, host), facts)
   if (!certificate) return []

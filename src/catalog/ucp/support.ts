@@ -1,6 +1,6 @@
 import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 
-/** Release lines of UCP (later MKE), oldest first. */
+/** Minor versions of UCP (later MKE) with their end-of-support dates, oldest first. */
 export const ucpReleaseLines: readonly SupportLine[] = [
   { line: '3.0' },
   { line: '3.1', ends: '2020-11-06', source: DOCKER_LIFECYCLE },

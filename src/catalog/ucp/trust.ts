@@ -3,12 +3,12 @@ import type { Check, HostName } from '../../plan/step.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import { askUcpConfig } from './facts.ts'
 
-const SECTION = 'trust_configuration'
-const KEY = 'require_content_trust'
+const TRUST_SECTION = 'trust_configuration'
+const REQUIRE_TRUST_KEY = 'require_content_trust'
 
 /** Returns UCP's `require_content_trust` setting; undefined if unknown or unset (the default is off). */
 export function getContentTrustSetting(ucp: UcpSpec, manager: HostName, facts: Facts): boolean | undefined {
-  const value = lookUpAnswer(askUcpConfig(ucp, manager, SECTION), facts)?.settings?.[KEY]
+  const value = lookUpAnswer(askUcpConfig(ucp, manager, TRUST_SECTION), facts)?.settings?.[REQUIRE_TRUST_KEY]
   return typeof value === 'boolean' ? value : undefined
 }
 
@@ -16,12 +16,18 @@ export function getContentTrustSetting(ucp: UcpSpec, manager: HostName, facts: F
 export function buildContentTrustOffCheck(ucp: UcpSpec, manager: HostName, facts: Facts): Check {
   const isSet = getContentTrustSetting(ucp, manager, facts) !== undefined
   return {
-    ...askUcpConfig(ucp, manager, SECTION),
-    is: isSet ? { login: 'ok', settings: { [KEY]: false } } : { login: 'ok' },
+    ...askUcpConfig(ucp, manager, TRUST_SECTION),
+    is: isSet ? { login: 'ok', settings: { [REQUIRE_TRUST_KEY]: false } } : { login: 'ok' },
   }
 }
 
-/** Returns the configuration that disables content trust, if the playbook disables it. */
+/** Returns the UCP setting that turns content trust off, if the playbook contains it. */
 export function getContentTrustOffConfig({ config }: UcpSpec): NonNullable<UcpSpec['config']> | undefined {
-  return config?.[SECTION]?.[KEY] === false ? { [SECTION]: { [KEY]: false } } : undefined
+  return config?.[TRUST_SECTION]?.[REQUIRE_TRUST_KEY] === false
+    ? { [TRUST_SECTION]: { [REQUIRE_TRUST_KEY]: false } }
+    : undefined
+}
+
+export function willEnforceContentTrust(ucp: UcpSpec, manager: HostName, facts: Facts): boolean {
+  return getContentTrustSetting(ucp, manager, facts) === true && getContentTrustOffConfig(ucp) === undefined
 }

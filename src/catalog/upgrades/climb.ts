@@ -1,7 +1,8 @@
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
-import type { Json } from '../../plan/step.ts'
+import type { Json, FactRef } from '../../plan/step.ts'
 import { compareVersions, coversVersion } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { isObject } from '../../plan/check.ts'
 import { askEngine } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
 import { dtrUpgradePath } from '../dtr/upgradePath.ts'
@@ -19,10 +20,9 @@ import {
 } from './order.ts'
 import type { VersionCombination } from './rules.ts'
 
-/** An upgrade that alternates between engine, UCP and DTR to keep their versions compatible at every stage. */
+/** An upgrade that alternates between Docker Engine, UCP and DTR to keep their versions compatible throughout. */
 export interface InterleavedUpgrade {
   readonly moves: readonly ComponentUpgrade[]
-  /** The facts expected after the upgrade. */
   readonly facts: Facts
 }
 
@@ -35,12 +35,12 @@ export function planInterleavedUpgrade(topology: Topology, facts: Facts): Interl
   }
 }
 
-/** Returns the order of upgrades to the playbook's versions; undefined if UCP is not running or no path exists. */
+/** Returns the order in which to upgrade Docker Engine, UCP and DTR; undefined without UCP or an upgrade path. */
 export function findUpgradeOrder(topology: Topology, facts: Facts): UpgradeOrder | undefined {
   const { ucp, docker } = topology
   const nodes = [...(ucp?.managers ?? []), ...(ucp?.workers ?? [])]
-  const running = nodes.flatMap(host => getUcpVersion(host, facts) ?? []).sort(compareVersions)
-  const [from] = running
+  const ucpVersions = nodes.flatMap(host => getUcpVersion(host, facts) ?? []).sort(compareVersions)
+  const [from] = ucpVersions
   if (!ucp || from === undefined) return undefined
   const dtrTopology = asDtrTopology(topology)
   const registry = dtrTopology && observeMembership(dtrTopology, facts)
@@ -49,27 +49,27 @@ export function findUpgradeOrder(topology: Topology, facts: Facts): UpgradeOrder
     .map(stripBuildSuffix)
     .sort(compareVersions)
   const [engine] = engines
-  const ucpWay = findUcpUpgradePath(from, ucp.version, running.at(-1))
-  const dtrWay =
+  const ucpPath = findUcpUpgradePath(from, ucp.version, ucpVersions.at(-1))
+  const dtrPath =
     dtrTopology && registry?.version !== undefined
       ? dtrUpgradePath(registry.version, dtrTopology.dtr.version, registry.newest)
       : ({ kind: 'hops', versions: [] } as const)
-  if (engine === undefined || ucpWay.kind !== 'hops' || dtrWay.kind !== 'hops') return undefined
+  if (engine === undefined || ucpPath.kind !== 'hops' || dtrPath.kind !== 'hops') return undefined
   const current: VersionCombination = {
     engine,
     ucp: from,
     ...(registry?.version !== undefined && { dtr: registry.version }),
   }
   const upgradesEngine = docker.install !== undefined && findOutdatedEngineHosts(topology, facts).length > 0
-  const through = (docker.through ?? []).map(stopover => stopover.version)
-  const ways: RemainingVersions = {
+  const intermediateEngines = (docker.through ?? []).map(stopover => stopover.version)
+  const remaining: RemainingVersions = {
     engine: upgradesEngine
-      ? [...through.filter(version => compareVersions(version, engine) > 0), docker.version]
+      ? [...intermediateEngines.filter(version => compareVersions(version, engine) > 0), docker.version]
       : [],
-    ucp: ucpWay.versions,
-    dtr: dtrWay.versions,
+    ucp: ucpPath.versions,
+    dtr: dtrPath.versions,
   }
-  return searchUpgradeOrder(current, ways)
+  return searchUpgradeOrder(current, remaining)
 }
 
 /** Strips the build suffix, such as '+dfsg1' in '20.10.24+dfsg1'. */
@@ -77,16 +77,12 @@ function stripBuildSuffix(version: string): string {
   return version.replace(/[+~-].*$/, '')
 }
 
-/** Returns the facts with the versions that are expected after one upgrade. */
+/** Returns the hosts' facts as they are expected to be after Docker Engine, UCP or DTR has been upgraded. */
 export function predictFactsAfter(topology: Topology, facts: Facts, { part, to }: ComponentUpgrade): Facts {
   const predicted = new Map<string, Json>(facts)
-  const updateFact = (
-    question: Parameters<typeof factKey>[0],
-    make: (answer: { readonly [key: string]: Json }) => Json,
-  ) => {
-    const answer = facts.get(factKey(question))
-    if (answer !== null && typeof answer === 'object' && !Array.isArray(answer))
-      predicted.set(factKey(question), make(answer as { readonly [key: string]: Json }))
+  const updateFact = (query: FactRef, update: (answer: { readonly [key: string]: Json }) => Json) => {
+    const answer = facts.get(factKey(query))
+    if (isObject(answer)) predicted.set(factKey(query), update(answer))
   }
   if (part === 'engine')
     for (const host of topology.docker.hosts)
@@ -104,10 +100,7 @@ export function predictFactsAfter(topology: Topology, facts: Facts, { part, to }
         Object.fromEntries(
           Object.entries(replicas).map(([id, replica]) => [
             id,
-            typeof replica === 'object' &&
-            replica !== null &&
-            'version' in replica &&
-            replica['version'] !== ''
+            isObject(replica) && 'version' in replica && replica['version'] !== ''
               ? { ...replica, version: to }
               : replica,
           ]),

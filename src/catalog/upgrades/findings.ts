@@ -9,7 +9,7 @@ import { askUcpPing, getUcpVersion } from '../ucp/facts.ts'
 import { planInterleavedUpgrade, findUpgradeOrder } from './climb.ts'
 import { formatCompatibilityRule } from './rules.ts'
 
-/** Help pages for upgrades that alternate between engine, UCP and DTR. */
+/** `runbook explain` pages for upgrades that alternate between Docker Engine, UCP and DTR. */
 export const upgradeOrderPages: readonly RulePage[] = [
   {
     code: 'RB0815',
@@ -64,17 +64,17 @@ function warnOfSimultaneousWorkerRestarts({ ucp }: Topology, facts: Facts): read
   ]
 }
 
-/** Reports obstacles to an interleaved upgrade; none if each product can be upgraded in one go. */
+/** Reports what blocks an upgrade that must alternate between Docker Engine, UCP and DTR. */
 function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[] {
   const order = findUpgradeOrder(topology, facts)
   if (order?.kind === 'blocked') {
     const { engine, ucp, dtr } = order.at
-    const at = [`Docker Engine ${engine}`, `UCP ${ucp}`, ...(dtr === undefined ? [] : [`DTR ${dtr}`])]
+    const versions = [`Docker Engine ${engine}`, `UCP ${ucp}`, ...(dtr === undefined ? [] : [`DTR ${dtr}`])]
     return [
       {
         code: 'RB0815',
         severity: 'error',
-        message: `the upgrade cannot continue past the versions ${at.join(', ')}, because every next step would break a compatibility rule: ${order.by.map(formatCompatibilityRule).join('; ')}`,
+        message: `the upgrade cannot continue past the versions ${versions.join(', ')}, because every next step would break a compatibility rule: ${order.by.map(formatCompatibilityRule).join('; ')}`,
         path: ['ucp', 'version'],
         help: order.by.some(({ from, wants }) => [from[0], wants[0]].includes('engine'))
           ? 'add an intermediate Docker Engine version that is compatible with both the old and the new products: docker.upgrade: {through: [{version: …, packages: […]}]}'
@@ -95,7 +95,7 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
   ]
 }
 
-/** Lists unhealthy members. Products with mixed versions are ignored, because the next upgrade repairs them. */
+/** Lists unhealthy UCP nodes and DTR replicas, except in a product whose unfinished upgrade explains the failure. */
 function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -105,22 +105,22 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
       lookUpAnswer(askEngine(topology, host), facts)?.running === false ||
       getSwarmOutage(facts, host) !== undefined,
   )
-  const isMixed = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
+  const hasMixedUcpVersions = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
   const unhealthyManagers = ucp.managers.filter(
     host => installed.includes(host) && lookUpAnswer(askUcpPing(ucp, host), facts)?.healthy === false,
   )
   const dtrTopology = asDtrTopology(topology)
-  const census = dtrTopology && observeMembership(dtrTopology, facts)
+  const dtrMembership = dtrTopology && observeMembership(dtrTopology, facts)
   return [
     ...stopped.map(host => `the engine of ${host} takes no part`),
-    ...(isMixed
+    ...(hasMixedUcpVersions
       ? []
       : unhealthyManagers
           .filter(host => !stopped.includes(host))
           .map(host => `UCP on ${host} is not healthy`)),
-    ...(census === undefined || census.hasMixedVersions
+    ...(dtrMembership === undefined || dtrMembership.hasMixedVersions
       ? []
-      : census.members
+      : dtrMembership.members
           .filter(member => member.state !== 'healthy')
           .map(member => `replica ${member.id} is ${member.state}`)),
   ]

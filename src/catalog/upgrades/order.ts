@@ -5,36 +5,42 @@ import {
   type VersionCombination,
 } from './rules.ts'
 
-/** The upgrade of one component to its next version. */
+/** The upgrade of one component (Docker Engine, UCP or DTR) to its next version. */
 export interface ComponentUpgrade {
   readonly part: UpgradeComponent
   readonly from: string
   readonly to: string
 }
 
-/** The remaining versions of each component, including the target. Intermediate engine versions may be skipped. */
+/** The versions that Docker Engine, UCP and DTR still have to pass through, including the target. */
 export type RemainingVersions = { readonly [part in UpgradeComponent]: readonly string[] }
 
 export type UpgradeOrder =
   | { readonly kind: 'moves'; readonly moves: readonly ComponentUpgrade[] }
-  /** Every possible next upgrade breaks a compatibility rule. */
+  /** The upgrade is stuck at these versions, because every possible next step breaks a compatibility rule. */
   | { readonly kind: 'blocked'; readonly at: VersionCombination; readonly by: readonly CompatibilityRule[] }
 
 /** The upgrade order in the vendor's manual, preferred whenever the rules allow it. */
 const PREFERRED_ORDER: readonly UpgradeComponent[] = ['engine', 'ucp', 'dtr']
 
 /**
- * Finds an order that keeps all versions compatible, with the fewest engine upgrades. Ignores rules that the current or
- * target versions already break; playbook validation reports the latter.
+ * Finds an upgrade order that keeps Docker Engine, UCP and DTR compatible, with the fewest engine upgrades. Rules that
+ * the current or the target versions already break are ignored.
  */
-export function searchUpgradeOrder(now: VersionCombination, ways: RemainingVersions): UpgradeOrder {
-  const wanted = {
-    ...now,
-    ...Object.fromEntries(PREFERRED_ORDER.flatMap(component => toTargetVersionEntries(component, ways))),
+export function searchUpgradeOrder(
+  current: VersionCombination,
+  remainingVersions: RemainingVersions,
+): UpgradeOrder {
+  const upgraded = PREFERRED_ORDER.filter(component => remainingVersions[component].length > 0)
+  const target = {
+    ...current,
+    ...Object.fromEntries(
+      upgraded.map(component => [component, remainingVersions[component].at(-1)] as const),
+    ),
   }
   const tolerated = new Set([
-    ...findViolatedCompatibilityRules(now),
-    ...findViolatedCompatibilityRules(wanted),
+    ...findViolatedCompatibilityRules(current),
+    ...findViolatedCompatibilityRules(target),
   ])
   const cache = new Map<string, SearchResult>()
   let furthest:
@@ -43,8 +49,8 @@ export function searchUpgradeOrder(now: VersionCombination, ways: RemainingVersi
 
   const search = (at: VersionCombination, left: RemainingVersions): SearchResult => {
     const key = PREFERRED_ORDER.map(component => left[component].length).join()
-    const known = cache.get(key)
-    if (known) return known
+    const cached = cache.get(key)
+    if (cached) return cached
     const remainingCount = PREFERRED_ORDER.reduce((sum, component) => sum + left[component].length, 0)
     let best: SearchResult = remainingCount === 0 ? { moves: [], engines: 0 } : NO_SOLUTION
     const by: CompatibilityRule[] = []
@@ -68,32 +74,21 @@ export function searchUpgradeOrder(now: VersionCombination, ways: RemainingVersi
     return best
   }
 
-  const found = search(now, ways)
-  if (found !== NO_SOLUTION) return { kind: 'moves', moves: found.moves }
-  return { kind: 'blocked', at: furthest?.at ?? now, by: furthest?.by ?? [] }
+  const result = search(current, remainingVersions)
+  if (result !== NO_SOLUTION) return { kind: 'moves', moves: result.moves }
+  return { kind: 'blocked', at: furthest?.at ?? current, by: furthest?.by ?? [] }
 }
 
 interface SearchResult {
   readonly moves: readonly ComponentUpgrade[]
-  /** Number of engine upgrades, each of which restarts all engines. */
+  /** Number of Docker Engine upgrades, which the search minimizes because each one restarts every host's engine. */
   readonly engines: number
 }
 
 const NO_SOLUTION: SearchResult = { moves: [], engines: Infinity }
 
-function toTargetVersionEntries(
-  component: UpgradeComponent,
-  remainingVersions: RemainingVersions,
-): readonly (readonly [UpgradeComponent, string])[] {
-  const version = remainingVersions[component].at(-1)
-  return version === undefined ? [] : [[component, version]]
-}
-
-/** True if the order is simply all engine upgrades, then UCP, then DTR. */
-export function followsPreferredUpgradeOrder(moves: readonly ComponentUpgrade[]): boolean {
-  return moves.every(
-    (move, i) =>
-      i === 0 ||
-      PREFERRED_ORDER.indexOf(move.part) >= PREFERRED_ORDER.indexOf(moves[i - 1]?.part ?? 'engine'),
-  )
+/** True if all Docker Engine upgrades come first, then those of UCP, then those of DTR. */
+export function followsPreferredUpgradeOrder(upgrades: readonly ComponentUpgrade[]): boolean {
+  const ranks = upgrades.map(({ part: component }) => PREFERRED_ORDER.indexOf(component))
+  return ranks.every((rank, i) => rank >= (ranks[i - 1] ?? rank))
 }

@@ -1,8 +1,9 @@
 import { parseVersionNumbers } from '../../plan/version.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 
 export type UpgradeComponent = 'engine' | 'ucp' | 'dtr'
 
-/** The versions that run together at one time. A partial version such as '25.0' means any 25.0.x. */
+/** Versions of Docker Engine, UCP and DTR that run together. A partial version such as '25.0' means any 25.0.x. */
 export interface VersionCombination {
   readonly engine: string
   readonly ucp: string
@@ -26,9 +27,8 @@ const MSR_29 = 'https://docs.mirantis.com/msr/2.9/ops/upgrade.html'
 const MSR_210 = 'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibility-matrix/'
 
 /**
- * Minimum versions that engine, UCP and DTR require of each other.
- * Where the vendor names none, the previous release is assumed.
- * That follows from the upgrade order (engine, UCP, DTR): each must work with the old version of the next.
+ * The minimum versions that Docker Engine, UCP and DTR require of each other. Where the vendor names none, the previous
+ * release is assumed, because the vendor's own upgrade order runs that combination.
  */
 export const compatibilityRules: readonly CompatibilityRule[] = [
   { from: ['ucp', '3.0'], wants: ['engine', '17.06.2'], source: DOCKER_LEAST },
@@ -52,33 +52,27 @@ export const compatibilityRules: readonly CompatibilityRule[] = [
   { from: ['dtr', '2.10'], wants: ['engine', '23'], source: MSR_210 },
 ]
 
-/** Returns the compatibility rules that a combination of versions violates. */
 export function findViolatedCompatibilityRules(versions: VersionCombination): readonly CompatibilityRule[] {
-  return compatibilityRules.filter(({ from: [component, since], wants: [other, minimum] }) => {
-    const [componentVersion, otherVersion] = [versions[component], versions[other]]
-    return (
-      componentVersion !== undefined &&
-      otherVersion !== undefined &&
-      !isOlderThan(componentVersion, since) &&
-      isOlderThan(otherVersion, minimum)
-    )
+  return compatibilityRules.filter(({ from: [component, sinceVersion], wants: [dependency, minVersion] }) => {
+    const [componentVersion, dependencyVersion] = [versions[component], versions[dependency]]
+    if (componentVersion === undefined || dependencyVersion === undefined) return false
+    const ruleApplies = !isOlderThan(componentVersion, sinceVersion)
+    return ruleApplies && isOlderThan(dependencyVersion, minVersion)
   })
 }
 
-/** Compares only the components that both versions have: '25.0' is not below '25.0.12', but '25.0.3' is. */
+/** Compares only the numbers that both versions have: '25.0' is not older than '25.0.12', but '25.0.3' is. */
 function isOlderThan(version: string, minimum: string): boolean {
-  const [actual, wanted] = [parseVersionCached(version), parseVersionCached(minimum)]
-  const firstDifference = actual.findIndex((component, at) => component !== (wanted[at] ?? component))
-  return firstDifference >= 0 && (actual[firstDifference] ?? 0) < (wanted[firstDifference] ?? 0)
+  const [actual, required] = [parseVersionCached(version), parseVersionCached(minimum)]
+  const firstDifference = actual.findIndex((number, i) => number !== (required[i] ?? number))
+  return firstDifference >= 0 && (actual[firstDifference] ?? 0) < (required[firstDifference] ?? 0)
 }
 
 /** Cache of parsed versions; the search for an upgrade order compares the same versions many times. */
 const parsedVersions = new Map<string, readonly number[]>()
 
 function parseVersionCached(version: string): readonly number[] {
-  const found = parsedVersions.get(version) ?? parseVersionNumbers(version)
-  parsedVersions.set(version, found)
-  return found
+  return getOrCompute(parsedVersions, version, () => parseVersionNumbers(version))
 }
 
 const componentNames: { readonly [part in UpgradeComponent]: string } = {
@@ -88,9 +82,8 @@ const componentNames: { readonly [part in UpgradeComponent]: string } = {
 }
 
 /** Formats a rule, such as 'UCP 3.9 wants Docker Engine 25.0.12 or later'. */
-export function formatCompatibilityRule({
-  from: [component, since],
-  wants: [other, minimum],
-}: CompatibilityRule): string {
-  return `${componentNames[component]} ${since} wants ${componentNames[other]} ${minimum} or later`
+export function formatCompatibilityRule(rule: CompatibilityRule): string {
+  const [component, sinceVersion] = rule.from
+  const [dependency, minVersion] = rule.wants
+  return `${componentNames[component]} ${sinceVersion} wants ${componentNames[dependency]} ${minVersion} or later`
 }

@@ -15,10 +15,11 @@ import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { ucpSpecAtVersion } from '../ucp/hops.ts'
 import { buildDisableContentTrustSteps } from '../ucp/plays/settings.ts'
 import { buildUpgradeUcpSteps } from '../ucp/plays/upgrade.ts'
+import type { SurroundingHops } from '../hops.ts'
 import { predictFactsAfter, type InterleavedUpgrade } from './climb.ts'
 import type { ComponentUpgrade } from './order.ts'
 
-/** Builds the steps of an interleaved upgrade. Each stage is planned from the facts expected at its start. */
+/** Builds the steps of an upgrade that alternates between Docker Engine, UCP and DTR. */
 export function buildInterleavedUpgradeSteps(
   topology: Topology,
   { moves }: InterleavedUpgrade,
@@ -37,16 +38,22 @@ export function buildInterleavedUpgradeSteps(
     )
   let facts = initialFacts
   moves.forEach((move, i) => {
-    const beside = {
+    const otherHops = {
       before: moves.slice(0, i).filter(other => other.part === move.part).length,
       after: moves.slice(i + 1).filter(other => other.part === move.part).length,
     }
     if (move.part === 'engine') {
-      for (const step of buildUpgradeEngineSteps(topology, facts, move, needs())) steps.push(step)
+      steps.push(...buildUpgradeEngineSteps(topology, facts, move, needs()))
     } else {
       steps.push(...buildBackupBeforeUpgradeSteps(topology, facts, moves.slice(0, i), move, needs()))
       steps.push(
-        ...(move.part === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(topology, facts, move, needs(), beside),
+        ...(move.part === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(
+          topology,
+          facts,
+          move,
+          needs(),
+          otherHops,
+        ),
       )
     }
     facts = predictFactsAfter(topology, facts, move)
@@ -55,25 +62,20 @@ export function buildInterleavedUpgradeSteps(
   return steps.map(step => ({ ...step, section: 'Upgrade in turns' }))
 }
 
-/** Upgrades the engines one host at a time, skipping hosts whose swarm membership is halted. */
+/** Upgrades Docker Engine one host at a time, skipping hosts whose swarm is locked, pending or in error. */
 function buildUpgradeEngineSteps(
   topology: Topology,
   facts: Facts,
   { to }: ComponentUpgrade,
   after: readonly StepId[],
 ): readonly Step[] {
-  const stop = topology.docker.through?.find(stopover => stopover.version === to)
+  const { version: finalVersion, through } = topology.docker
+  const intermediate = to === finalVersion ? undefined : through?.find(({ version }) => version === to)
   let needs = after
   return findOutdatedEngineHosts(topology, facts)
     .filter(host => getSwarmOutage(facts, host) === undefined)
     .flatMap(host => {
-      const step = buildUpgradeEngineStep(
-        topology,
-        facts,
-        host,
-        needs,
-        to === topology.docker.version ? undefined : stop,
-      )
+      const step = buildUpgradeEngineStep(topology, facts, host, needs, intermediate)
       if (step) needs = [step.id]
       return step ?? []
     })
@@ -84,28 +86,35 @@ type UpgradeStage = (
   facts: Facts,
   move: ComponentUpgrade,
   needs: readonly StepId[],
-  beside: { readonly before: number; readonly after: number },
+  otherHops: SurroundingHops,
 ) => readonly Step[]
 
-const upgradeUcpStage: UpgradeStage = (topology, facts, { to }, needs, beside) => {
+const upgradeUcpStage: UpgradeStage = (topology, facts, { to }, needs, otherHops) => {
   if (!topology.ucp) return []
   const ucp = ucpSpecAtVersion(topology.ucp, to)
-  return buildUpgradeUcpSteps({ ...topology, ucp }, ucp, facts, pickPrimaryManager(ucp, facts), needs, beside)
+  return buildUpgradeUcpSteps(
+    { ...topology, ucp },
+    ucp,
+    facts,
+    pickPrimaryManager(ucp, facts),
+    needs,
+    otherHops,
+  )
 }
 
-const upgradeDtrStage: UpgradeStage = (topology, facts, { to }, needs, beside) => {
+const upgradeDtrStage: UpgradeStage = (topology, facts, { to }, needs, otherHops) => {
   const dtrTopology = topology.dtr && asDtrTopology({ ...topology, dtr: withDtrVersion(topology.dtr, to) })
   if (!dtrTopology) return []
-  const making = createDtrContext(dtrTopology, facts)
-  const present = new Set(making.changes.membership.members.map(member => member.id))
-  return planDtrUpgrade(making, needs, present, beside)
+  const context = createDtrContext(dtrTopology, facts)
+  const memberIds = new Set(context.changes.membership.members.map(member => member.id))
+  return planDtrUpgrade(context, needs, memberIds, otherHops)
 }
 
-/** Backs up everything but images before each upgrade, because a backup only restores into its own version. */
+/** Backs up everything but images before each UCP or DTR upgrade, since a backup only restores into its own version. */
 function buildBackupBeforeUpgradeSteps(
   topology: Topology,
   facts: Facts,
-  done: readonly ComponentUpgrade[],
+  earlierUpgrades: readonly ComponentUpgrade[],
   { part, to }: ComponentUpgrade,
   needs: readonly StepId[],
 ): readonly Step[] {
@@ -118,9 +127,11 @@ function buildBackupBeforeUpgradeSteps(
           where: 'in the storage of the registry, which an upgrade leaves as it is',
         } as const)
       : spec.images
-  const known = ucp.managers.flatMap(host => lookUpAnswer(factQuery(backupNamesFact, host), facts) ?? [])
+  const existingBackupNames = ucp.managers.flatMap(
+    host => lookUpAnswer(factQuery(backupNamesFact, host), facts) ?? [],
+  )
   const cluster = getSwarmField(facts, pickPrimaryManager(ucp, facts), 'clusterId') ?? ''
-  const tag = digest([cluster, ...new Set(known)].sort()).slice(-8)
+  const tag = digest([cluster, ...new Set(existingBackupNames)].sort()).slice(-8)
   const name = `before-${part}-${to}-${tag}`
   const context = createBackupContext(
     { ...topology, backup: { ...spec, ...(images && { images }) } },
@@ -128,7 +139,7 @@ function buildBackupBeforeUpgradeSteps(
     name,
   )
   if (!context) return []
-  const engineWasUpgraded = done.some(move => move.part === 'engine')
+  const engineWasUpgraded = earlierUpgrades.some(move => move.part === 'engine')
   const versions = { ...context.set.versions, ...(engineWasUpgraded && { engine: '' }) }
   const set: BackupContext['set'] = { ...context.set, versions }
   const steps = buildBackupSteps({ ...context, set }, { playbook }, needs)

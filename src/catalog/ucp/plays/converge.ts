@@ -15,7 +15,11 @@ import {
 } from '../../swarm/plays/join.ts'
 import { markIfAlreadyMember } from '../../swarm/returning.ts'
 import { buildReplaceCertificateSteps, isUcpInstalled } from './recertify.ts'
-import { buildSetUcpConfigSteps, addCertificateNameSteps, buildDisableContentTrustSteps } from './settings.ts'
+import {
+  buildSetUcpConfigSteps,
+  buildAddCertificateNamesSteps,
+  buildDisableContentTrustSteps,
+} from './settings.ts'
 import { planInterleavedUpgrade } from '../../upgrades/climb.ts'
 import { buildUpgradeUcpSteps, planUcpUpgradePath } from './upgrade.ts'
 import {
@@ -26,15 +30,16 @@ import {
   getRenewedLicenseExpiry,
   buildAdminSchedulingCheck,
   buildUcpWorkerChecks,
+  buildUcpHealthyCheck,
 } from '../cluster.ts'
 import {
   runInstallerOp,
   askBootstrapper,
-  buildWriteCertificateCommand,
   buildSetConfigCommand,
   buildInstallCommand,
   LICENSE_PATH,
   buildUploadLicenseCommand,
+  buildWriteCertificateOps,
 } from '../commands.ts'
 import { askLicense, askUcpNode } from '../facts.ts'
 
@@ -42,108 +47,92 @@ const MANAGERS = 'UCP managers'
 const WORKERS = 'UCP workers'
 const SETTINGS = 'UCP settings'
 
-/**
- * Installs or upgrades UCP, joins the other managers one by one and the workers in parallel, then applies the licence
- * and settings. Each host waits only for its own images.
- */
+/** Installs or upgrades UCP, joins the managers one by one and the workers in parallel, then applies the settings. */
 export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
   if (!topology.ucp) return []
-  const climb = planInterleavedUpgrade(topology, observed)
-  const facts = climb?.facts ?? observed
-  const first = pickPrimaryManager(topology.ucp, facts)
-  const isStuck = (host: HostName): boolean => hasStuckJoin(facts, host)
+  const interleavedUpgrade = planInterleavedUpgrade(topology, observed)
+  const facts = interleavedUpgrade?.facts ?? observed
+  const primary = pickPrimaryManager(topology.ucp, facts)
   const ucp = withoutUnavailableNodes(topology.ucp, facts)
   if (!ucp) return []
-  const fetched = partitionImageSteps(after, 'ucp')
-  const beginning = [...fetched.others, ...(fetched.of.get(first) ?? [])]
+  const imagePulls = partitionImageSteps(after, 'ucp')
+  const afterPrimaryImages = [...imagePulls.others, ...(imagePulls.of.get(primary) ?? [])]
+  const certificateHost = findManagerWithCertificate(ucp, facts) ?? primary
   const certificates =
     ucp.certificates && !isUcpInstalled(ucp, facts)
-      ? [
-          buildCopyCertificatesStep(
-            ucp.certificates,
-            findManagerWithCertificate(ucp, facts) ?? first,
-            beginning,
-          ),
-        ]
+      ? [buildCopyCertificatesStep(ucp.certificates, certificateHost, afterPrimaryImages)]
       : []
   const removalSteps = buildRemoveDeadNodeSteps({ topology, facts }, after)
   const steps: Step[] = [...removalSteps, ...certificates]
-  const before = [...certificates, ...removalSteps.slice(-1)].map(step => step.id)
-  const opening = before.length > 0 ? before : after
-  // Content trust would reject the new images, so it is disabled before upgrading if the playbook says so.
+  const preparation = [...certificates, ...removalSteps.slice(-1)]
+  const afterPreparation = stepIdsOrElse(preparation, after)
+  // UCP's content trust would reject the new images, so it is turned off before an upgrade if the playbook says so.
   const upgradeRoute = planUcpUpgradePath(ucp, facts)
   const isUpgrade = upgradeRoute?.kind === 'hops' && upgradeRoute.versions.length > 0
-  const trust = isUpgrade || climb ? buildDisableContentTrustSteps(ucp, first, facts, opening) : []
-  // A combined engine, UCP and DTR upgrade already contains these steps.
-  if (!climb) steps.push(...trust)
-  const upgrades = buildUpgradeUcpSteps(
-    topology,
-    topology.ucp,
-    facts,
-    first,
-    trust.length > 0 && !climb ? trust.map(step => step.id) : opening,
-  )
-  // Node removal and upgrade steps already wait for the images of all hosts, so steps after them need no further wait.
-  const images = (host: HostName): readonly StepId[] =>
-    upgrades.length > 0 || removalSteps.length > 0 ? [] : (fetched.of.get(host) ?? [])
-  // An existing older UCP is upgraded instead of installed.
-  const founding =
+  const trustSteps =
+    isUpgrade || interleavedUpgrade
+      ? buildDisableContentTrustSteps(ucp, primary, facts, afterPreparation)
+      : []
+  // An upgrade that alternates between Docker Engine, UCP and DTR has its own step to turn content trust off.
+  if (!interleavedUpgrade) steps.push(...trustSteps)
+  const afterTrust = interleavedUpgrade ? afterPreparation : stepIdsOrElse(trustSteps, afterPreparation)
+  const upgrades = buildUpgradeUcpSteps(topology, topology.ucp, facts, primary, afterTrust)
+  // A join waits for its host's image pulls, unless an earlier node removal or upgrade has waited for all of them.
+  const imagePullsOf = (host: HostName): readonly StepId[] =>
+    upgrades.length > 0 || removalSteps.length > 0 ? [] : (imagePulls.of.get(host) ?? [])
+  const installOrUpgrade =
     upgrades.length > 0
       ? upgrades
-      : [buildInstallUcpStep(topology, ucp, first, before.length > 0 ? before : beginning, facts)]
-  steps.push(...founding)
-  const founded: StepId = founding.at(-1)?.id ?? ''
-  let last = founded
-  for (const host of ucp.managers.filter(manager => manager !== first)) {
-    const join = buildJoinManagerStep(topology, ucp, host, first, [last, ...images(host)])
+      : [buildInstallUcpStep(topology, ucp, primary, stepIdsOrElse(preparation, afterPrimaryImages), facts)]
+  steps.push(...installOrUpgrade)
+  const primaryReadyId: StepId = installOrUpgrade.at(-1)?.id ?? ''
+  let lastManagerId = primaryReadyId
+  for (const host of ucp.managers.filter(manager => manager !== primary)) {
+    const join = buildJoinManagerStep(topology, ucp, host, primary, [lastManagerId, ...imagePullsOf(host)])
     steps.push(join)
-    last = join.id
+    lastManagerId = join.id
   }
-  // Workers need only the first manager to join [docker/docs: ee/ucp/admin/install/index.md].
+  // Workers can join as soon as the first UCP manager is up; they need not wait for the other managers.
   const workers = ucp.workers.map(host =>
-    buildJoinWorkerStep(topology, ucp, host, first, [founded, ...images(host)]),
+    buildJoinWorkerStep(topology, ucp, host, primary, [primaryReadyId, ...imagePullsOf(host)]),
   )
   steps.push(...workers)
-  const joined = [...(last === founded && workers.length > 0 ? [] : [last]), ...workers.map(step => step.id)]
-  const license = ucp.license ? [buildEnsureLicenseStep(ucp, ucp.license, first, joined, facts)] : []
+  const afterJoins = [
+    ...(lastManagerId === primaryReadyId && workers.length > 0 ? [] : [lastManagerId]),
+    ...workers.map(step => step.id),
+  ]
+  const license = ucp.license ? [buildEnsureLicenseStep(ucp, ucp.license, primary, afterJoins, facts)] : []
   steps.push(...license)
-  const settled = license.length > 0 ? license.map(step => step.id) : joined
-  const scheduling = topology.dtr ? [buildEnableAdminSchedulingStep(ucp, first, settled)] : []
-  const set = scheduling.length > 0 ? scheduling.map(step => step.id) : settled
+  const afterLicense = stepIdsOrElse(license, afterJoins)
+  const scheduling = topology.dtr ? [buildEnableAdminSchedulingStep(ucp, primary, afterLicense)] : []
+  const afterScheduling = stepIdsOrElse(scheduling, afterLicense)
   steps.push(
     ...scheduling,
-    ...addCertificateNameSteps(ucp, facts, first, set),
-    ...buildReplaceCertificateSteps(topology, ucp, facts, set),
+    ...buildAddCertificateNamesSteps(ucp, facts, primary, afterScheduling),
+    ...buildReplaceCertificateSteps(topology, ucp, facts, afterScheduling),
   )
-  const done = new Set(trust.map(step => step.id))
-  steps.push(
-    ...buildSetUcpConfigSteps(ucp, first, topology.dtr !== undefined, [steps.at(-1)?.id ?? last]).filter(
-      step => !done.has(step.id),
-    ),
-  )
+  const configSteps = buildSetUcpConfigSteps(ucp, primary, topology.dtr !== undefined, [
+    steps.at(-1)?.id ?? lastManagerId,
+  ])
+  steps.push(...configSteps.filter(step => !trustSteps.some(({ id }) => id === step.id)))
   // Let DTR's images keep downloading in parallel while a host installs or joins UCP.
-  const besideOthers = (step: Step): Step => {
-    const beside = isJoinStep(step) || step.kind === 'ucp.install' ? fetched.beside.get(step.host) : undefined
+  const allowParallelImagePulls = (step: Step): Step => {
+    const beside =
+      isJoinStep(step) || step.kind === 'ucp.install' ? imagePulls.beside.get(step.host) : undefined
     return beside ? { ...step, beside } : step
   }
   return steps
-    .map(besideOthers)
-    .map(step =>
-      markIfAlreadyMember(
-        isStuck(step.host) ? prependCancelOfStuckJoin(step) : step,
-        topology,
-        ucp,
-        first,
-        facts,
-      ),
-    )
+    .map(allowParallelImagePulls)
+    .map(step => (hasStuckJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
+    .map(step => markIfAlreadyMember(step, topology, ucp, primary, facts))
 }
 
-function buildCopyCertificatesStep(
-  { ca, cert, key }: CertificateSpec,
-  host: HostName,
-  needs: readonly StepId[],
-): Step {
+function stepIdsOrElse(steps: readonly Step[], fallback: readonly StepId[]): readonly StepId[] {
+  return steps.length > 0 ? steps.map(step => step.id) : fallback
+}
+
+function buildCopyCertificatesStep(files: CertificateSpec, host: HostName, needs: readonly StepId[]): Step {
+  const { ca, cert } = files
   return {
     ...stepDefaults,
     id: `ucp.certificates@${host}`,
@@ -154,17 +143,7 @@ function buildCopyCertificatesStep(
     needs,
     requires: [{ fact: 'ucp.node', host, is: null }],
     goal: [{ fact: 'ucp.certificates', host, is: { ca: ca.sha256, cert: cert.sha256, key: true } }],
-    run: [
-      {
-        exec: buildWriteCertificateCommand('ca.pem', { file: ca.file, sha256: ca.sha256 }),
-        timeoutSeconds: 60,
-      },
-      {
-        exec: buildWriteCertificateCommand('cert.pem', { file: cert.file, sha256: cert.sha256 }),
-        timeoutSeconds: 60,
-      },
-      { exec: buildWriteCertificateCommand('key.pem', key), timeoutSeconds: 60 },
-    ],
+    run: buildWriteCertificateOps(files),
     withinSeconds: 5,
     takes: { p50Seconds: 2, p90Seconds: 5 },
   }
@@ -201,10 +180,10 @@ function buildInstallUcpStep(
     requires: [
       engineRunningCheck(topology.docker, host),
       { fact: 'docker.swarm', host, is: { worker: false } },
-      // Wait for an installation that an interrupted run may have left running; it may complete this step.
+      // An interrupted run may have left a UCP installation running. Wait for it, since it may complete this step.
       { fact: 'ucp.deploying', host, is: { atWork: false }, withinSeconds: 900 },
       { fact: 'ucp.node', host, is: null },
-      // An installer container left by a failed run blocks the install and must be inspected first.
+      // A container left by a failed run of UCP's installer blocks the install; the operator must look at it first.
       { ...askBootstrapper(host), is: null },
     ],
     goal: buildUcpManagerChecks(ucp, host, host),
@@ -254,38 +233,34 @@ function buildEnsureLicenseStep(
   needs: readonly StepId[],
   facts: Facts,
 ): Step {
-  const until = getRenewedLicenseExpiry(ucp, facts, host)
-  const end = until ?? lookUpAnswer(askLicense(host), facts)?.expires
+  const renewedExpiry = getRenewedLicenseExpiry(ucp, facts, host)
+  const expiry = renewedExpiry ?? lookUpAnswer(askLicense(host), facts)?.expires
+  const upload = buildUploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 })
   return {
     ...stepDefaults,
     id: `ucp.license@${host}`,
     kind: 'ucp.license',
     title:
-      until === undefined
+      renewedExpiry === undefined
         ? 'Check that UCP has its licence'
-        : `Give UCP the renewed licence, which ends ${until.slice(0, 10)}`,
+        : `Give UCP the renewed licence, which ends ${renewedExpiry.slice(0, 10)}`,
     section: SETTINGS,
     host,
     needs,
-    requires: buildUcpManagerChecks(ucp, host, host).slice(-1),
-    // Prefer checking the expiry date, because an old licence would also pass the existence check.
-    goal: [end !== undefined ? { ...askLicense(host), is: { expires: end } } : buildLicenseStoredCheck(host)],
-    // A fresh install includes the licence. Only an existing UCP needs the API call.
-    run:
-      lookUpAnswer(askUcpNode(host), facts) === null
-        ? []
-        : [
-            {
-              exec: buildUploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 }),
-              timeoutSeconds: 120,
-            },
-          ],
+    requires: [buildUcpHealthyCheck(ucp, host)],
+    // Check the licence's expiry date if it is known, because mere existence would also be true of the old licence.
+    goal: [
+      expiry !== undefined ? { ...askLicense(host), is: { expires: expiry } } : buildLicenseStoredCheck(host),
+    ],
+    // UCP's installer is given the licence file, so only an existing UCP needs the upload through its API.
+    run: lookUpAnswer(askUcpNode(host), facts) === null ? [] : [{ exec: upload, timeoutSeconds: 120 }],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 10 },
   }
 }
 
 function buildEnableAdminSchedulingStep(ucp: UcpSpec, host: HostName, needs: readonly StepId[]): Step {
+  const setting = { section: 'scheduling_configuration', key: 'enable_admin_ucp_scheduling', value: 'true' }
   return {
     ...stepDefaults,
     id: `ucp.scheduling@${host}`,
@@ -294,18 +269,9 @@ function buildEnableAdminSchedulingStep(ucp: UcpSpec, host: HostName, needs: rea
     section: SETTINGS,
     host,
     needs,
-    requires: buildUcpManagerChecks(ucp, host, host).slice(-1),
+    requires: [buildUcpHealthyCheck(ucp, host)],
     goal: [buildAdminSchedulingCheck(ucp, host)],
-    run: [
-      {
-        exec: buildSetConfigCommand(
-          ucp.controllerPort,
-          { section: 'scheduling_configuration', key: 'enable_admin_ucp_scheduling', value: 'true' },
-          ucp,
-        ),
-        timeoutSeconds: 120,
-      },
-    ],
+    run: [{ exec: buildSetConfigCommand(ucp.controllerPort, setting, ucp), timeoutSeconds: 120 }],
     withinSeconds: 60,
     takes: { p50Seconds: 3, p90Seconds: 15 },
   }

@@ -2,11 +2,12 @@ import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
+import { chainSteps } from '../../../plan/dependencies.ts'
 import { buildBackInBalancerChecks, waitForPeers } from '../../docker/inService.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { buildUcpHealthyCheck } from '../cluster.ts'
-import { buildWriteCertificateCommand } from '../commands.ts'
+import { buildWriteCertificateOps } from '../commands.ts'
 import {
   askOwnCertificate,
   buildRestoreCertificateCommand,
@@ -16,7 +17,6 @@ import {
 } from '../ownCertificate.ts'
 import { getUcpVersion } from '../facts.ts'
 
-/** True if UCP is installed on at least one of the playbook's managers. */
 export function isUcpInstalled(ucp: UcpSpec, facts: Facts): boolean {
   return ucp.managers.some(host => isUcpOnHost(facts, host))
 }
@@ -36,8 +36,8 @@ export function findManagersWithOtherCa(ucp: UcpSpec, facts: Facts): readonly Ho
 }
 
 /**
- * Replaces the certificate on one manager at a time. Returns no steps if the CA changes and DTR is present:
- * `dtr/plays/authority.ts` handles that case.
+ * Replaces UCP's certificate on one manager at a time. If the CA changes too and DTR is present, DTR's planner does
+ * this instead, because DTR must be told to trust the new CA.
  */
 export function buildReplaceCertificateSteps(
   topology: Topology,
@@ -48,17 +48,13 @@ export function buildReplaceCertificateSteps(
   const { certificates } = ucp
   if (!certificates || !isUcpInstalled(ucp, facts)) return []
   if ((topology.dtr?.replicas.length ?? 0) > 0 && findManagersWithOtherCa(ucp, facts).length > 0) return []
-  const steps: Step[] = []
-  for (const host of ucp.managers.filter(manager => isUcpOnHost(facts, manager))) {
-    const last = steps.at(-1)
-    steps.push(
-      buildReplaceCertificateStep(topology, ucp, certificates, facts, host, last ? [last.id] : after),
-    )
-  }
-  return steps
+  const steps = ucp.managers
+    .filter(host => isUcpOnHost(facts, host))
+    .map(host => buildReplaceCertificateStep(topology, ucp, certificates, facts, host, []))
+  return chainSteps(after, steps)
 }
 
-/** Replaces the certificate on one manager, which is drained from the load balancer for the restart. */
+/** Replaces UCP's certificate on one manager, which is taken out of the load balancer for the restart. */
 export function buildReplaceCertificateStep(
   topology: Topology,
   ucp: UcpSpec,
@@ -67,19 +63,11 @@ export function buildReplaceCertificateStep(
   host: HostName,
   needs: readonly StepId[],
 ): Step {
-  const { ca, cert, key } = certificates
-  const tag = cert.sha256.slice(0, 12)
+  const backupTag = certificates.cert.sha256.slice(0, 12)
   const drainOps = takeOutOfBalancers(topology, facts, host, ['ucp'])
   const enableOps = putBackIntoBalancers(topology, facts, host, ['ucp'])
-  const put = (
-    name: 'ca.pem' | 'cert.pem' | 'key.pem',
-    content: Parameters<typeof buildWriteCertificateCommand>[1],
-  ): Op => ({
-    exec: buildWriteCertificateCommand(name, content),
-    timeoutSeconds: 60,
-  })
   const renewed = [buildCertificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
-  // If a manager already has the certificate and is merely drained, do not restart it.
+  // A manager that already serves the certificate is not restarted just because the load balancer has it drained.
   const isDone = renewed.every(check => checkHolds(check, facts))
   const goal = [...renewed, ...(isDone ? [] : buildBackInBalancerChecks(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [
@@ -88,7 +76,7 @@ export function buildReplaceCertificateStep(
     { await: [buildUcpHealthyCheck(ucp, host)], withinSeconds: 600 },
     ...enableOps,
   ]
-  const undo = buildCertificateUndo(ucp, facts, host, tag, restart)
+  const undo = buildCertificateUndo(ucp, facts, host, backupTag, restart)
   return {
     ...stepDefaults,
     id: `ucp.recertify@${host}`,
@@ -101,10 +89,8 @@ export function buildReplaceCertificateStep(
     goal,
     run: [
       ...waitForPeers(topology, facts, host, ['ucp']),
-      { exec: buildBackupCertificateCommand(tag), timeoutSeconds: 60 },
-      put('ca.pem', { file: ca.file, sha256: ca.sha256 }),
-      put('cert.pem', { file: cert.file, sha256: cert.sha256 }),
-      put('key.pem', key),
+      { exec: buildBackupCertificateCommand(backupTag), timeoutSeconds: 60 },
+      ...buildWriteCertificateOps(certificates),
       ...restart,
     ],
     withinSeconds: 300,
@@ -114,7 +100,7 @@ export function buildReplaceCertificateStep(
   }
 }
 
-/** Returns the rollback to the previous certificate, or undefined if that certificate was not seen in use. */
+/** Returns the rollback to UCP's previous certificate; undefined unless the manager was serving it at planning time. */
 function buildCertificateUndo(
   ucp: UcpSpec,
   facts: Facts,

@@ -11,7 +11,6 @@ import {
 import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../cluster.ts'
 import { buildNodeAddressRef, buildRepairAuthStoreCommand, buildRebuildEtcdCommand } from '../repair.ts'
 
-/** The surviving manager on which UCP's databases are repaired. */
 export interface DatabaseRepairContext extends SurvivingManager {
   readonly ucp: UcpSpec
   /** Repository prefix of the running UCP images, e.g. 'docker'. */
@@ -52,8 +51,8 @@ export function buildRebuildEtcdStep(
 }
 
 /** Reduces UCP's auth store to one replica, then restarts Docker so that all UCP containers reconnect. */
-export function buildRepairAuthStoreStep(alone: DatabaseRepairContext, needs: readonly StepId[]): Step {
-  const { topology, ucp, host, repository, version } = alone
+export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: readonly StepId[]): Step {
+  const { topology, ucp, host, repository, version } = context
   return {
     ...stepDefaults,
     id: `ucp.authStore@${host}`,
@@ -68,7 +67,7 @@ export function buildRepairAuthStoreStep(alone: DatabaseRepairContext, needs: re
         exec: buildRepairAuthStoreCommand(`${repository}/ucp-auth:${version}`, buildNodeAddressRef(host)),
         timeoutSeconds: 600,
       },
-      // Always try to unlock: without a leader, the autolock setting was unknown at planning time.
+      // Always try to unlock the swarm after the restart, because at planning time nobody could tell if autolock is on.
       {
         exec: withSwarmUnlock({ argv: ['systemctl', 'restart', 'docker'] }, buildUnlockKeyRef(host)),
         timeoutSeconds: 420,

@@ -1,6 +1,7 @@
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
+import { chainSteps } from '../../../plan/dependencies.ts'
 import { askOwnLabels, buildNodeIdRef } from '../../docker/swarmFacts.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { buildUcpHealthyCheck } from '../cluster.ts'
@@ -10,10 +11,10 @@ import { getContentTrustSetting, getContentTrustOffConfig } from '../trust.ts'
 
 const SECTION = 'UCP settings'
 
-/** DTR requires this setting, so it is set by a separate step. */
+/** DTR's installer needs this UCP setting, so with DTR a step of its own turns it on. */
 const ADMIN_SCHEDULING_KEY = 'scheduling_configuration.enable_admin_ucp_scheduling'
 
-/** Returns one step per key in `ucp.config`. The steps run in sequence because each rewrites the whole document. */
+/** Returns one step per key in `ucp.config`. They run in sequence, because each rewrites UCP's whole configuration. */
 export function buildSetUcpConfigSteps(
   ucp: UcpSpec,
   primaryManager: HostName,
@@ -24,8 +25,8 @@ export function buildSetUcpConfigSteps(
   for (const [section, keys] of Object.entries(ucp.config ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))) {
     for (const [key, value] of Object.entries(keys).sort(([a], [b]) => (a < b ? -1 : 1))) {
       if (hasDtr && `${section}.${key}` === ADMIN_SCHEDULING_KEY) continue
-      const last = steps.at(-1)
       const toml = typeof value === 'string' ? JSON.stringify(value) : String(value)
+      const command = buildSetConfigCommand(ucp.controllerPort, { section, key, value: toml }, ucp)
       steps.push({
         ...stepDefaults,
         id: `ucp.config@${primaryManager}:${section}.${key}`,
@@ -33,26 +34,21 @@ export function buildSetUcpConfigSteps(
         title: `Set ${key} to ${toml} in section [${section}] of UCP's configuration`,
         section: SECTION,
         host: primaryManager,
-        needs: last ? [last.id] : after,
+        needs: [],
         requires: [buildUcpHealthyCheck(ucp, primaryManager)],
         goal: [
           { ...askUcpConfig(ucp, primaryManager, section), is: { login: 'ok', settings: { [key]: value } } },
         ],
-        run: [
-          {
-            exec: buildSetConfigCommand(ucp.controllerPort, { section, key, value: toml }, ucp),
-            timeoutSeconds: 120,
-          },
-        ],
+        run: [{ exec: command, timeoutSeconds: 120 }],
         withinSeconds: 60,
         takes: { p50Seconds: 3, p90Seconds: 15 },
       })
     }
   }
-  return steps
+  return chainSteps(after, steps)
 }
 
-/** Returns the step that disables content trust before an upgrade, if the playbook turns content trust off. */
+/** Turns UCP's content trust off before an upgrade, if it is on and the playbook wants it off. */
 export function buildDisableContentTrustSteps(
   ucp: UcpSpec,
   primaryManager: HostName,
@@ -66,10 +62,10 @@ export function buildDisableContentTrustSteps(
 }
 
 /**
- * Adds missing names (SANs) to the certificates that UCP generates, one manager at a time. Joining managers are
- * included, because they may get only the names given at installation.
+ * Adds missing host names (SANs) to the certificates that UCP generates, one manager at a time. Managers that join in
+ * this run are included, because UCP may give them only the names from the original installation.
  */
-export function addCertificateNameSteps(
+export function buildAddCertificateNamesSteps(
   ucp: UcpSpec,
   facts: Facts,
   primaryManager: HostName,
@@ -77,20 +73,20 @@ export function addCertificateNameSteps(
 ): readonly Step[] {
   if (ucp.certificates) return []
   const certificateOf = (host: HostName) => lookUpAnswer(askWebCertificate(ucp, host), facts)
-  const labelOf = (host: HostName): readonly string[] => {
+  const addedNamesOf = (host: HostName): readonly string[] => {
     const label = lookUpAnswer(askOwnLabels(host), facts)?.labels['com.docker.ucp.SANs']
     return typeof label === 'string' && label !== '' ? label.split(',') : []
   }
   const lacksNames = (host: HostName): boolean => (certificateOf(host)?.missing.length ?? 0) > 0
-  const isLater = ucp.managers.some(
-    host => lacksNames(host) || labelOf(host).some(name => ucp.sans.includes(name)),
+  const wereNamesAddedAfterInstall = ucp.managers.some(
+    host => lacksNames(host) || addedNamesOf(host).some(name => ucp.sans.includes(name)),
   )
-  const joins = (host: HostName): boolean => isLater && certificateOf(host) === null
+  const joins = (host: HostName): boolean => wereNamesAddedAfterInstall && certificateOf(host) === null
   const toReissue = ucp.managers.filter(host => lacksNames(host) || joins(host))
   const steps: Step[] = []
   for (const host of toReissue) {
-    const last = steps.at(-1)
-    const names = [...new Set([...labelOf(host), ...ucp.sans])]
+    const names = [...new Set([...addedNamesOf(host), ...ucp.sans])]
+    const label = `com.docker.ucp.SANs=${names.join(',')}`
     const goal = [{ ...askWebCertificate(ucp, host), is: { missing: [] } }, buildUcpHealthyCheck(ucp, host)]
     steps.push({
       ...stepDefaults,
@@ -99,18 +95,13 @@ export function addCertificateNameSteps(
       title: `Reissue ${host}'s certificate with all names in the playbook`,
       section: SECTION,
       host,
-      needs: last ? [last.id] : after,
+      needs: [],
       requires: [buildUcpHealthyCheck(ucp, host)],
       goal,
       ...(joins(host) && { mayFollow: { checks: goal, hosts: [host] } }),
       run: [
         {
-          exec: {
-            argv: [
-              ...['docker', 'node', 'update', '--label-add', `com.docker.ucp.SANs=${names.join(',')}`],
-              buildNodeIdRef(host),
-            ],
-          },
+          exec: { argv: ['docker', 'node', 'update', '--label-add', label, buildNodeIdRef(host)] },
           timeoutSeconds: 60,
           ...(host === primaryManager ? {} : { on: primaryManager }),
         },
@@ -119,5 +110,5 @@ export function addCertificateNameSteps(
       takes: { p50Seconds: 60, p90Seconds: 300 },
     })
   }
-  return steps
+  return chainSteps(after, steps)
 }

@@ -11,6 +11,7 @@ import {
   buildUcpHealthyCheck,
   buildNodeByNameCheck,
   buildUcpVersionCheck,
+  buildManagerReachableCheck,
 } from '../cluster.ts'
 import {
   runInstallerOp,
@@ -23,6 +24,7 @@ import { ucpSpecAtVersion, findUcpUpgradePath } from '../hops.ts'
 import { listSwarmNodes, findUnlistedVoters } from '../leavers.ts'
 import { buildContentTrustOffCheck } from '../trust.ts'
 import { getUcpVersion } from '../facts.ts'
+import { isUcpOnHost } from './recertify.ts'
 
 /** Returns the oldest UCP version on the playbook's nodes, or undefined if UCP is not installed. */
 export function getOldestUcpVersion(ucp: UcpSpec, facts: Facts): string | undefined {
@@ -42,11 +44,7 @@ export function planUcpUpgradePath(ucp: UcpSpec, facts: Facts): UpgradePath | un
   return from === undefined ? undefined : findUcpUpgradePath(from, ucp.version, versions.at(-1))
 }
 
-function hasUcp(facts: Facts, host: HostName): boolean {
-  return getUcpVersion(host, facts) !== undefined
-}
-
-/** Returns the swarm's managers whose engine is stopped. Their UCP version is unknown. */
+/** Returns the swarm managers whose Docker Engine is stopped, so that their UCP version is unknown. */
 function findStoppedManagers(topology: Topology, ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const swarmHostnames = listSwarmNodes(ucp, facts).map(node => node.hostname)
   return ucp.managers.filter(
@@ -55,7 +53,7 @@ function findStoppedManagers(topology: Topology, ucp: UcpSpec, facts: Facts): re
   )
 }
 
-/** Waits until freshly started managers are healthy, because an upgrade takes managers down one by one. */
+/** Waits until managers that were just started are healthy, because a UCP upgrade takes managers down one by one. */
 function buildWaitForManagersStep(
   ucp: UcpSpec,
   primaryManager: HostName,
@@ -63,11 +61,7 @@ function buildWaitForManagersStep(
   needs: readonly StepId[],
 ): Step {
   const goal = hosts.flatMap(host => [
-    buildNodeByNameCheck(primaryManager, host, {
-      role: 'manager',
-      state: 'ready',
-      reachability: 'reachable',
-    }),
+    buildManagerReachableCheck(primaryManager, host),
     buildDatabasesRunningCheck(host),
     buildUcpHealthyCheck(ucp, host),
   ])
@@ -87,9 +81,8 @@ function buildWaitForManagersStep(
 }
 
 /**
- * Upgrades UCP one minor version at a time.
- * With `workersAtOnce`, the workers are upgraded in batches after each version.
- * `part` gives the number of upgrades planned elsewhere, so that step titles are numbered correctly.
+ * Upgrades UCP one minor version at a time, optionally with the workers in batches after each version. `otherHops`
+ * counts the UCP upgrades planned elsewhere, so that step titles are numbered correctly.
  */
 export function buildUpgradeUcpSteps(
   topology: Topology,
@@ -97,7 +90,7 @@ export function buildUpgradeUcpSteps(
   facts: Facts,
   primaryManager: HostName,
   after: readonly StepId[],
-  part: SurroundingHops = noSurroundingHops,
+  otherHops: SurroundingHops = noSurroundingHops,
 ): readonly Step[] {
   const route = planUcpUpgradePath(ucp, facts)
   if (route?.kind !== 'hops') return []
@@ -106,39 +99,34 @@ export function buildUpgradeUcpSteps(
     stoppedManagers.length === 0
       ? []
       : [buildWaitForManagersStep(ucp, primaryManager, stoppedManagers, after)]
-  // Managers that the playbook does not name also count towards quorum.
-  const voters = ucp.managers.length + findUnlistedVoters(topology, facts).length
+  // Swarm managers that the playbook does not name also count towards quorum.
+  const voterCount = ucp.managers.length + findUnlistedVoters(topology, facts).length
   let from = getOldestUcpVersion(ucp, facts) ?? ''
   let needs = steps.length === 0 ? after : steps.map(step => step.id)
   route.versions.forEach((version, i) => {
-    const [at, of] = [part.before + i + 1, part.before + route.versions.length + part.after]
-    const counted = of === 1 ? '' : ` (hop ${at} of ${of})`
-    const to = ucpSpecAtVersion(ucp, version)
-    const title = `Upgrade UCP from ${from} to ${version} with ${to.image}${counted}`
-    const isLast = at === of
-    const first = buildUpgradeToVersionStep(
-      to,
-      facts,
-      primaryManager,
-      stoppedManagers,
-      [title, isLast, voters],
-      needs,
-    )
-    steps.push(first)
-    needs = [first.id]
-    for (const wave of splitWorkersIntoBatches(topology, to, facts)) {
-      const released = wave.map(host =>
-        buildUpgradeWorkerStep(to, facts, primaryManager, [host, isLast], needs),
+    const hopNumber = otherHops.before + i + 1
+    const hopCount = otherHops.before + route.versions.length + otherHops.after
+    const hopSuffix = hopCount === 1 ? '' : ` (hop ${hopNumber} of ${hopCount})`
+    const target = ucpSpecAtVersion(ucp, version)
+    const title = `Upgrade UCP from ${from} to ${version} with ${target.image}${hopSuffix}`
+    const isLast = hopNumber === hopCount
+    const hop = { title, isLast, voterCount }
+    const upgrade = buildUpgradeToVersionStep(target, facts, primaryManager, stoppedManagers, hop, needs)
+    steps.push(upgrade)
+    needs = [upgrade.id]
+    for (const batch of splitWorkersIntoBatches(topology, target, facts)) {
+      const workerSteps = batch.map(host =>
+        buildUpgradeWorkerStep(target, facts, primaryManager, host, isLast, needs),
       )
-      steps.push(...released)
-      needs = released.map(step => step.id)
+      steps.push(...workerSteps)
+      needs = workerSteps.map(step => step.id)
     }
     from = version
   })
   return steps
 }
 
-/** Splits the workers into upgrade batches, DTR hosts last. Empty if UCP upgrades the workers itself. */
+/** Splits the workers into upgrade batches, DTR hosts last. Empty if UCP upgrades all workers by itself. */
 function splitWorkersIntoBatches(
   { dtr }: Topology,
   ucp: UcpSpec,
@@ -148,7 +136,7 @@ function splitWorkersIntoBatches(
   if (size === undefined) return []
   const hasReplica = (host: HostName): boolean =>
     dtr?.replicas.some(replica => replica.host === host) === true
-  const installedWorkers = ucp.workers.filter(host => hasUcp(facts, host))
+  const installedWorkers = ucp.workers.filter(host => isUcpOnHost(facts, host))
   const ordered = [
     ...installedWorkers.filter(host => !hasReplica(host)),
     ...installedWorkers.filter(hasReplica),
@@ -162,15 +150,16 @@ function buildMinVersionCheck(host: HostName, version: string): Check {
   return { fact: 'ucp.reached', host, args: { least: version }, is: { reached: true } }
 }
 
-/** Upgrades a held-back worker by removing its hold label. */
+/** Lets UCP upgrade one worker, by removing the node label that has held the worker back. */
 function buildUpgradeWorkerStep(
   ucp: UcpSpec,
   facts: Facts,
   primaryManager: HostName,
-  [host, isLast]: readonly [HostName, boolean],
+  host: HostName,
+  isLast: boolean,
   needs: readonly StepId[],
 ): Step {
-  const managers = ucp.managers.filter(manager => hasUcp(facts, manager))
+  const managers = ucp.managers.filter(manager => isUcpOnHost(facts, manager))
   return {
     ...stepDefaults,
     id: `ucp.upgradeWorker@${host}:${ucp.version}`,
@@ -203,18 +192,19 @@ function buildUpgradeToVersionStep(
   facts: Facts,
   primaryManager: HostName,
   stoppedManagers: readonly HostName[],
-  [title, isLast, voters]: readonly [string, boolean, number],
+  hop: { readonly title: string; readonly isLast: boolean; readonly voterCount: number },
   needs: readonly StepId[],
 ): Step {
   const { version } = ucp
-  const managers = ucp.managers.filter(host => hasUcp(facts, host) || stoppedManagers.includes(host))
-  const workers = ucp.workers.filter(host => hasUcp(facts, host))
+  const { title, isLast, voterCount } = hop
+  const managers = ucp.managers.filter(host => isUcpOnHost(facts, host) || stoppedManagers.includes(host))
+  const workers = ucp.workers.filter(host => isUcpOnHost(facts, host))
   const isBatched = getWorkerBatchSize(ucp) !== undefined
   const nodes = isBatched ? managers : [...managers, ...workers]
-  const last = managers.at(-1)
-  // Images were not pulled in advance on nodes that the playbook does not name.
-  const named = [...ucp.managers, ...ucp.workers]
-  const mayPull = listSwarmNodes(ucp, facts).some(({ hostname }) => !named.includes(hostname))
+  const lastManager = managers.at(-1)
+  // Nodes outside the playbook did not get UCP's images in advance, so the installer must be allowed to pull.
+  const playbookNodes = [...ucp.managers, ...ucp.workers]
+  const mayPull = listSwarmNodes(ucp, facts).some(({ hostname }) => !playbookNodes.includes(hostname))
   return {
     ...stepDefaults,
     id: `ucp.upgrade@${primaryManager}:${version}`,
@@ -227,17 +217,14 @@ function buildUpgradeToVersionStep(
       { ...askBootstrapper(primaryManager), is: null },
       buildContentTrustOffCheck(ucp, primaryManager, facts),
       ...managers.flatMap(host => [
-        buildNodeByNameCheck(primaryManager, host, {
-          role: 'manager',
-          state: 'ready',
-          reachability: 'reachable',
-        }),
+        buildManagerReachableCheck(primaryManager, host),
         buildUcpHealthyCheck(ucp, host),
       ]),
       ...workers.map(host => buildNodeByNameCheck(primaryManager, host, { state: 'ready' })),
     ],
-    // The upgrade stops one manager's databases at a time. With fewer than three managers an outage is unavoidable.
-    during: voters < 3 || last === undefined ? [] : [buildDatabasesDownCheck(last)],
+    // A UCP upgrade stops the databases of one manager at a time. With fewer than three managers an outage is
+    // unavoidable, so no quorum is protected.
+    during: voterCount < 3 || lastManager === undefined ? [] : [buildDatabasesDownCheck(lastManager)],
     goal: [
       ...nodes.map(host => buildMinVersionCheck(host, version)),
       ...(isLast ? nodes.map(host => buildUcpVersionCheck(ucp, host)) : []),
