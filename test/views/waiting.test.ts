@@ -56,7 +56,7 @@ it.each<readonly [string, string, Json | undefined, Json, Json, string]>([
     undefined,
     { running: false },
     { running: true, left: false, since: '2024-01-01T03:04:05.000Z' },
-    'the bootstrapper on d1: dtr-phase2 has been at work there since 2024-01-01 03:04:05 UTC. Minutes are usual. Where `docker logs dtr-phase2` says nothing new it hangs: `docker rm --force dtr-phase2` on d1 ends it',
+    'the bootstrapper on d1: the container dtr-phase2 has been running there since 2024-01-01 03:04:05 UTC. A few minutes are normal. If `docker logs dtr-phase2` shows no new output, it hangs: `docker rm --force dtr-phase2` on d1 ends it',
   ],
   ['dtr.member', 'd1', { id: 'df4b' }, null, { ok: true }, 'replica df4b in the DTR database: still there'],
   [

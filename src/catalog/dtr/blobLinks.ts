@@ -7,10 +7,7 @@ import { adminQueryArgs, type DtrTopology } from './questions.ts'
 
 const MIGRATION_JOBS_PATH = '/api/v0/jobs?action=metadatastoremigration&worker=any&running=any'
 
-/**
- * Status of DTR's background job that relinks blobs after an upgrade to 2.6. A further upgrade would interrupt
- * that job.
- */
+/** After an upgrade to 2.6, DTR migrates image metadata in the background. The next upgrade must wait for that job. */
 export const blobLinksFact: Fact<{ readonly done: boolean }> = {
   name: 'dtr.bloblinks',
   about:

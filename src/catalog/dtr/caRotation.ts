@@ -8,32 +8,23 @@ import { askLoginManager, chooseHealthyManager, type DtrTopology } from './quest
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
- * Order of a UCP CA change that keeps DTR's logins working: renew the managers that DTR does not use,
- * point DTR at a renewed manager, then renew the last one.
+ * The order in which UCP managers get a certificate from a new CA without breaking DTR's logins:
+ * first the managers that DTR does not use, then DTR switches to one of those, then the last manager.
  */
 export interface CaRotationOrder {
-  /** The manager that DTR uses for logins at the start. */
-  readonly asks: HostName
-  /**
-   * True if DTR reaches UCP through another address, such as a load balancer, and must first be pointed directly
-   * at a manager.
-   */
-  readonly detour: boolean
-  /** Managers to renew before DTR switches to another manager. */
-  readonly first: readonly HostName[]
-  /**
-   * The manager that DTR switches to, and the manager whose certificate is renewed last.
-   * Absent if DTR already uses a renewed manager.
-   */
-  readonly then?: { readonly ask: HostName; readonly last: HostName }
+  readonly loginManager: HostName
+  /** True if DTR reaches UCP through a load balancer or other address, and must first be pointed at one manager. */
+  readonly needsDirectAddress: boolean
+  readonly renewFirst: readonly HostName[]
+  /** The UCP manager to which DTR moves its logins; absent if DTR's current manager already has the new CA. */
+  readonly nextLoginManager?: HostName
 }
 
-/** The reason why UCP's CA cannot be changed automatically. */
 export interface CaRotationRefusal {
   readonly why: string
 }
 
-/** Plans the order of a UCP CA change; undefined if the CA stays the same. */
+/** Plans in which order the UCP managers move to a new CA; undefined if the CA stays the same. */
 export function planCaRotation(
   dtrTopology: DtrTopology,
   viaReplica: ReplicaSpec,
@@ -45,27 +36,21 @@ export function planCaRotation(
   const answer = lookUpAnswer(askLoginManager(dtrTopology, viaReplica), facts)
   if (answer === undefined)
     return { why: 'DTR does not report which UCP manager it uses to authenticate users' }
-  // If DTR is not installed yet, it will use the manager passed to its installer.
-  const asks =
-    (answer === null
-      ? chooseHealthyManager(dtrTopology, facts)
-      : (answer.manager ?? outdatedManagers.at(-1))) ?? ''
-  if (!outdatedManagers.includes(asks)) return { asks, detour: false, first: outdatedManagers }
-  const running = ucp.managers.filter(host => isUcpOnHost(facts, host))
-  const other = running.find(host => host !== asks)
-  if (other === undefined)
+  const isDtrInstalled = answer !== null
+  const loginManager = isDtrInstalled
+    ? (answer.manager ?? outdatedManagers.at(-1) ?? '')
+    : chooseHealthyManager(dtrTopology, facts)
+  if (!outdatedManagers.includes(loginManager))
+    return { loginManager, needsDirectAddress: false, renewFirst: outdatedManagers }
+  const nextLoginManager = ucp.managers.find(host => host !== loginManager && isUcpOnHost(facts, host))
+  if (nextLoginManager === undefined)
     return {
       why: "there is no second UCP manager that could authenticate DTR's users while the certificate is replaced",
     }
-  return {
-    asks,
-    detour: answer?.manager === null,
-    first: outdatedManagers.filter(host => host !== asks),
-    then: { ask: other, last: asks },
-  }
+  const renewFirst = outdatedManagers.filter(host => host !== loginManager)
+  return { loginManager, needsDirectAddress: answer?.manager === null, renewFirst, nextLoginManager }
 }
 
-/** True if the UCP manager that authenticates DTR's users is about to be removed. */
 export function isLoginManagerBeingRemoved(
   dtrTopology: DtrTopology,
   viaReplica: ReplicaSpec,

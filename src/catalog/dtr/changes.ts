@@ -17,24 +17,24 @@ import { normalizeHostName, type DtrSettings, type StorageSettings } from './set
 import { findReplicasWithoutStorage } from './withoutStorage.ts'
 import { formatJsonValue } from '../os/text.ts'
 import type { Json } from '../../plan/step.ts'
-import type { StorageSpec } from '../../playbook/topology.ts'
+import type { StorageSpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 
-/** Changes that an existing registry needs, apart from starting, installing and joining replicas. */
+/** What must change in an installed DTR to match the playbook, apart from starting and adding replicas. */
 export interface DtrChanges {
   readonly membership: DtrMembership
   readonly diagnosis: Diagnosis
-  /** True if the registry exists but its settings cannot be read, for example after a loss of quorum. */
+  /** True if DTR is installed but its settings cannot be read, for example after a loss of quorum. */
   readonly areSettingsUnreadable: boolean
-  /** Unhealthy members to remove before any replica joins, in order of removal. */
+  /** Unhealthy DTR replicas to remove before any new replica joins, in order of removal. */
   readonly unhealthyToRemove: readonly ObservedMember[]
-  /** Healthy members to remove before the joins, because a new replica needs their host. */
+  /** Healthy DTR replicas that must be removed early, because a new replica needs their host. */
   readonly blockingMembers: readonly ObservedMember[]
-  /** Healthy members to remove after all new replicas have joined. */
+  /** Healthy DTR replicas to remove after all new replicas have joined. */
   readonly healthyToRemove: readonly ObservedMember[]
-  /** Leftover replicas that are not database members and may be destroyed. */
+  /** Leftover replicas that DTR's database does not list, and that the playbook allows to be destroyed. */
   readonly strays: readonly StrayReplica[]
-  /** Replicas that the playbook neither lists nor marks for removal. */
+  /** Existing DTR replicas that the playbook neither lists nor marks for removal. */
   readonly unlistedReplicas: readonly (ObservedMember | StrayReplica)[]
   /** Upgrade path to the playbook's version; undefined if no replica is installed. */
   readonly upgradePath: UpgradePath | undefined
@@ -42,28 +42,23 @@ export interface DtrChanges {
   readonly changesHostName: boolean
   /** True if the web certificate differs from the playbook or cannot be read. */
   readonly changesCertificate: boolean
-  /** Replicas whose ports differ from the playbook, with their current ports. */
-  readonly moved: readonly { readonly id: string; readonly httpPort: number; readonly httpsPort: number }[]
-  /**
-   * When to switch the storage back end.
-   * Moving off local disks comes 'first', because new replicas could not read images there.
-   */
+  /** DTR replicas whose ports differ from the playbook, with their current ports. */
+  readonly portChanges: readonly Pick<ReplicaSpec, 'id' | 'httpPort' | 'httpsPort'>[]
+  /** Whether storage is switched before or after new replicas join. New replicas cannot read local disks of others. */
   readonly migrationOrder: 'first' | 'last' | undefined
-  /**
-   * Ids of the replicas that cannot reach the object store while the registry is empty.
-   * Applying the storage settings again fixes them.
-   */
+  /** Replicas of a still empty DTR that cannot reach the object store. Setting the storage again repairs them. */
   readonly idsWithoutStorage: readonly string[]
-  /** True if a replica's NFS mount options differ from the playbook. */
   readonly changesMountOptions: boolean
-  /** Order in which UCP managers get certificates from a new CA, or the reason why that is impossible. */
   readonly caRotation: CaRotationOrder | CaRotationRefusal | undefined
-  /** True if the UCP manager that authenticates DTR's users is about to be removed. */
-  readonly losesItsManager: boolean
+  readonly isLoginManagerLeaving: boolean
 }
 
-/** Finding code that the operator accepts to confirm that the images were copied to the new storage. */
+/** The finding that DTR's storage differs from the playbook. Accepting it confirms that the images were copied. */
 export const STORAGE_DIFFERS = 'RB0858'
+
+export function isImageCopyConfirmed({ accepts }: Topology): boolean {
+  return accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
+}
 
 export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrChanges {
   const { topology, dtr } = dtrTopology
@@ -73,7 +68,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
   const isToBeRemoved = (id: string): boolean =>
     isListedAbsent(id) || (topology.prune === true && !isPlanned(id))
   const { members, strays } = membership
-  const broken = members.filter(
+  const unhealthyToRemove = members.filter(
     member =>
       member.state !== 'healthy' &&
       (isToBeRemoved(member.id) || (['ghost', 'half'].includes(member.state) && isPlanned(member.id))),
@@ -88,13 +83,17 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
   const areSettingsUnreadable =
     settings === undefined && membership.installed.some(({ containers }) => containers > 0)
   const viaReplica = membership.reportingReplica ?? chooseDonorReplica(dtrTopology, facts)
-  const accepted = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
-  const isElsewhere = needsStorageSwitch(topology.storage, settings)
+  const switchesStorage = needsStorageSwitch(topology.storage, settings)
+  const migratesStorage =
+    switchesStorage &&
+    isImageCopyConfirmed(topology) &&
+    canMigrateStorage(membership.version ?? dtr.version, topology.storage)
+  const migrationOrder = settings?.storage?.kind === 'local' ? 'first' : 'last'
   return {
     membership,
     areSettingsUnreadable,
     diagnosis: diagnoseRegistry(membership),
-    unhealthyToRemove: broken,
+    unhealthyToRemove,
     blockingMembers: leaving.filter(needsHost),
     healthyToRemove: leaving.filter(member => !needsHost(member)),
     strays: strays.filter(stray => isListedAbsent(stray.id) || topology.prune === true),
@@ -111,33 +110,30 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     changesCertificate:
       dtr.certificates !== undefined &&
       (areSettingsUnreadable || isKnownAndDifferent(settings?.certificate, dtr.certificates.cert.sha256)),
-    moved: dtr.replicas.flatMap(replica => {
+    portChanges: dtr.replicas.flatMap(replica => {
       const current = members.find(observed => observed.id === replica.id)
       if (current?.httpsPort === undefined || current.httpPort === undefined) return []
       return current.httpsPort === replica.httpsPort && current.httpPort === replica.httpPort
         ? []
         : [{ id: replica.id, httpPort: current.httpPort, httpsPort: current.httpsPort }]
     }),
-    migrationOrder:
-      accepted && isElsewhere && canMigrateStorage(membership.version ?? dtr.version, topology.storage)
-        ? settings?.storage?.kind === 'local'
-          ? 'first'
-          : 'last'
-        : undefined,
+    migrationOrder: migratesStorage ? migrationOrder : undefined,
     idsWithoutStorage:
       isObjectStore(topology.storage) && settings?.empty
         ? findReplicasWithoutStorage(topology, facts).map(({ id }) => id)
         : [],
     changesMountOptions:
       settings?.storage !== undefined &&
-      !isElsewhere &&
+      !switchesStorage &&
       dtr.replicas.some(replica => {
-        const mounted = buildMountOptionsCheck(topology.storage, replica)
-        const observed = mounted && lookUpAnswer(mounted, facts)
-        return mounted !== undefined && observed !== null && contradictsExpectedJson(mounted.is, observed)
+        const mountCheck = buildMountOptionsCheck(topology.storage, replica)
+        const observed = mountCheck && lookUpAnswer(mountCheck, facts)
+        return (
+          mountCheck !== undefined && observed !== null && contradictsExpectedJson(mountCheck.is, observed)
+        )
       }),
     caRotation: planCaRotation(dtrTopology, viaReplica, facts),
-    losesItsManager: isLoginManagerBeingRemoved(dtrTopology, viaReplica, facts),
+    isLoginManagerLeaving: isLoginManagerBeingRemoved(dtrTopology, viaReplica, facts),
   }
 }
 
@@ -145,17 +141,16 @@ function isKnownAndDifferent(current: string | undefined, wanted: string): boole
   return current !== undefined && current !== '' && current !== wanted
 }
 
-/**
- * True if the registry must be migrated to the storage `to`.
- * An empty registry can change its object store without a migration.
- */
+/** True if DTR's images must be moved to `target`. An empty registry can simply be given another object store. */
 export function needsStorageSwitch(
   target: StorageSpec,
   settings: Partial<Pick<DtrSettings, 'storage' | 'empty'>> | null | undefined,
 ): boolean {
   const current = settings?.storage
   if (!current || isSameStorageLocation(target, current)) return false
-  return !(isObjectStore(target) && !['nfs', 'path'].includes(current.kind) && settings.empty)
+  const canSetStorageDirectly =
+    settings.empty && isObjectStore(target) && !['nfs', 'path'].includes(current.kind)
+  return !canSetStorageDirectly
 }
 
 export function isSameStorageLocation(target: StorageSpec, current: StorageSettings): boolean {
@@ -168,7 +163,7 @@ function normalizeStorage(storage: { readonly [name: string]: Json }): { readonl
   const normalizers: { readonly [name: string]: (value: Json) => string } = {
     rootdirectory: trimSlashes,
     path: trimSlashes,
-    // Server names are case-insensitive, but paths are not.
+    // In an NFS URL the server name is case-insensitive, but the path is not.
     url: value =>
       trimSlashes(value).replace(/^nfs:\/\/[^/]+/i, server => server.toLowerCase().replace(/[[\]]/g, '')),
     regionendpoint: value => {
@@ -187,7 +182,7 @@ function normalizeStorage(storage: { readonly [name: string]: Json }): { readonl
   }
 }
 
-/** Matches AWS endpoints, which are equivalent to setting no endpoint. */
+/** Matches Amazon's own S3 endpoints. Naming one of them is the same as setting no endpoint. */
 const AWS_ENDPOINT = /(^|\.)amazonaws\.com(\.cn)?$/
 
 function isObjectStore({ kind }: StorageSpec): boolean {
@@ -199,7 +194,7 @@ export function minVersionKeepingTags(target: StorageSpec): string {
   return isObjectStore(target) ? '2.6.6' : '2.6.4'
 }
 
-/** True if DTR can switch to this storage and keep its tags. No flag allows that for local storage. */
+/** True if DTR can switch to this storage without losing image tags, which is never possible for local disks. */
 export function canMigrateStorage(version: string, target: StorageSpec): boolean {
   return target.kind !== 'local' && isVersionAtLeast(version, minVersionKeepingTags(target))
 }

@@ -2,11 +2,11 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { findSkewedClocks, formatClockSkew } from '../os/preflight.ts'
 import type { DtrMembership } from './members.ts'
-import { FRESH_SECONDS } from './clusterStatus.ts'
+import { MAX_REPORT_AGE_SECONDS } from './clusterStatus.ts'
 import { createDtrFinding } from './find.ts'
 import type { DtrTopology } from './questions.ts'
 
-/** Reports hosts with clock skew. Skew makes health reports look stale, so healthy members would look lost. */
+/** Reports hosts whose clock is off, because healthy DTR replicas would then seem to have stopped reporting. */
 export function checkClockSkew(
   { dtr }: DtrTopology,
   { installed }: DtrMembership,
@@ -14,7 +14,7 @@ export function checkClockSkew(
 ): readonly Finding[] {
   if (installed.length === 0) return []
   const hosts = dtr.replicas.map(({ host }) => host)
-  return findSkewedClocks(hosts, facts, FRESH_SECONDS / 2).map(({ host, seconds }) =>
+  return findSkewedClocks(hosts, facts, MAX_REPORT_AGE_SECONDS / 2).map(({ host, seconds }) =>
     createDtrFinding(
       'RB0897',
       ['hosts', host],

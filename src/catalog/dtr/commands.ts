@@ -3,6 +3,7 @@ import { isVersionAtLeast } from '../../plan/version.ts'
 import type { DtrSpec, ReplicaSpec, StorageSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
 import { pickExtraFlags } from '../ucp/commands.ts'
 import { buildUcpCaRef } from '../ucp/facts.ts'
+import { FATAL_LINE } from '../docker/api.ts'
 import { guardedRunScript } from './scripts.ts'
 
 /** The DTR commands and API calls used here, with sources and versions. A test checks the builders against the list. */
@@ -123,10 +124,12 @@ export const dtrVendorCommands = [
   },
 ] as const
 
-/** Timeout of one install or join. Observed runs took 100 to 183 s, excluding image pulls. */
+/** Timeout of one run of DTR's installer. Installs and joins were seen to take 100 to 183 s, without image pulls. */
 export const BOOTSTRAPPER_TIMEOUT_SECONDS = 1800
 
-/** Returns a manager's direct URL. Bootstrapper runs through a load balancer have failed with HTTP 504. */
+export const installerOpDefaults = { timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS, failsOn: FATAL_LINE }
+
+/** Returns a UCP manager's own URL. DTR's installer has failed with HTTP 504 when run through a load balancer. */
 export function buildManagerUrl(topology: Topology, ucp: UcpSpec, manager: HostName): string {
   const address = topology.hosts[manager]?.address ?? manager
   const host = address.includes(':') ? `[${address}]` : address
@@ -147,111 +150,79 @@ export function buildInstallCommand(installer: BootstrapperContext, replica: Rep
     '--dtr-external-url',
     dtr.externalUrl,
     ...buildPortFlags(replica),
-    ...buildStorageFlags(topology),
+    ...buildStorageFlags(topology.storage),
     ...buildCertificateFlags(dtr),
     ...dtr.extraFlags.filter(flag => ![...JOIN_ONLY_FLAGS, MAX_WAIT].includes(flag.split('=')[0] ?? '')),
   ])
 }
 
-/** Flags that `join` accepts and `install` rejects. */
+/** Flags that DTR's `join` command accepts and its `install` command rejects. */
 const JOIN_ONLY_FLAGS = ['--skip-network-test', '--unsafe-join']
 /** Flag of `upgrade` (DTR 2.8 and later) that sets how long to wait for a large database to start. */
 const MAX_WAIT = '--max-wait'
 
-/**
- * Builds the command that adds a replica.
- * The new replica inherits storage and settings from the existing replica `donor`.
- */
+/** Builds DTR's `join` command. The new replica inherits storage and settings from `existingReplica`. */
 export function buildJoinCommand(
   installer: BootstrapperContext,
   replica: ReplicaSpec,
   existingReplica: ReplicaSpec,
 ): Command {
-  const joinFlags = pickExtraFlags(installer.dtr, [
-    ...JOIN_ONLY_FLAGS,
-    '--replica-rethinkdb-cache-mb',
-    '--debug',
-  ])
+  const acceptedFlags = [...JOIN_ONLY_FLAGS, '--replica-rethinkdb-cache-mb', '--debug']
+  const flags = [...buildPortFlags(replica), ...pickExtraFlags(installer.dtr, acceptedFlags)]
   return buildNewReplicaCommand(installer, replica, 'join', [
     '--existing-replica-id',
     existingReplica.id,
-    ...buildPortFlags(replica),
-    ...joinFlags,
+    ...flags,
   ])
 }
 
-/**
- * Builds the command that removes replica `id` from DTR's database and from its node.
- * The command connects through another replica, `donor`.
- */
-export function buildRemoveCommand(installer: BootstrapperContext, donor: ReplicaSpec, id: string): Command {
-  return buildBootstrapperCommand(installer, 'remove', [
-    '--existing-replica-id',
-    donor.id,
-    '--replica-ids',
-    id,
-  ])
+/** Builds DTR's `remove` command, which deletes a replica from the database and from its host. */
+export function buildRemoveCommand(installer: BootstrapperContext, via: ReplicaSpec, id: string): Command {
+  const flags = ['--existing-replica-id', via.id, '--replica-ids', id]
+  return buildBootstrapperCommand(installer, 'remove', flags)
 }
 
-/** Builds the command that deletes a replica's containers and volumes without updating the database. */
+/** Builds DTR's `destroy` command, which deletes a replica's containers and volumes but not its database entry. */
 export function buildDestroyCommand(installer: BootstrapperContext, id: string): Command {
   return buildBootstrapperCommand(installer, 'destroy', ['--replica-id', id])
 }
 
-export function buildUpgradeCommand(installer: BootstrapperContext, donor: ReplicaSpec): Command {
-  return buildBootstrapperCommand(installer, 'upgrade', [
-    '--existing-replica-id',
-    donor.id,
-    ...buildMaxWaitFlags(installer.dtr),
-  ])
+export function buildUpgradeCommand(installer: BootstrapperContext, existingReplica: ReplicaSpec): Command {
+  const flags = ['--existing-replica-id', existingReplica.id, ...buildMaxWaitFlags(installer.dtr)]
+  return buildBootstrapperCommand(installer, 'upgrade', flags)
 }
 
 function buildMaxWaitFlags(dtr: DtrSpec): readonly string[] {
   return isVersionAtLeast(dtr.version, '2.8.0') ? pickExtraFlags(dtr, [MAX_WAIT]) : []
 }
 
-/** Converts the playbook's `--max-wait` flag, a Go duration such as '1h30m', to seconds. */
+/** Converts the value of DTR's `--max-wait` flag, a Go duration such as '1h30m', to seconds. */
 export function parseMaxWaitSeconds(dtr: DtrSpec): number {
-  const units: { readonly [unit: string]: number } = { h: 3600, m: 60, s: 1 }
-  const parts = [
-    ...buildMaxWaitFlags(dtr)
-      .join()
-      .matchAll(/([\d.]+)(h|m(?!s)|s)/g),
-  ]
-  return parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (units[unit] ?? 0), 0)
+  const secondsPerUnit: { readonly [unit: string]: number } = { h: 3600, m: 60, s: 1 }
+  const amountAndUnit = /([\d.]+)(h|m(?!s)|s)/g
+  const terms = [...buildMaxWaitFlags(dtr).join().matchAll(amountAndUnit)]
+  return terms.reduce((sum, [, amount, unit = '']) => sum + Number(amount) * (secondsPerUnit[unit] ?? 0), 0)
 }
 
-/** Builds the command that changes DTR's settings. `key` is the private key of the web certificate. */
 export function buildReconfigureCommand(
   installer: BootstrapperContext,
   replica: ReplicaSpec,
   flags: readonly Value[],
   tlsKey?: { readonly secret: string },
 ): Command {
-  return buildBootstrapperCommand(
-    installer,
-    'reconfigure',
-    ['--existing-replica-id', replica.id, ...flags],
-    tlsKey,
-  )
+  const allFlags = ['--existing-replica-id', replica.id, ...flags]
+  return buildBootstrapperCommand(installer, 'reconfigure', allFlags, tlsKey)
 }
 
-/**
- * Builds the emergency repair command, which drops all replicas except `survivor`.
- * Their volumes are kept unless `--prune` is given.
- */
+/** Builds DTR's `emergency-repair` command, which drops all replicas except `survivor` but keeps their volumes. */
 export function buildEmergencyRepairCommand(installer: BootstrapperContext, survivor: ReplicaSpec): Command {
-  // A repair may recreate the overlay network, so it needs the configured subnet.
-  const subnet = pickExtraFlags(installer.dtr, ['--overlay-subnet'])
-  return buildBootstrapperCommand(installer, 'emergency-repair', [
-    '--existing-replica-id',
-    survivor.id,
-    '--yes',
-    ...subnet,
-  ])
+  // An emergency repair may recreate DTR's overlay network, so it needs the configured subnet.
+  const subnetFlags = pickExtraFlags(installer.dtr, ['--overlay-subnet'])
+  const flags = ['--existing-replica-id', survivor.id, '--yes', ...subnetFlags]
+  return buildBootstrapperCommand(installer, 'emergency-repair', flags)
 }
 
-/** Wraps `install` or `join` in a script that first cleans up after an interrupted run. */
+/** Builds DTR's `install` or `join` command, wrapped in a script that first cleans up after an interrupted run. */
 function buildNewReplicaCommand(
   installer: BootstrapperContext,
   replica: ReplicaSpec,
@@ -265,76 +236,52 @@ function buildNewReplicaCommand(
   return { ...command, argv: [...script, ...command.argv] }
 }
 
-/**
- * Builds a command of DTR's installer image, with secrets passed as environment variables.
- * Sets both DTR_KEY and MSR_KEY, because the vendor renamed that variable.
- */
+/** Builds a `docker run` of DTR's installer image. Secrets are passed as environment variables. */
 export function buildBootstrapperCommand(
   { topology, ucp, dtr, manager }: BootstrapperContext,
   verb: string,
   flags: readonly Value[],
-  key?: { readonly secret: string },
-  /** Extra flags for `docker run`, such as '-i'. */
-  dockerFlags: readonly string[] = [],
+  tlsKey?: { readonly secret: string },
+  dockerRunFlags: readonly string[] = [],
 ): Command {
   const env = {
     UCP_USERNAME: ucp.adminUsername,
     UCP_PASSWORD: ucp.adminPassword,
-    ...(key ? { DTR_KEY: key, MSR_KEY: key } : {}),
+    // The vendor renamed DTR_KEY to MSR_KEY along with the product, so both variables are set.
+    ...(tlsKey && { DTR_KEY: tlsKey, MSR_KEY: tlsKey }),
   }
+  const envFlags = Object.keys(env).flatMap(name => ['-e', name])
+  const dockerRun = ['docker', 'run', '--rm', ...dockerRunFlags, ...envFlags, dtr.image]
+  const ucpUrl = buildManagerUrl(topology, ucp, manager)
   return {
-    argv: [
-      'docker',
-      'run',
-      '--rm',
-      ...dockerFlags,
-      ...Object.keys(env).flatMap(name => ['-e', name]),
-      dtr.image,
-      verb,
-      '--ucp-url',
-      buildManagerUrl(topology, ucp, manager),
-      '--ucp-ca',
-      buildUcpCaRef(ucp, manager),
-      ...flags,
-    ],
+    argv: [...dockerRun, verb, '--ucp-url', ucpUrl, '--ucp-ca', buildUcpCaRef(ucp, manager), ...flags],
     env,
   }
 }
 
-/** The bootstrapper only accepts the node name from `docker node ls`, which is the machine's hostname. */
+/** DTR's installer needs the node name that `docker node ls` shows, which is the machine's hostname. */
 function buildHostnameFactRef(host: HostName): Value {
   return { fact: { fact: 'os.machine', host }, pick: 'hostname' }
 }
 
-function buildPortFlags({ httpPort, httpsPort }: ReplicaSpec): readonly string[] {
+export function buildPortFlags({ httpPort, httpsPort }: ReplicaSpec): readonly string[] {
   return ['--replica-http-port', String(httpPort), '--replica-https-port', String(httpsPort)]
 }
 
-/** Returns the flags for a custom web certificate. Without them, DTR generates a certificate. */
+/** Returns the installer flags for the playbook's TLS certificate. Without them, DTR generates its own. */
 export function buildCertificateFlags({ certificates }: DtrSpec): readonly Value[] {
   return certificates ? ['--dtr-ca', certificates.ca, '--dtr-cert', certificates.cert] : []
 }
 
-/** Returns the flags that move a running registry to an NFS export and keep its tags. */
-export function buildNfsMigrationFlags({
-  url,
-  options,
-}: Extract<StorageSpec, { kind: 'nfs' }>): readonly string[] {
-  return [
-    '--nfs-storage-url',
-    url,
-    ...(options === undefined ? [] : ['--nfs-options', options]),
-    '--storage-migrated',
-  ]
+/** Returns the `reconfigure` flags that move DTR to an NFS export without erasing its image tags. */
+export function buildNfsMigrationFlags(storage: Extract<StorageSpec, { kind: 'nfs' }>): readonly string[] {
+  return [...buildStorageFlags(storage), '--storage-migrated']
 }
 
-/** Object stores have no flags: they are configured through the API while the registry is empty. */
-function buildStorageFlags({ storage }: Topology): readonly string[] {
+/** Returns the storage flags for DTR's installer. Object stores such as S3 have none; they are set through the API. */
+function buildStorageFlags(storage: StorageSpec): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]
   if (storage.kind !== 'nfs') return []
-  return [
-    '--nfs-storage-url',
-    storage.url,
-    ...(storage.options === undefined ? [] : ['--nfs-options', storage.options]),
-  ]
+  const mountFlags = storage.options === undefined ? [] : ['--nfs-options', storage.options]
+  return ['--nfs-storage-url', storage.url, ...mountFlags]
 }

@@ -1,6 +1,7 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import { COMPONENTS } from './messages.ts'
 
-/** Summary of one replica's containers and volumes on a host. */
+/** Summary of one DTR replica's containers and volumes on a host. */
 export type ReplicaContainers = {
   /** DTR version from the container labels; '' if there is no container. */
   readonly version: string
@@ -15,7 +16,6 @@ export type ReplicaContainers = {
   readonly httpsPort?: number
 }
 
-/** Parsed output of `listReplicasScript`. */
 export interface HostContainers {
   readonly replicas: { readonly [id: string]: ReplicaContainers }
   readonly helper: 'none' | 'running' | 'ended'
@@ -26,12 +26,12 @@ export interface HostContainers {
 /** Containers that every DTR version needs. The other containers vary by version. */
 const ESSENTIAL_COMPONENTS = ['api', 'garant', 'nginx', 'registry', 'rethinkdb']
 
-/** Returns the containers that a replica of this version must have (nine in 2.6 and 2.7). */
+/** Returns the names of the containers that a DTR replica of this version must have. */
 export function requiredComponents(version: string): readonly string[] {
   return /^2\.[67]\./.test(version) ? COMPONENTS : ESSENTIAL_COMPONENTS
 }
 
-/** Matches container and volume names, which end in a replica id of twelve hex digits. */
+/** Matches the names of DTR's containers and volumes, which end in a replica id of twelve hex digits. */
 const REPLICA_RESOURCE_NAME = /^dtr-([a-z-]+)-([0-9a-f]{12})$/
 
 interface ReplicaTally {
@@ -48,29 +48,20 @@ export function findPublishedPort(ports: string, containerPort: number): number 
   return port === undefined ? null : Number(port)
 }
 
-/** Parses the output of `listReplicasScript`. Returns undefined if the output is truncated. */
+/** Parses the list of DTR's containers and volumes on a host. Returns undefined if the list is truncated. */
 export function parseHostContainers(stdout: string): HostContainers | undefined {
   const lines = stdout.split('\n').filter(line => line !== '')
   const volumesIndex = lines.indexOf('volumes')
   if (volumesIndex < 0 || lines.at(-1) !== 'end') return undefined
   const tallies = new Map<string, ReplicaTally>()
-  const tallyFor = (id: string) => {
-    const tally: ReplicaTally = tallies.get(id) ?? {
-      version: '',
-      names: [],
-      up: 0,
-      volumes: 0,
-      httpsPort: null,
-    }
-    tallies.set(id, tally)
-    return tally
-  }
+  const tallyFor = (id: string) =>
+    getOrCompute(tallies, id, () => ({ version: '', names: [], up: 0, volumes: 0, httpsPort: null }))
   let helper: HostContainers['helper'] = 'none'
   let since: string | undefined
   for (const line of lines.slice(0, volumesIndex)) {
     const [names, label, status, createdAt = '', ports = ''] = line.split('|')
     if (names === undefined || label === undefined || status === undefined) return undefined
-    // The label is '2.7.6' or 'Docker Trusted Registry 2.0.3 - (Replica afb7d048d0ba)'.
+    // Extract the version from a container label such as '2.7.6' or 'Docker Trusted Registry 2.0.3 - (Replica …)'.
     const version = /\d+\.\d+\.\d\S*/.exec(label)?.[0] ?? ''
     const up = status.startsWith('Up ') && !status.includes('(Paused)')
     if (names === 'dtr-phase2') {
@@ -89,32 +80,27 @@ export function parseHostContainers(stdout: string): HostContainers | undefined 
     const id = REPLICA_RESOURCE_NAME.exec(name)?.[2]
     if (id !== undefined) tallyFor(id).volumes += 1
   }
-  const replicas = Object.fromEntries(
-    [...tallies]
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([id, tally]) => {
-        const isHalf =
-          tally.names.length > 0 &&
-          !requiredComponents(tally.version).every(name => tally.names.includes(name))
-        const running = tally.names.length > 0 && tally.up === tally.names.length && !isHalf
-        const summary: ReplicaContainers = {
-          version: tally.version,
-          running,
-          containers: tally.names.length,
-          up: tally.up,
-          volumes: tally.volumes,
-          ...(isHalf && { half: true }),
-          ...(tally.httpsPort !== null && { httpsPort: tally.httpsPort }),
-        }
-        return [id, summary]
-      }),
-  )
+  const sortedTallies = [...tallies].sort(([a], [b]) => (a < b ? -1 : 1))
+  const replicas = Object.fromEntries(sortedTallies.map(([id, tally]) => [id, summarizeReplica(tally)]))
   return { replicas, helper, ...(since !== undefined && { since }) }
+}
+
+function summarizeReplica({ version, names, up, volumes, httpsPort }: ReplicaTally): ReplicaContainers {
+  const isIncomplete = names.length > 0 && !requiredComponents(version).every(name => names.includes(name))
+  return {
+    version,
+    running: names.length > 0 && up === names.length && !isIncomplete,
+    containers: names.length,
+    up,
+    volumes,
+    ...(isIncomplete && { half: true }),
+    ...(httpsPort !== null && { httpsPort }),
+  }
 }
 
 /** Converts a `docker ps` time such as '2024-01-01 04:04:05 +0100 CET' to ISO format. */
 function dockerTimeToIso(text: string): string | undefined {
   const [, day, time, zone] = /^(\S+) (\d\d:\d\d:\d\d) ([+-]\d{4})/.exec(text) ?? []
-  const atMs = Date.parse(`${day ?? ''}T${time ?? ''}${zone ?? ''}`)
-  return Number.isNaN(atMs) ? undefined : new Date(atMs).toISOString()
+  const timeMs = Date.parse(`${day ?? ''}T${time ?? ''}${zone ?? ''}`)
+  return Number.isNaN(timeMs) ? undefined : new Date(timeMs).toISOString()
 }

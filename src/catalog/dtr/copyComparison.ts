@@ -1,22 +1,21 @@
 import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import type { Command } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
+import { quote } from '../../plan/quote.ts'
 import { parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import type { StorageSettings } from './settings.ts'
 
-/** Checks that the operator copied all images to a new path or NFS export, by comparing file names and sizes. */
-
-/** Awk program that counts missing files. Input lines: `n SIZE NAME` (new storage), then `o SIZE NAME` (old). */
+/** Awk program that reads file listings of the new and the old storage, and counts the files missing from the new. */
 const COUNT_MISSING_AWK = `$1 == "n" { have[$3] = $2; next }
 $1 == "unread" { unread = 1; next }
 { looked++; if (have[$3] != $2) { missing++; if (first == "") first = $3 } }
 END { if (unread) exit 1; printf "looked=%d\\nmissing=%d\\nfirst=%s\\nend=1\\n", looked, missing, first }`
 
 /**
- * Compares the old storage with the new one. An NFS export is mounted read-only in a private mount namespace.
- * Arguments: LIMIT (a number or 'all'), ID, then 'path' PATH or 'nfs' SERVER EXPORT OPTIONS.
- * Exits with 3 if the new folder is missing and with 32 if the mount fails.
+ * Checks that DTR's image files were copied to a new path or NFS export, by comparing their names and sizes. Arguments:
+ * LIMIT (a number or 'all'), ID, then 'path' PATH or 'nfs' SERVER EXPORT OPTIONS. Exits with 3 if the new folder is
+ * missing and with 32 if the NFS mount fails.
  */
 export const compareStorageScript = `most=$1 id=$2; shift 2
 old=$(docker inspect --format '{{range .Mounts}}{{if eq .Destination "/storage"}}{{.Source}}{{end}}{{end}}' "dtr-registry-$id") || exit
@@ -39,16 +38,12 @@ names() {
 {
   names | (cd "$new" && xargs -r stat -c "n %s %n" 2>/dev/null)
   names | xargs -r stat -c "o %s %n" || echo unread
-} | awk "$sum"' "$0" ${shellQuote(COUNT_MISSING_AWK)} "$most" "$old" "$@"`
+} | awk "$sum"' "$0" ${quote(COUNT_MISSING_AWK)} "$most" "$old" "$@"`
 
-function shellQuote(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`
-}
-
-/** Number of files to compare while planning. All files are compared right before the switch. */
+/** Number of image files to compare while planning. All files are compared right before DTR switches storage. */
 const SAMPLE_SIZE = 500
 
-/** Numbers of checked and missing files with the first missing name, or a failure to mount the new storage. */
+/** Result of comparing DTR's old and new storage: files checked, files missing, and the first missing name. */
 export type CopyComparison =
   | { readonly looked: number; readonly missing: number; readonly first: string }
   | { readonly mounted: false; readonly missing?: never }
@@ -62,7 +57,7 @@ export const copyComparisonFact: Fact<CopyComparison> = {
     compareStorageCommand(SAMPLE_SIZE, textArg(args, 'id'), getProperty(args, 'target') as readonly string[]),
   parse(exit) {
     if (exit.code === 3) return null
-    // The mount failed. This is not an error yet, because a later step may install the NFS client.
+    // A failed NFS mount is not an error yet, because a later step may install the NFS client.
     if (exit.code === 32) return { mounted: false }
     const result = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || result.get('end') !== '1') return undefined
@@ -78,7 +73,7 @@ function compareStorageCommand(limit: number | 'all', id: string, target: readon
   return { argv: ['sh', '-c', compareStorageScript, 'runbook-dtr-copied', String(limit), id, ...target] }
 }
 
-/** Returns the query that compares both storages; undefined unless `to` is a path or NFS export. */
+/** Returns the query that compares DTR's current storage with `storage`, if that is a path or an NFS export. */
 export function queryStorageCopyComparison(
   storage: StorageSpec,
   { host, id }: ReplicaSpec,
@@ -87,7 +82,6 @@ export function queryStorageCopyComparison(
   return target && factQuery(copyComparisonFact, host, { id, target })
 }
 
-/** True if the copy can be verified: both storages are folders, and the comparison returned a result. */
 export function canVerifyCopy(
   currentStorage: StorageSettings | undefined,
   result: CopyComparison | null | undefined,
@@ -95,7 +89,6 @@ export function canVerifyCopy(
   return result !== undefined && ['local', 'path', 'nfs'].includes(currentStorage?.kind ?? '')
 }
 
-/** Builds the command that compares every file instead of a sample. */
 export function compareAllFilesCommand(storage: StorageSpec, replica: ReplicaSpec): Command | undefined {
   const target = buildStorageTargetArgs(storage)
   return target && compareStorageCommand('all', replica.id, target)

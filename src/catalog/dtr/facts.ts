@@ -66,7 +66,7 @@ export const replicaFact: Fact<{ readonly [id: string]: ReplicaContainers }> = {
 /** State of dtr-phase2, the helper container that DTR's installer starts. */
 export type HelperContainer = {
   readonly running: boolean
-  /** True if the container has exited but was not removed. */
+  /** True if the helper container has exited but was not removed. */
   readonly left: boolean
   /** Creation time of the container, in ISO format. */
   readonly since?: string
@@ -85,23 +85,22 @@ export const helperFact: Fact<HelperContainer> = {
     const parsed = exit.code === 0 ? parseHostContainers(exit.stdout) : undefined
     if (!parsed) return undefined
     const { since } = parsed
-    const found = { running: parsed.helper === 'running', left: parsed.helper === 'ended' }
-    return since === undefined ? found : { ...found, since }
+    const state = { running: parsed.helper === 'running', left: parsed.helper === 'ended' }
+    return since === undefined ? state : { ...state, since }
   },
 }
 
-/** Returns advice for the operator if a helper container is running or left over. */
 export function adviseOnHelperContainer(container: HelperContainer | null, host: string): string | undefined {
   const sinceText =
     container?.since === undefined ? '' : ` since ${container.since.slice(0, 19).replace('T', ' ')} UTC`
   if (container?.running === true)
-    return `dtr-phase2 has been at work there${sinceText}. Minutes are usual. Where \`docker logs dtr-phase2\` says nothing new it hangs: \`docker rm --force dtr-phase2\` on ${host} ends it`
+    return `the container dtr-phase2 has been running there${sinceText}. A few minutes are normal. If \`docker logs dtr-phase2\` shows no new output, it hangs: \`docker rm --force dtr-phase2\` on ${host} ends it`
   if (container?.left === true)
     return `a finished DTR installer has left its container dtr-phase2${sinceText}: \`docker rm dtr-phase2\` on ${host} clears it`
   return undefined
 }
 
-/** A replica's health check: 200 is healthy, 503 names a failing component, 500 means lost quorum, 0 no response. */
+/** A DTR replica's health check. HTTP 200: healthy. 503: a component fails. 500: no quorum. Code 0: no response. */
 export const pingFact: Fact<{
   readonly code: number
   readonly healthy: boolean
@@ -129,26 +128,24 @@ export const pingFact: Fact<{
     if (exit.code === 28 || exit.code === 35 || exit.code === 52 || exit.code === 56) {
       return { code: 0, healthy: false, database: false, error: masked(exit.stderr.trim()).slice(0, 200) }
     }
-    const found = /^([\s\S]*)\n(\d{3})\n?$/.exec(exit.stdout)
-    if (exit.code !== 0 || found?.[1] === undefined) return undefined
-    const body = parseJson(found[1])
+    const [, bodyText, status] = /^([\s\S]*)\n(\d{3})\n?$/.exec(exit.stdout) ?? []
+    if (exit.code !== 0 || bodyText === undefined) return undefined
+    const body = parseJson(bodyText)
     const error = stringOrEmpty(getProperty(body, 'Error'))
     return {
-      code: Number(found[2]),
-      healthy: found[2] === '200' && getProperty(body, 'Healthy') !== false,
-      database: found[2] === '200' || isNonDatabaseFailure(found[2], error),
+      code: Number(status),
+      healthy: status === '200' && getProperty(body, 'Healthy') !== false,
+      database: status === '200' || isNonDatabaseFailure(status, error),
       error,
     }
   },
 }
 
-/** True if a 503 response blames only storage, authorization or content trust, so the database works. */
-function isNonDatabaseFailure(code: string | undefined, error: string): boolean {
-  return (
-    code === '503' &&
-    /storage|registry|authori[sz]ation|garant|content trust|notary/i.test(error) &&
-    !/metadata|rethink|database/i.test(error)
-  )
+/** True if DTR's health check blames only storage, authorization or content trust, so its database still works. */
+function isNonDatabaseFailure(httpStatus: string | undefined, error: string): boolean {
+  const blamesDatabase = /metadata|rethink|database/i.test(error)
+  const blamesOtherComponent = /storage|registry|authori[sz]ation|garant|content trust|notary/i.test(error)
+  return httpStatus === '503' && blamesOtherComponent && !blamesDatabase
 }
 
 export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
@@ -165,15 +162,11 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
   parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
 }
 
-/**
- * True if curl's error means that nothing listens on the port.
- * That includes a connection that is closed at once, which Docker's proxy does while the container behind it is down.
- */
+/** True if curl found no server on the port. Docker's proxy accepts and drops connections to a stopped container. */
 function hasNoListener({ code, stderr }: Exit): boolean {
   return code === 7 || (code === 35 && /SSL_ERROR_SYSCALL|unexpected eof|reset by peer/i.test(stderr))
 }
 
-/** One member's state according to the database. Unknown if the queried replica is not listening. */
 export const memberFact: Fact<MemberStatus> = {
   name: 'dtr.member',
   subject: args => `replica ${formatJsonValue(getProperty(args, 'id'))} in the DTR database`,
@@ -187,7 +180,7 @@ export const memberFact: Fact<MemberStatus> = {
   },
 }
 
-/** Whether a member is unhealthy, disconnected or missing table copies. Such a member blocks joins. */
+/** Whether a DTR replica is unhealthy, disconnected or missing table copies. Such a replica blocks all joins. */
 export const unhealthyMemberFact: Fact<{ readonly unwell: boolean }> = {
   name: 'dtr.unwell',
   about:
@@ -238,12 +231,9 @@ export const versionReachedFact: Fact<{ readonly reached: boolean }> = {
     const parsed = replicaFact.parse(exit, undefined)
     if (parsed === undefined) return undefined
     const containers = parsed?.[textArg(args, 'id')]
-    return containers
-      ? {
-          reached:
-            containers.version !== '' && isVersionAtLeast(containers.version, textArg(args, 'atLeast')),
-        }
-      : null
+    if (!containers) return null
+    const { version } = containers
+    return { reached: version !== '' && isVersionAtLeast(version, textArg(args, 'atLeast')) }
   },
 }
 
@@ -261,10 +251,7 @@ export const settingsFact: Fact<OrRefused<DtrSettings>> = {
   parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined),
 }
 
-/**
- * The UCP manager that authenticates DTR's users.
- * Any successful response also proves that DTR trusts that manager's certificate.
- */
+/** The UCP manager that authenticates DTR's users. An answer also proves that DTR trusts its certificate. */
 export const loginManagerFact: Fact<{
   readonly manager: string | null
   readonly direct: boolean
@@ -284,8 +271,8 @@ export const loginManagerFact: Fact<{
   }),
   parse(exit, args) {
     if (exit.code === 7) return null
-    const found = /^([\s\S]*)\n200\n?$/.exec(exit.stdout)
-    const host = getProperty(parseJson(found?.[1] ?? ''), 'ucpHost')
+    const [, body = ''] = /^([\s\S]*)\n200\n?$/.exec(exit.stdout) ?? []
+    const host = getProperty(parseJson(body), 'ucpHost')
     const managers = getProperty(args, 'managers')
     if (exit.code !== 0 || typeof host !== 'string' || host === '' || !isObject(managers)) return undefined
     const manager = Object.keys(managers).find(name => managers[name] === host.replace(/:443$/, ''))
@@ -324,18 +311,13 @@ export const portsFact: Fact<{
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
     const parsed = lines.flatMap(line => {
-      const [name = '', image = '', text = ''] = line.split('|')
+      const [name = '', image = '', ports = ''] = line.split('|')
       const id = /^dtr-nginx-([0-9a-f]{12})$/.exec(name)?.[1]
+      if (id === undefined) return []
       const repository = image.split('/').slice(0, -1).join('/')
-      // DTR's nginx listens on ports 80 and 443 inside its container.
-      return id === undefined
-        ? []
-        : [
-            [
-              id,
-              { httpPort: findPublishedPort(text, 80), httpsPort: findPublishedPort(text, 443), repository },
-            ] as const,
-          ]
+      const httpPort = findPublishedPort(ports, 80)
+      const httpsPort = findPublishedPort(ports, 443)
+      return [[id, { httpPort, httpsPort, repository }] as const]
     })
     return parsed.length === 0 ? null : Object.fromEntries(parsed)
   },
@@ -385,12 +367,11 @@ export const dtrFacts: readonly Fact[] = [
   portsFact,
 ]
 
-/** Builds a curl config, passed on stdin, from the username and password in `args`. */
 export function buildCurlLoginFromArgs(args: Json | undefined): Value {
   return curlLoginConfig(textArg(args, 'username'), secretArg(args))
 }
 
-/** Builds the curl config line `user = "name:password"`. curl escapes quotes and backslashes like JSON. */
+/** Builds the curl config line `user = "name:password"`. JSON quoting is used because curl's escapes are the same. */
 export function curlLoginConfig(username: string, password: { readonly secret: string }): Value {
   return { join: ['user = ', { json: { join: [username, ':', password] } }, '\n'] }
 }

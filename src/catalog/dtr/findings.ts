@@ -10,7 +10,7 @@ import { applyAcceptances } from '../accept.ts'
 import { findDtrBackup } from '../backup/fresh.ts'
 import { observeMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
-import { type DtrChanges, computeDtrChanges, STORAGE_DIFFERS } from './changes.ts'
+import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
 import { queryStorageCopyComparison } from './copyComparison.ts'
 import { buildMountOptionsCheck } from './mount.ts'
 import { adviseOnHelperContainer } from './facts.ts'
@@ -33,20 +33,19 @@ import {
   type DtrTopology,
   asDtrTopology,
 } from './questions.ts'
-import { removesMembers, checkMembership, checkForbiddenSteps } from './membershipFindings.ts'
+import { allowsRemovingMembers, checkMembership, checkForbiddenSteps } from './membershipFindings.ts'
 
-/** Lists the facts to gather before planning DTR's steps. */
 export function listDtrQueries(topology: Topology): readonly FactRef[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const { replicas } = dtrTopology.dtr
-  // Query every host, because leftovers of old replicas can be anywhere.
-  const everywhere = usedHosts(topology)
+  // Query every host, because leftovers of old DTR replicas can be anywhere.
+  const containers = usedHosts(topology)
     .sort()
     .flatMap(host => [askReplica({ host }), askHelper({ host })])
   // A host with a stopped Docker Engine may still hold a replica.
   const engines = topology.docker.hosts.map(host => askEngine(topology, host))
-  const former = findPossibleFormerDtrHosts(topology).flatMap(host => [
+  const stoppedEngines = findPossibleFormerDtrHosts(topology).flatMap(host => [
     askEngine(topology, host),
     askStoppedEngine(host),
   ])
@@ -57,38 +56,36 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
     askCluster(dtrTopology, replica),
     askSettings(dtrTopology, replica),
   ])
-  const asked =
-    dtrTopology.ucp.certificates || removesMembers(topology)
+  const loginManagers =
+    dtrTopology.ucp.certificates || allowsRemovingMembers(topology)
       ? replicas.map(replica => askLoginManager(dtrTopology, replica))
       : []
-  const isCopyConfirmed = topology.accepts?.some(({ code }) => code === STORAGE_DIFFERS) === true
   const copies = replicas.flatMap(replica =>
-    isCopyConfirmed ? (queryStorageCopyComparison(topology.storage, replica) ?? []) : [],
+    isImageCopyConfirmed(topology) ? (queryStorageCopyComparison(topology.storage, replica) ?? []) : [],
   )
   const mounts = replicas.flatMap(replica => buildMountOptionsCheck(topology.storage, replica) ?? [])
   const keys = replicas.flatMap(replica => askStoreKey(dtrTopology, replica) ?? [])
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
   return [
-    ...everywhere,
+    ...containers,
     ...engines,
-    ...former,
+    ...stoppedEngines,
     ...clocks,
     ...replicaQueries,
-    ...asked,
+    ...loginManagers,
     ...copies,
     ...mounts,
     ...keys,
   ]
 }
 
-/** Returns the errors and warnings about the registry's current state. */
 export function listDtrFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const changes = computeDtrChanges(dtrTopology, facts)
   const clockFindings = checkClockSkew(dtrTopology, changes.membership, facts)
   if (clockFindings.length > 0) return clockFindings
-  // If the replicas were queried on the wrong ports, all other findings would be guesses.
+  // If no DTR replica listens on its port from the playbook, none could be queried, so skip all other checks.
   const portFindings = checkReplicaPorts(dtrTopology, changes, facts)
   if (portFindings.length > 0) return portFindings
   return applyAcceptances(topology, dtrFindingPages, [
@@ -112,27 +109,29 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   ])
 }
 
-/** Refuses to install an empty registry if a backup of a lost one exists: a restore never overwrites a registry. */
+/** Refuses to install an empty DTR while a backup of a lost one exists, because that would block the restore. */
 function checkLostRegistryBackup(
   { topology, dtr }: DtrTopology,
   { membership }: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const isGone = dtr.replicas.every(replica => lookUpAnswer(askReplica(replica), facts) !== undefined)
-  if (!isGone || membership.database !== 'silent' || membership.installed.length > 0) return []
-  const set = topology.backup && findDtrBackup(topology, facts)
-  if (set === undefined) return []
+  const allHostsAnswered = dtr.replicas.every(
+    replica => lookUpAnswer(askReplica(replica), facts) !== undefined,
+  )
+  if (!allHostsAnswered || membership.database !== 'silent' || membership.installed.length > 0) return []
+  const backupSet = topology.backup && findDtrBackup(topology, facts)
+  if (backupSet === undefined) return []
   return [
     createDtrFinding(
       'RB0806',
       ['dtr'],
-      `no host has the registry that backup set ${set} contains, so apply would install an empty registry`,
+      `no host has the registry that backup set ${backupSet} contains, so apply would install an empty registry`,
       'run `runbook restore FILE` to restore the registry; to start with an empty one instead, accept RB0806',
     ),
   ]
 }
 
-/** Warns if only the CA differs from the playbook. DTR can only change its CA together with the certificate. */
+/** Warns if DTR has the playbook's certificate but another CA. DTR can only change both together. */
 function checkWebCertificateCa(
   dtrTopology: DtrTopology,
   { membership, changesCertificate }: DtrChanges,
@@ -154,7 +153,6 @@ function checkWebCertificateCa(
   ]
 }
 
-/** Warns about healthy replicas that are listed under both `dtr.replicas` and `absent.replicas`. */
 function checkReplicasBothWantedAndAbsent(
   { topology, dtr }: DtrTopology,
   { membership }: DtrChanges,
@@ -188,7 +186,6 @@ function checkStaleLicense(
   ]
 }
 
-/** Reports a change of UCP's certificate authority that DTR cannot follow automatically. */
 function checkUcpCaChange({ ucp }: DtrTopology, { caRotation }: DtrChanges): readonly Finding[] {
   if (!caRotation || !('why' in caRotation)) return []
   return [
@@ -209,51 +206,35 @@ function checkReplicaHost(
 ): readonly Finding[] {
   const { host, id } = replica
   const path = ['dtr', 'replicas', index]
-  const answer = lookUpAnswer(askReplica(replica), facts)
-  const going = [...changes.unhealthyToRemove, ...changes.blockingMembers, ...changes.strays].map(
-    stray => stray.id,
-  )
-  const results: Finding[] = []
-  for (const other of Object.keys(answer ?? {}).filter(candidate => candidate !== id)) {
-    if (going.includes(other)) continue
-    results.push(
-      createDtrFinding(
-        'RB0850',
-        path,
-        `${host} carries parts of replica ${other}, but the playbook expects replica ${id} on that host`,
-        `to keep replica ${other}, write 'id: "${other}"'; to remove it, list it under 'absent: {replicas: […]}' or use --prune`,
-        host,
-      ),
-    )
+  const replicasOnHost = lookUpAnswer(askReplica(replica), facts)
+  if (replicasOnHost === null && lookUpAnswer(askPing(replica), facts)) {
+    const message = `a program other than DTR is listening on port ${replica.httpsPort} of ${host}`
+    const help = 'stop that program, or set another httpPort and httpsPort for the replica'
+    return [createDtrFinding('RB0853', path, message, help, host)]
   }
-  if (answer === null && lookUpAnswer(askPing(replica), facts)) {
-    results.push(
-      createDtrFinding(
-        'RB0853',
-        path,
-        `a program other than DTR is listening on port ${replica.httpsPort} of ${host}`,
-        'stop that program, or set another httpPort and httpsPort for the replica',
-        host,
-      ),
-    )
-  }
-  return results
+  const toBeRemoved = [...changes.unhealthyToRemove, ...changes.blockingMembers, ...changes.strays]
+  return Object.keys(replicasOnHost ?? {})
+    .filter(otherId => otherId !== id && !toBeRemoved.some(removed => removed.id === otherId))
+    .map(otherId => {
+      const message = `${host} carries parts of replica ${otherId}, but the playbook expects replica ${id} on that host`
+      const help = `to keep replica ${otherId}, write 'id: "${otherId}"'; to remove it, list it under 'absent: {replicas: […]}' or use --prune`
+      return createDtrFinding('RB0850', path, message, help, host)
+    })
 }
 
-/** Reports a running or leftover helper container of DTR's installer. */
 function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
-  const answer = lookUpAnswer(askHelper({ host }), facts)
-  if (answer?.running)
+  const helper = lookUpAnswer(askHelper({ host }), facts)
+  if (helper?.running)
     return [
       createDtrFinding(
         'RB0892',
         ['dtr'],
         `the DTR installer is already running on ${host}`,
-        `wait until the installer has finished. ${adviseOnHelperContainer(answer, host) ?? ''}`,
+        `wait until the installer has finished. ${adviseOnHelperContainer(helper, host) ?? ''}`,
         host,
       ),
     ]
-  if (!answer?.left) return []
+  if (!helper?.left) return []
   return [
     createDtrFinding(
       'RB0852',
@@ -265,15 +246,14 @@ function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** Reports that the registry rejects the administrator's login. */
 function checkAdminLogin(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
   if (observeMembership(dtrTopology, facts).database !== 'refused') return []
   const donor = chooseDonorReplica(dtrTopology, facts)
-  const answer = [donor, ...dtrTopology.dtr.replicas].map(replica => ({
+  const responses = [donor, ...dtrTopology.dtr.replicas].map(replica => ({
     host: replica.host,
     code: lookUpAnswer(askCluster(dtrTopology, replica), facts)?.code,
   }))
-  const refused = answer.find(({ code }) => code === 401 || code === 403)
+  const refused = responses.find(({ code }) => code === 401 || code === 403)
   if (!refused) return []
   return [
     createDtrFinding(

@@ -5,97 +5,78 @@ import type { Step } from '../../plan/step.ts'
 import { ALLOWED_OPERATIONS, type Operation, type Verdict, classifyHealthByCounts } from './verdict.ts'
 import type { DtrChanges } from './changes.ts'
 import { isObject } from '../os/text.ts'
+import type { MemberState } from './members.ts'
 
-/** A planned step that the registry's predicted state does not allow. */
 export interface ForbiddenStep {
   readonly step: Step
   readonly operation: Operation
   readonly verdict: Verdict
 }
 
-/** Predicts the replicas' health after each planned step, and returns the steps that would be unsafe when they start. */
+/** Predicts DTR's health after each planned step, and returns the steps that would be unsafe when they start. */
 export function findForbiddenSteps(
   steps: readonly Step[],
   changes: DtrChanges,
   facts: Facts,
 ): readonly ForbiddenStep[] {
   const { membership, diagnosis } = changes
-  const state = new Map(membership.members.map(member => [member.id, member.state]))
+  const stateById = new Map(membership.members.map(member => [member.id, member.state]))
   const currentVerdict = (): Verdict =>
     classifyHealthByCounts(
-      state.size,
-      [...state.values()].filter(entry => entry === 'healthy').length,
-      [...state.values()].filter(entry => entry === 'ghost').length,
+      stateById.size,
+      [...stateById.values()].filter(entry => entry === 'healthy').length,
+      [...stateById.values()].filter(entry => entry === 'ghost').length,
       membership.acceptsWrites,
     )
   const forbiddenSteps: ForbiddenStep[] = []
-  let expected = facts
+  let expectedFacts = facts
   let verdict = diagnosis.verdict
   for (const step of steps) {
-    const isAlreadyDone = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expected))
+    const isAlreadyDone = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expectedFacts))
     if (step.kind === 'dtr.storage' && !isAlreadyDone) {
-      for (const id of changes.idsWithoutStorage) state.set(id, 'healthy')
-      verdict = state.size === 0 ? verdict : currentVerdict()
+      for (const id of changes.idsWithoutStorage) stateById.set(id, 'healthy')
+      verdict = stateById.size === 0 ? verdict : currentVerdict()
     }
-    const action = classifyStep(step, state)
-    if (action === undefined || isAlreadyDone) continue
-    const { operation, id } = action
-    // Skip installs and joins of replicas that are already healthy.
-    // A recovery reads too little from the hosts to mark them as done.
-    if ((operation === 'install' || operation === 'join') && state.get(id ?? '') === 'healthy') continue
+    const id = getReplicaIdOfStep(step)
+    const operation = getOperationOfStep(step, stateById.get(id ?? ''))
+    if (operation === undefined || isAlreadyDone) continue
+    // A recovery plan cannot tell that an install or join is already done, so skip those of healthy replicas here.
+    if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
     if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
-    expected = assumeChecks(expected, step.goal)
+    expectedFacts = assumeChecks(expectedFacts, step.goal)
     if (id !== undefined) {
-      // An emergency repair drops all other members.
-      if (operation === 'emergency-repair') state.clear()
-      if (
-        operation === 'emergency-repair' ||
-        operation === 'install' ||
-        operation === 'join' ||
-        operation === 'start'
-      )
-        state.set(id, 'healthy')
-      if (operation === 'remove-failed' || operation === 'remove-healthy') state.delete(id)
+      // An emergency repair drops all other replicas from DTR's database.
+      if (operation === 'emergency-repair') stateById.clear()
+      if (['emergency-repair', 'install', 'join', 'start'].includes(operation)) stateById.set(id, 'healthy')
+      if (operation === 'remove-failed' || operation === 'remove-healthy') stateById.delete(id)
     }
-    // If the members are unknown, assume that starting a replica makes the registry healthy.
-    // This is verified at run time.
-    verdict = state.size === 0 && operation === 'start' ? 'healthy' : currentVerdict()
+    // Without a list of DTR's replicas, assume that starting one makes DTR healthy. The run verifies this later.
+    verdict = stateById.size === 0 && operation === 'start' ? 'healthy' : currentVerdict()
     if (verdict === 'none') verdict = diagnosis.verdict
   }
   return forbiddenSteps
 }
 
-function classifyStep(
-  step: Step,
-  state: ReadonlyMap<string, string>,
-): { readonly operation: Operation; readonly id?: string } | undefined {
-  const id = step.kind === 'dtr.remove' ? step.id.split(':').at(-1) : replicaIdFromGoal(step)
-  const named = id === undefined ? {} : { id }
-  switch (step.kind) {
-    case 'dtr.install':
-      return { operation: 'install', ...named }
-    case 'dtr.start':
-      return { operation: 'start', ...named }
-    case 'dtr.login':
-      return { operation: 'start' }
-    case 'dtr.repair':
-      return { operation: 'emergency-repair', ...named }
-    case 'dtr.join':
-      return { operation: 'join', ...named }
-    case 'dtr.remove':
-      return { operation: state.get(id ?? '') === 'healthy' ? 'remove-healthy' : 'remove-failed', ...named }
-    case 'dtr.destroy':
-      return { operation: 'destroy' }
-    case 'dtr.upgrade':
-      return { operation: 'upgrade' }
-    case 'dtr.reconfigure':
-    case 'dtr.migrate':
-      return { operation: 'reconfigure' }
-  }
-  return undefined
+const OPERATION_BY_STEP_KIND: { readonly [kind: string]: Operation } = {
+  'dtr.install': 'install',
+  'dtr.start': 'start',
+  'dtr.login': 'start',
+  'dtr.repair': 'emergency-repair',
+  'dtr.join': 'join',
+  'dtr.destroy': 'destroy',
+  'dtr.upgrade': 'upgrade',
+  'dtr.reconfigure': 'reconfigure',
+  'dtr.migrate': 'reconfigure',
 }
 
-function replicaIdFromGoal({ goal }: Step): string | undefined {
-  const carried = goal.find(check => check.fact === 'dtr.replica')?.is
-  return isObject(carried) ? Object.keys(carried)[0] : undefined
+function getOperationOfStep({ kind }: Step, replicaState: MemberState | undefined): Operation | undefined {
+  if (kind === 'dtr.remove') return replicaState === 'healthy' ? 'remove-healthy' : 'remove-failed'
+  return OPERATION_BY_STEP_KIND[kind]
+}
+
+function getReplicaIdOfStep({ kind, id, goal }: Step): string | undefined {
+  if (kind === 'dtr.remove') return id.split(':').at(-1)
+  if (kind === 'dtr.login') return undefined
+  const expectedReplicasById = goal.find(check => check.fact === 'dtr.replica')?.is
+  return isObject(expectedReplicasById) ? Object.keys(expectedReplicasById)[0] : undefined
 }

@@ -16,7 +16,6 @@ import {
 } from './verdict.ts'
 import { findReplicasWithoutStorage } from './withoutStorage.ts'
 
-/** Label that `runbook status` prints for each registry state. */
 const VERDICT_LABELS: { readonly [verdict in Verdict]: string } = {
   none: 'not installed',
   healthy: 'healthy',
@@ -28,7 +27,6 @@ const VERDICT_LABELS: { readonly [verdict in Verdict]: string } = {
   unknown: 'could not tell',
 }
 
-/** Summarizes the registry's health, the allowed operations and the advice for the operator. */
 export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) throw new Error('the playbook wants no registry')
@@ -65,13 +63,13 @@ export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
       allows: ALLOWED_OPERATIONS[verdict],
       recipe: `every replica is healthy, but a ${pullFailure === undefined ? 'push to' : 'pull from'} ${dtrTopology.dtr.externalUrl} fails: ${failure}`,
     }
-  const cutOff = findReplicasWithoutStorage(topology, facts).map(({ host }) => host)
-  const suspects = verdict === 'no-login' ? membership.failingManagers : []
+  const hostsWithoutStorage = findReplicasWithoutStorage(topology, facts).map(({ host }) => host)
+  const failingManagers = verdict === 'no-login' ? membership.failingManagers : []
   const recipe =
-    cutOff.length > 0 && (verdict === 'degraded' || verdict === 'unwell')
-      ? `${cutOff.join(', ')} cannot reach the image storage: repair the storage, and do not remove any replica; \`runbook recover storage-loss\` verifies the storage and restarts replicas that stay unhealthy`
-      : suspects.length > 0
-        ? `UCP is not healthy on ${suspects.join(', ')}; ${ADVICE_BY_VERDICT['no-login']}`
+    hostsWithoutStorage.length > 0 && (verdict === 'degraded' || verdict === 'unwell')
+      ? `${hostsWithoutStorage.join(', ')} cannot reach the image storage: repair the storage, and do not remove any replica; \`runbook recover storage-loss\` verifies the storage and restarts replicas that stay unhealthy`
+      : failingManagers.length > 0
+        ? `UCP is not healthy on ${failingManagers.join(', ')}; ${ADVICE_BY_VERDICT['no-login']}`
         : adviseOnDiagnosis(diagnosis)
   return {
     ...common,
@@ -82,21 +80,15 @@ export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
   }
 }
 
-function toHealthState({ verdict, even, strays }: Diagnosis): ProductHealth['state'] {
+function toHealthState(diagnosis: Diagnosis): ProductHealth['state'] {
+  const { verdict, even: hasEvenReplicaCount, strays: leftovers } = diagnosis
   if (verdict === 'none') return 'absent'
   if (verdict === 'lost' || verdict === 'unknown') return verdict
-  return verdict === 'healthy' && !even && strays.length === 0 ? 'healthy' : 'degraded'
+  return verdict === 'healthy' && !hasEvenReplicaCount && leftovers.length === 0 ? 'healthy' : 'degraded'
 }
 
-function adviseOnDiagnosis({
-  verdict,
-  even,
-  strays,
-  ghosts,
-  failed,
-  stopped,
-  half,
-}: Diagnosis): string | undefined {
+function adviseOnDiagnosis(diagnosis: Diagnosis): string | undefined {
+  const { verdict, even, strays, ghosts, failed, stopped, half } = diagnosis
   const formatIds = (ids: readonly string[]): string => (ids.length === 0 ? '' : ` (${ids.join(', ')})`)
   if (half.length > 0 && verdict === 'degraded')
     return `an interrupted join left an incomplete replica: \`runbook apply\` removes it and joins it again${formatIds(half)}`

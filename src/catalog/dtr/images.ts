@@ -44,7 +44,7 @@ for name in $names; do
 done
 echo end`
 
-/** Number of repositories to sample. Each takes a second or two. */
+/** Number of DTR repositories whose images are checked. Each check takes a second or two. */
 const SAMPLED_REPOSITORIES = 3
 
 export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string]: Json } }> = {

@@ -1,5 +1,5 @@
 import type { Facts } from '../../plan/fact.ts'
-import type { Check, Quorum } from '../../plan/step.ts'
+import type { Check, Quorum, Json } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 import { dtrFacts } from './facts.ts'
@@ -23,6 +23,7 @@ import {
   chooseDonorReplica,
   buildReplicaUpChecks,
   asDtrTopology,
+  HEALTHY_MEMBER,
 } from './questions.ts'
 import { dtrRulePages as rulePages, checkDtrSpec } from './rules.ts'
 import { dtrStatus } from './status.ts'
@@ -54,14 +55,8 @@ export const dtr: Product = {
     const [first] = dtrTopology?.dtr.replicas ?? []
     if (!dtrTopology || !first) return []
     const { replicas } = dtrTopology.dtr
-    return [
-      ...replicas.flatMap(replica => buildReplicaUpChecks(dtrTopology, replica)),
-      buildClusterHealthyCheck(
-        dtrTopology,
-        first,
-        replicas.map(replica => replica.id),
-      ),
-    ]
+    const replicaChecks = replicas.flatMap(replica => buildReplicaUpChecks(dtrTopology, replica))
+    return [...replicaChecks, buildClusterHealthyCheck(dtrTopology, first, replicas)]
   },
   status: dtrStatus,
   health: dtrHealth,
@@ -73,57 +68,41 @@ export const dtr: Product = {
   model: dtrModel,
 }
 
-/** Lists the voters of DTR's RethinkDB cluster, including members that the playbook does not name. */
+/** Lists the voting members of DTR's RethinkDB cluster, including replicas that the playbook does not name. */
 function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
+  const { replicas } = dtrTopology.dtr
   const { members, reportingReplica, acceptsWrites } = observeMembership(dtrTopology, facts)
-  const ghosts = members.filter(member => member.state === 'ghost').map(member => member.id)
-  const others = members.filter(member => !dtrTopology.dtr.replicas.some(replica => replica.id === member.id))
   const viaReplica = reportingReplica ?? chooseDonorReplica(dtrTopology, facts)
-  // A replica whose port will change does not listen on the new port yet, so another replica is queried.
-  const changesPort = (replica: ReplicaSpec): boolean =>
-    members.some(
-      member => member.id === replica.id && (member.httpsPort ?? replica.httpsPort) !== replica.httpsPort,
-    )
-  // A replica without storage fails its health check, but its database still counts towards the quorum.
-  const cutOff = acceptsWrites ? findReplicasWithoutStorage(topology, facts) : []
-  // A member without table copies responds to requests but does not help the quorum.
-  const incompleteIds = members.filter(member => member.state === 'half').map(member => member.id)
-  const hasAllTables = (id: string): Check => ({
-    ...askMember(dtrTopology, viaReplica, id),
-    is: { ok: true, fresh: true, present: true, copies: true },
-  })
-  const votes = (id: string): Check => ({ ...askMember(dtrTopology, viaReplica, id), is: { present: true } })
-  const isUp = (id: string): Check => ({
-    ...askMember(dtrTopology, viaReplica, id),
-    is: { ok: true, fresh: true, present: true },
-  })
-  return [
-    {
-      name: 'DTR database',
-      voters: [
-        ...dtrTopology.dtr.replicas.map(replica => ({
-          name: replica.host,
-          // A "ghost" is a replica that the database lists but whose containers are gone.
-          // It still counts towards the quorum size.
-          member: ghosts.includes(replica.id)
-            ? { ...askMember(dtrTopology, viaReplica, replica.id), is: {} }
-            : { ...askReplica(replica), is: { [replica.id]: {} } },
-          up: incompleteIds.includes(replica.id)
-            ? hasAllTables(replica.id)
-            : cutOff.includes(replica)
-              ? votes(replica.id)
-              : changesPort(replica)
-                ? isUp(replica.id)
-                : { ...askPing(replica), is: { database: true } },
-        })),
-        ...others.map(({ id, host }) => ({
-          name: host ?? id,
-          member: { ...askMember(dtrTopology, viaReplica, id), is: {} },
-          up: isUp(id),
-        })),
-      ],
-    },
-  ]
+  const findMember = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
+  const memberCheck = (id: string, is: Json): Check => ({ ...askMember(dtrTopology, viaReplica, id), is })
+  const replicasWithoutStorage = acceptsWrites ? findReplicasWithoutStorage(topology, facts) : []
+  const buildUpCheck = (replica: ReplicaSpec): Check => {
+    const { state, httpsPort: currentPort = replica.httpsPort } = findMember(replica) ?? {}
+    // A DTR replica without copies of the database tables responds to requests but does not help the quorum.
+    if (state === 'half') return memberCheck(replica.id, { ...HEALTHY_MEMBER, copies: true })
+    // A DTR replica without storage fails its health check, but its database still counts towards the quorum.
+    if (replicasWithoutStorage.includes(replica)) return memberCheck(replica.id, { present: true })
+    // A DTR replica whose port is about to change cannot be pinged on the new port, so ask another replica.
+    if (currentPort !== replica.httpsPort) return memberCheck(replica.id, HEALTHY_MEMBER)
+    return { ...askPing(replica), is: { database: true } }
+  }
+  const listedVoters = replicas.map(replica => ({
+    name: replica.host,
+    // A replica whose containers are gone (a "ghost") counts towards the quorum size while DTR's database lists it.
+    member:
+      findMember(replica)?.state === 'ghost'
+        ? memberCheck(replica.id, {})
+        : { ...askReplica(replica), is: { [replica.id]: {} } },
+    up: buildUpCheck(replica),
+  }))
+  const unlistedVoters = members
+    .filter(member => !replicas.some(replica => replica.id === member.id))
+    .map(({ id, host }) => ({
+      name: host ?? id,
+      member: memberCheck(id, {}),
+      up: memberCheck(id, HEALTHY_MEMBER),
+    }))
+  return [{ name: 'DTR database', voters: [...listedVoters, ...unlistedVoters] }]
 }

@@ -5,10 +5,10 @@ import { clusterFact, pingFact } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './questions.ts'
 import { lastWriteScript } from './scripts.ts'
 
-/** A running database writes constantly, so write times are rounded down to the minute. */
+/** DTR's database writes constantly, so the time of its last write is rounded down to the minute. */
 const MINUTE_SECONDS = 60
 
-/** Whether the database accepts writes. A server error counts as "no", and a rejected login as unknown. */
+/** Whether DTR's database accepts writes. A server error counts as "no", and a rejected login as unknown. */
 export const databaseWorksFact: Fact<{ readonly works: boolean }> = {
   name: 'dtr.works',
   about:
@@ -19,12 +19,12 @@ export const databaseWorksFact: Fact<{ readonly works: boolean }> = {
     const parsed = clusterFact.parse(exit, args)
     if (parsed === undefined) return undefined
     if (parsed?.code !== undefined) return parsed.code >= 500 ? { works: false } : undefined
-    // Check writes instead of health: during a storage outage all members are unhealthy, but the database works.
+    // Look at writability, not health: in a storage outage all DTR replicas are unhealthy, but their database works.
     return { works: parsed?.writable === true }
   },
 }
 
-/** Whether a replica sees a database majority. Reuses the command of `dtr.ping`, so it costs no extra request. */
+/** Whether a DTR replica can reach a majority of the database servers, according to its health check. */
 export const majorityFact: Fact<{ readonly seen: boolean }> = {
   name: 'dtr.majority',
   subject: (_, host) => `the majority of the DTR database as seen from ${host}`,

@@ -6,7 +6,7 @@ import { compareVersions } from '../../plan/version.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { askEngine } from '../docker/preflight.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
-import { isMemberHealthy } from './clusterStatus.ts'
+import { isMemberHealthy, type MemberStatus } from './clusterStatus.ts'
 import type { ReplicaContainers } from './containers.ts'
 import {
   askCluster,
@@ -18,7 +18,7 @@ import {
 } from './questions.ts'
 
 /**
- * State of one registry member.
+ * State of a replica that DTR's database lists.
  * - healthy: its last health report is recent and OK
  * - stopped: some of its containers, or its Docker Engine, are not running
  * - half: an interrupted install or join left it without some containers or table copies
@@ -27,28 +27,25 @@ import {
  */
 export type MemberState = 'healthy' | 'stopped' | 'half' | 'ghost' | 'failed'
 
-/** A database member, combined with the state of its containers. */
+/** A replica that DTR's database lists, combined with the state of its containers. */
 export interface ObservedMember {
   readonly id: string
   readonly state: MemberState
-  /** Host of the member; undefined if unknown. */
   readonly host: HostName | undefined
-  /** DTR version of the member's containers; '' if unknown. */
   readonly version: string
   readonly httpPort: number | undefined
   readonly httpsPort: number | undefined
 }
 
-/** A replica that has containers or volumes on a host but is not a database member. */
+/** A DTR replica that has containers or volumes on a host, but that DTR's database does not list. */
 export interface StrayReplica {
   readonly id: string
   readonly host: HostName
 }
 
-/** The registry's state, combined from the facts of all hosts. */
 export interface DtrMembership {
   /**
-   * Result of the request for the member list.
+   * What happened when DTR was asked for its list of replicas.
    * - listed: the database listed its members
    * - no-login: `/_ping` shows a working database, but the login fails with a server error
    * - broken: every response is a server error, as after a loss of quorum
@@ -56,85 +53,71 @@ export interface DtrMembership {
    * - silent: no replica responds
    */
   readonly database: 'listed' | 'no-login' | 'broken' | 'refused' | 'silent'
-  /** Managers that did not pass UCP's health check. */
   readonly failingManagers: readonly HostName[]
-  /** The replica that returned the member list. */
   readonly reportingReplica: ReplicaSpec | undefined
-  /** Database members, sorted by id. */
   readonly members: readonly ObservedMember[]
-  /** Replicas that exist on a host but are not members of DTR's database. Empty if the member list is unavailable. */
+  /** Replicas that exist on a host but not in DTR's database. Empty if the database could not be queried. */
   readonly strays: readonly StrayReplica[]
   /** Every replica that has containers or volumes on a host, even if DTR is down. */
   readonly installed: readonly (StrayReplica & ReplicaContainers)[]
-  /** Playbook replicas that have data volumes but no containers. Only filled while no replica responds. */
+  /** DTR replicas from the playbook that have data volumes but no containers. Empty if any replica responds. */
   readonly withVolumesOnly: readonly StrayReplica[]
-  /** Replica hosts whose containers could not be listed. */
+  /** DTR hosts whose containers could not be listed. */
   readonly unreadableHosts: readonly HostName[]
-  /** True if the database accepts writes, which proves that a majority of its members is running. */
+  /** True if DTR's database accepts writes, which proves that a majority of the replicas is running. */
   readonly acceptsWrites: boolean
-  /** Oldest DTR version among the members' containers; undefined if there are none. */
+  /** Oldest version among the DTR replicas; undefined if none has containers. */
   readonly version: string | undefined
-  /** Newest DTR version among the members' containers. */
   readonly newest: string | undefined
-  /** True if members run different versions, as after an interrupted upgrade. */
+  /** True if the DTR replicas run different versions, as after an interrupted upgrade. */
   readonly hasMixedVersions: boolean
 }
 
 export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMembership {
   const { topology, dtr } = dtrTopology
-  const carried = usedHosts(topology)
+  const installed = usedHosts(topology)
     .sort()
     .flatMap(host =>
       Object.entries(lookUpAnswer(askReplica({ host }), facts) ?? {})
         .sort(([a], [b]) => (a < b ? -1 : 1))
-        .map(([id, part]) => ({ ...part, id, host })),
+        .map(([id, containers]) => ({ ...containers, id, host })),
     )
   const responses = dtr.replicas.flatMap(replica => {
     const status = lookUpAnswer(askCluster(dtrTopology, replica), facts)
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
-  // If replica A lists B but B no longer lists A, an emergency repair has dropped A. Ignore A's member list then.
-  const witnesses = memberLists.filter(
+  // An emergency repair leaves dropped DTR replicas with an outdated member list. Ignore the list of any replica that
+  // names a peer which no longer names it.
+  const trustedLists = memberLists.filter(
     ({ replica, status }) =>
       !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),
   )
-  const { replica: witness, status } =
-    witnesses.find(({ replica }) => lookUpAnswer(askPing(replica), facts)?.code === 200) ?? witnesses[0] ?? {}
-  const places = witness && lookUpAnswer(askSettings(dtrTopology, witness), facts)?.replicas
+  const { replica: reportingReplica, status } =
+    trustedLists.find(({ replica }) => lookUpAnswer(askPing(replica), facts)?.code === 200) ??
+    trustedLists[0] ??
+    {}
+  const replicaSettings =
+    reportingReplica && lookUpAnswer(askSettings(dtrTopology, reportingReplica), facts)?.replicas
   const members = Object.entries(status?.members ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([id, reported]): ObservedMember => {
-      const onHost = carried.find(replica => replica.id === id)
-      const placed = places?.[id]
+      const onHost = installed.find(replica => replica.id === id)
+      const { node, httpPort, httpsPort } = replicaSettings?.[id] ?? {}
       const planned = dtr.replicas.find(replica => replica.id === id)
-      const host = onHost?.host ?? planned?.host ?? (placed?.node || undefined)
-      const stateOf = (): MemberState => {
-        if (host !== undefined && isEngineStopped(topology, facts, host)) return 'stopped'
-        if (onHost?.half || reported.copies === false) return 'half'
-        const isThere = onHost !== undefined && onHost.containers > 0
-        if (!isThere && host !== undefined && lookUpAnswer(askReplica({ host }), facts) !== undefined)
-          return 'ghost'
-        if (isThere && !onHost.running) return 'stopped'
-        return isMemberHealthy(reported) ? 'healthy' : 'failed'
-      }
-      return {
-        id,
-        state: stateOf(),
-        host,
-        version: onHost?.version ?? '',
-        httpPort: placed?.httpPort ?? undefined,
-        httpsPort: placed?.httpsPort ?? undefined,
-      }
+      const host = onHost?.host ?? planned?.host ?? (node || undefined)
+      const state = classifyMember(topology, facts, host, onHost, reported)
+      const ports = { httpPort: httpPort ?? undefined, httpsPort: httpsPort ?? undefined }
+      return { id, state, host, version: onHost?.version ?? '', ...ports }
     })
   const ids = new Set(members.map(member => member.id))
-  // Include the versions of stopped members, but not those of replicas outside the database.
-  const versions = carried
-    .filter(replica => replica.version !== '' && (!witness || ids.has(replica.id)))
+  // Stopped replicas count towards DTR's version, but leftovers that the database does not list are ignored.
+  const versions = installed
+    .filter(replica => replica.version !== '' && (!reportingReplica || ids.has(replica.id)))
     .map(replica => replica.version)
     .sort(compareVersions)
-  const codes = responses.flatMap(({ status }) => status.code ?? [])
-  const isKept = ({ id, host, containers }: (typeof carried)[number]): boolean => {
+  const errorStatuses = responses.flatMap(({ status }) => status.code ?? [])
+  const hasOnlyVolumes = ({ id, host, containers }: (typeof installed)[number]): boolean => {
     const planned = dtr.replicas.find(replica => replica.id === id && replica.host === host)
     return (
       planned !== undefined &&
@@ -146,24 +129,28 @@ export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     host => !checkHolds(buildUcpHealthyCheck(dtrTopology.ucp, host), facts),
   )
   const databaseState = (): DtrMembership['database'] => {
-    if (witness) return 'listed'
-    if (codes.some(code => code < 500)) return 'refused'
-    const works = dtr.replicas.some(replica => lookUpAnswer(askPing(replica), facts)?.database === true)
-    // A login through a powered-off manager may time out without a status code.
-    if (works && (codes.length > 0 || failingManagers.length > 0)) return 'no-login'
-    return codes.length === 0 ? 'silent' : 'broken'
+    if (reportingReplica) return 'listed'
+    if (errorStatuses.some(code => code < 500)) return 'refused'
+    const databaseWorks = dtr.replicas.some(
+      replica => lookUpAnswer(askPing(replica), facts)?.database === true,
+    )
+    // If DTR's UCP manager is powered off, a login may time out without any HTTP status.
+    if (databaseWorks && (errorStatuses.length > 0 || failingManagers.length > 0)) return 'no-login'
+    return errorStatuses.length === 0 ? 'silent' : 'broken'
   }
   return {
     database: databaseState(),
     failingManagers,
-    reportingReplica: witness,
+    reportingReplica,
     members,
-    strays: witness
-      ? carried.filter(replica => !ids.has(replica.id)).map(({ id, host }) => ({ id, host }))
+    strays: reportingReplica
+      ? installed.filter(replica => !ids.has(replica.id)).map(({ id, host }) => ({ id, host }))
       : [],
-    installed: carried,
+    installed,
     withVolumesOnly:
-      witness || codes.length > 0 ? [] : carried.filter(isKept).map(({ id, host }) => ({ id, host })),
+      reportingReplica || errorStatuses.length > 0
+        ? []
+        : installed.filter(hasOnlyVolumes).map(({ id, host }) => ({ id, host })),
     unreadableHosts: dtr.replicas
       .filter(replica => lookUpAnswer(askReplica(replica), facts) === undefined)
       .map(({ host }) => host),
@@ -172,6 +159,22 @@ export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     newest: versions.at(-1),
     hasMixedVersions: new Set(versions).size > 1,
   }
+}
+
+function classifyMember(
+  topology: Topology,
+  facts: Facts,
+  host: HostName | undefined,
+  onHost: ReplicaContainers | undefined,
+  reported: MemberStatus,
+): MemberState {
+  if (host !== undefined && isEngineStopped(topology, facts, host)) return 'stopped'
+  if (onHost?.half || reported.copies === false) return 'half'
+  const hasContainers = onHost !== undefined && onHost.containers > 0
+  const hostAnswered = host !== undefined && lookUpAnswer(askReplica({ host }), facts) !== undefined
+  if (!hasContainers && hostAnswered) return 'ghost'
+  if (hasContainers && !onHost.running) return 'stopped'
+  return isMemberHealthy(reported) ? 'healthy' : 'failed'
 }
 
 /** True if the host's Docker Engine is installed but stopped, so its containers cannot be listed. */

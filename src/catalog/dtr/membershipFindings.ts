@@ -13,164 +13,154 @@ import { hostsWithStoppedEngine } from './selfRecovery.ts'
 import { describeVerdict, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
 import { askInterruptedRun, askReplica, getReplicaRunState, type DtrTopology } from './questions.ts'
 
+const path = ['dtr', 'replicas']
+
 export function checkMembership(
   dtrTopology: DtrTopology,
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const { membership, diagnosis } = changes
-  const { replicas } = dtrTopology.dtr
-  const path = ['dtr', 'replicas']
-  const results: Finding[] = []
-  const stopped = replicas.filter(
-    replica =>
-      getReplicaRunState(replica, facts) === 'stopped' ||
-      isEngineStopped(dtrTopology.topology, facts, replica.host),
-  )
-  if (diagnosis.verdict === 'lost') {
-    const canStart = stopped.length > 0
-    results.push(
-      createDtrFinding(
-        canStart ? 'RB0884' : 'RB0891',
-        path,
-        canStart
-          ? `the registry has lost its majority; ${stopped.map(replica => replica.host).join(', ')} can be started, which apply tries first`
-          : membership.withVolumesOnly.length > 0
-            ? `the containers of the registry are gone, and its data is still in volumes on ${membership.withVolumesOnly.map(({ host }) => host).join(', ')}`
-            : 'the registry has lost its majority, and no reachable host has a stopped replica to start',
-        membership.withVolumesOnly.length > 0
-          ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
-          : ADVICE_BY_VERDICT.lost,
-      ),
-    )
-  }
-  const known = membership.members.some(member => replicas.some(replica => replica.id === member.id))
-  const elsewhere = membership.installed.filter(
-    candidate => candidate.containers > 0 && !replicas.some(replica => replica.id === candidate.id),
-  )
-  const anyHere = membership.installed.some(candidate =>
-    replicas.some(replica => replica.id === candidate.id),
-  )
-  if (!known && !anyHere && elsewhere.length > 0) {
-    results.push(
-      createDtrFinding(
-        'RB0888',
-        path,
-        `a registry is there already (${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')}) and none of the playbook's replicas belongs to it`,
-        'keep at least one existing replica in the playbook, with its id, so that new replicas can join through it. If you changed `name:`, restore it: replica ids are derived from the name',
-      ),
-    )
-  }
-  if (membership.database !== 'listed' && (known || anyHere) && elsewhere.length > 0)
-    results.push(
-      createDtrFinding(
-        'RB0893',
-        path,
-        `the registry does not say who its members are, and ${elsewhere.map(replica => `${replica.id} on ${replica.host}`).join(', ')} may be among them`,
-        '`runbook apply FILE` first starts every replica that is stopped, then plans again; if all run, `runbook status FILE` says why the registry does not answer',
-      ),
-    )
-  const untold = membership.database === 'listed' ? [] : hostsWithStoppedEngine(dtrTopology, facts)
-  if (removesMembers(dtrTopology.topology) && untold.length > 0)
-    results.push(
-      createDtrFinding(
-        'RB0893',
-        path,
-        `the registry does not say who its members are, and any of them may be on ${untold.join(', ')}, where the engine is off`,
-        '`runbook apply FILE` first starts the engines, then plans again',
-      ),
-    )
-  // Port changes run first and need all replicas on the same version.
-  if (membership.hasMixedVersions && changes.moved.length > 0)
-    results.push(
-      createDtrFinding(
-        'RB0894',
-        path,
-        'an upgrade stopped halfway, and replicas are to listen on other ports',
-        'set the current ports in the playbook and apply to finish the upgrade, then change the ports',
-      ),
-    )
-  for (const candidate of changes.unlistedReplicas) {
-    const isMember = membership.members.some(member => member.id === candidate.id)
-    const where = candidate.host === undefined ? '' : ` on ${candidate.host}`
-    if (isMember)
-      results.push(
-        createDtrFinding(
-          'RB0855',
-          path,
-          `the registry has a member ${candidate.id}${where} that is not in the playbook`,
-          `to keep the replica, add its id and host to the playbook; to remove it, list it under 'absent: {replicas: ["${candidate.id}"]}' or use --prune`,
-        ),
-      )
-    else if (!replicas.some(replica => replica.host === candidate.host))
-      results.push(
-        createDtrFinding(
-          'RB0883',
-          path,
-          `found leftovers of replica ${candidate.id}${where}, which is not a member of the registry`,
-          `name it under 'absent: {replicas: ["${candidate.id}"]}' or use --prune to delete its containers and volumes`,
-        ),
-      )
-  }
-  replicas.forEach((replica, index) => {
-    if (diagnosis.ghosts.includes(replica.id))
-      results.push(
-        createDtrFinding(
-          'RB0856',
-          [...path, index],
-          `the registry lists replica ${replica.id} as a member, but ${replica.host} has no part of it (a ghost)`,
-          'apply removes the id through a healthy replica, then joins it again',
-          replica.host,
-        ),
-      )
-    const willBeDestroyed = changes.strays.some(stray => stray.id === replica.id)
-    if (
-      diagnosis.strays.includes(replica.id) &&
-      !willBeDestroyed &&
-      getReplicaRunState(replica, facts) !== 'absent' &&
-      !lookUpAnswer(askInterruptedRun(replica), facts)?.ours
-    )
-      results.push(
-        createDtrFinding(
-          'RB0857',
-          [...path, index],
-          `replica ${replica.id} exists on ${replica.host}, but the registry does not list it as a member (a stray)`,
-          'runbook did not leave this replica behind; use --prune to delete it and join a new replica',
-          replica.host,
-        ),
-      )
-  })
-  const leaving = [...changes.blockingMembers, ...changes.healthyToRemove]
-  if (leaving.length > 0 && replicas.length === 1 && membership.version !== undefined) {
-    if (compareVersions(membership.version, '2.6.1') < 0)
-      results.push(
-        createDtrFinding(
-          'RB0890',
-          path,
-          `DTR ${membership.version} cannot shrink from two replicas to one`,
-          'upgrade to 2.6.1 or later first, or keep three',
-        ),
-      )
-  }
-  return results
+  return [
+    ...checkLostMajority(dtrTopology, changes, facts),
+    ...checkUnknownMembers(dtrTopology, changes, facts),
+    ...checkPortChangeDuringUpgrade(changes),
+    ...checkUnlistedReplicas(dtrTopology, changes),
+    ...checkDatabaseMatchesHosts(dtrTopology, changes, facts),
+    ...checkShrinkToOneReplica(dtrTopology, changes),
+  ]
 }
 
-/** Reports the first planned step that is unsafe in the registry's state at that point. */
+function checkLostMajority(
+  { topology, dtr }: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  if (changes.diagnosis.verdict !== 'lost') return []
+  const stoppedHosts = dtr.replicas
+    .filter(
+      replica =>
+        getReplicaRunState(replica, facts) === 'stopped' || isEngineStopped(topology, facts, replica.host),
+    )
+    .map(({ host }) => host)
+  const volumeHosts = changes.membership.withVolumesOnly.map(({ host }) => host)
+  const help =
+    volumeHosts.length > 0
+      ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
+      : ADVICE_BY_VERDICT.lost
+  if (stoppedHosts.length > 0) {
+    const message = `the registry has lost its majority; ${stoppedHosts.join(', ')} can be started, which apply tries first`
+    return [createDtrFinding('RB0884', path, message, help)]
+  }
+  const message =
+    volumeHosts.length > 0
+      ? `the containers of the registry are gone, and its data is still in volumes on ${volumeHosts.join(', ')}`
+      : 'the registry has lost its majority, and no reachable host has a stopped replica to start'
+  return [createDtrFinding('RB0891', path, message, help)]
+}
+
+function checkUnknownMembers(
+  dtrTopology: DtrTopology,
+  changes: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  const { members, installed, database } = changes.membership
+  const isInPlaybook = ({ id }: { readonly id: string }) =>
+    dtrTopology.dtr.replicas.some(replica => replica.id === id)
+  const hasListedReplica = members.some(isInPlaybook) || installed.some(isInPlaybook)
+  const unlisted = installed
+    .filter(replica => replica.containers > 0 && !isInPlaybook(replica))
+    .map(replica => `${replica.id} on ${replica.host}`)
+  const findings: Finding[] = []
+  if (!hasListedReplica && unlisted.length > 0) {
+    const message = `a registry is there already (${unlisted.join(', ')}) and none of the playbook's replicas belongs to it`
+    const help =
+      'keep at least one existing replica in the playbook, with its id, so that new replicas can join through it. If you changed `name:`, restore it: replica ids are derived from the name'
+    findings.push(createDtrFinding('RB0888', path, message, help))
+  }
+  if (database === 'listed') return findings
+  if (hasListedReplica && unlisted.length > 0) {
+    const message = `the registry does not say who its members are, and ${unlisted.join(', ')} may be among them`
+    const help =
+      '`runbook apply FILE` first starts every replica that is stopped, then plans again; if all run, `runbook status FILE` says why the registry does not answer'
+    findings.push(createDtrFinding('RB0893', path, message, help))
+  }
+  const stoppedEngineHosts = hostsWithStoppedEngine(dtrTopology, facts)
+  if (allowsRemovingMembers(dtrTopology.topology) && stoppedEngineHosts.length > 0) {
+    const message = `the registry does not say who its members are, and any of them may be on ${stoppedEngineHosts.join(', ')}, where the engine is off`
+    const help = '`runbook apply FILE` first starts the engines, then plans again'
+    findings.push(createDtrFinding('RB0893', path, message, help))
+  }
+  return findings
+}
+
+/** Refuses to change DTR's ports during an unfinished upgrade, because that needs all replicas on one version. */
+function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): readonly Finding[] {
+  if (!membership.hasMixedVersions || portChanges.length === 0) return []
+  const message = 'an upgrade stopped halfway, and replicas are to listen on other ports'
+  const help = 'set the current ports in the playbook and apply to finish the upgrade, then change the ports'
+  return [createDtrFinding('RB0894', path, message, help)]
+}
+
+function checkUnlistedReplicas({ dtr }: DtrTopology, changes: DtrChanges): readonly Finding[] {
+  return changes.unlistedReplicas.flatMap(({ id, host }) => {
+    const onHost = host === undefined ? '' : ` on ${host}`
+    if (changes.membership.members.some(member => member.id === id)) {
+      const message = `the registry has a member ${id}${onHost} that is not in the playbook`
+      const help = `to keep the replica, add its id and host to the playbook; to remove it, list it under 'absent: {replicas: ["${id}"]}' or use --prune`
+      return [createDtrFinding('RB0855', path, message, help)]
+    }
+    if (dtr.replicas.some(replica => replica.host === host)) return []
+    const message = `found leftovers of replica ${id}${onHost}, which is not a member of the registry`
+    const help = `name it under 'absent: {replicas: ["${id}"]}' or use --prune to delete its containers and volumes`
+    return [createDtrFinding('RB0883', path, message, help)]
+  })
+}
+
+function checkDatabaseMatchesHosts(
+  { dtr }: DtrTopology,
+  { diagnosis, strays }: DtrChanges,
+  facts: Facts,
+): readonly Finding[] {
+  return dtr.replicas.flatMap((replica, index) => {
+    const { id, host } = replica
+    if (diagnosis.ghosts.includes(id)) {
+      const message = `the registry lists replica ${id} as a member, but ${host} has no part of it (a ghost)`
+      const help = 'apply removes the id through a healthy replica, then joins it again'
+      return [createDtrFinding('RB0856', [...path, index], message, help, host)]
+    }
+    if (!diagnosis.strays.includes(id) || getReplicaRunState(replica, facts) === 'absent') return []
+    const willBeDestroyed = strays.some(stray => stray.id === id)
+    if (willBeDestroyed || lookUpAnswer(askInterruptedRun(replica), facts)?.ours) return []
+    const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
+    const help = 'runbook did not leave this replica behind; use --prune to delete it and join a new replica'
+    return [createDtrFinding('RB0857', [...path, index], message, help, host)]
+  })
+}
+
+function checkShrinkToOneReplica({ dtr }: DtrTopology, changes: DtrChanges): readonly Finding[] {
+  const { version } = changes.membership
+  const removesReplicas = changes.blockingMembers.length > 0 || changes.healthyToRemove.length > 0
+  const shrinksToOne = removesReplicas && dtr.replicas.length === 1
+  if (!shrinksToOne || version === undefined || compareVersions(version, '2.6.1') >= 0) return []
+  const message = `DTR ${version} cannot shrink from two replicas to one`
+  return [createDtrFinding('RB0890', path, message, 'upgrade to 2.6.1 or later first, or keep three')]
+}
+
+/** Reports the first planned step that would be unsafe, given DTR's predicted health at that point of the plan. */
 export function checkForbiddenSteps(
   dtrTopology: DtrTopology,
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
   // Skip steps on unreachable hosts, because those steps never run.
-  const isAnswered = (question: FactRef): boolean => lookUpAnswer(question, facts) !== undefined
+  const isAnswered = (query: FactRef): boolean => lookUpAnswer(query, facts) !== undefined
   const steps = convergeDtr({ topology: dtrTopology.topology, facts, after: [] }).filter(
     ({ host }) => isAnswered(askEngine(dtrTopology.topology, host)) || isAnswered(askReplica({ host })),
   )
-  // Report only the first forbidden step, since the later steps would not run.
   return findForbiddenSteps(steps, changes, facts)
     .slice(0, 1)
     .map(({ step, operation, verdict: predicted }) => {
-      // Prefer the registry's observed state to the state predicted for after the stopped replicas have started.
+      // If DTR is out of service right now, report that state, not the state predicted for later in the plan.
       const { verdict: current } = changes.diagnosis
       const verdict = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : predicted
       return createDtrFinding(
@@ -182,7 +172,6 @@ export function checkForbiddenSteps(
     })
 }
 
-/** Returns advice for a state that blocks the plan. Stopped replicas are the usual cause, so they come first. */
 function suggestFixForRegistryState(verdict: Verdict, { membership, unlistedReplicas }: DtrChanges): string {
   const stopped = membership.installed.filter(
     replica => replica.containers > 0 && !replica.running && !replica.half,
@@ -197,6 +186,6 @@ function suggestFixForRegistryState(verdict: Verdict, { membership, unlistedRepl
     : ADVICE_BY_VERDICT[verdict]
 }
 
-export function removesMembers({ prune, absent }: Topology): boolean {
+export function allowsRemovingMembers({ prune, absent }: Topology): boolean {
   return prune === true || absent !== undefined
 }

@@ -1,7 +1,7 @@
-/** Log level and text of a line from DTR's installer, as captured from 2.6 and 2.7 in test/fixtures/dtr. */
+/** Level and text of a line that DTR's installer logs. The texts are from real runs of DTR 2.6 and 2.7. */
 export type LogMessage = readonly ['info' | 'warning' | 'fatal', string]
 
-/** Containers of a replica, in start order. */
+/** The containers of a DTR replica, in start order. */
 export const COMPONENTS = [
   'rethinkdb',
   'registry',
@@ -13,7 +13,7 @@ export const COMPONENTS = [
   'notary-signer',
   'scanningstore',
 ] as const
-/** Volumes of a replica with local storage. */
+/** The volumes of a DTR replica that stores images on its local disk. */
 export const VOLUMES = ['ca', 'notary', 'postgres', 'registry', 'rethink'] as const
 
 const phaseOneMessages = (nodes: readonly string[]): readonly LogMessage[] => [
@@ -96,7 +96,7 @@ export function joinMessages(
   ]
 }
 
-/** Returns the error of a refused join, as quoted in Docker's knowledge base. */
+/** Returns the error with which DTR refuses to add a replica, as quoted in Docker's knowledge base. */
 export function formatUnhealthyReplicasError(ids: readonly string[]): string {
   return (
     'This DTR has replicas that are not working correctly. Make sure existing DTR replicas are healthy before joining new ones. ' +
@@ -104,16 +104,16 @@ export function formatUnhealthyReplicasError(ids: readonly string[]): string {
   )
 }
 
-/** Returns the installer's error for a failed second phase, as quoted in Docker's knowledge base. */
+/** Returns the error of DTR's installer when its helper container fails, as quoted in Docker's knowledge base. */
 export function phaseTwoError(image: string): string {
   return `Failed to execute phase2: Problem running container 'dtr-phase2' from image '${image}': non-zero return code returned from ${image} : 1`
 }
 
-/** The documented error when administrators may not run containers on DTR nodes. */
+/** The error of DTR's installer when UCP does not let administrators run containers on DTR nodes. */
 export const NO_NODES_ERROR =
   'Error response from daemon: {"message":"could not find any nodes on which the container could be created"}'
 
-/** Returns Docker's name conflict error, which occurs when two installer runs overlap. */
+/** Returns the error that occurs when two runs of DTR's installer overlap and want the same container name. */
 export function nameConflictError(image: string): string {
   return `Problem running container 'dtr-phase2' from image '${image}': Error response from daemon: Conflict. The container name "/dtr-phase2" is already in use`
 }

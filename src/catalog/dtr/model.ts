@@ -13,11 +13,14 @@ import {
 import { commandNotFound, formatContainerStatus } from '../docker/model.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { connectionRefusedExit, simulateApiRequest, unixTimeLine } from './modelApi.ts'
+import { deleteKeysWhere } from '../ucp/estate.ts'
+import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './modelApi.ts'
 import { simulateBootstrapper, simulateRunScript } from './modelBootstrapper.ts'
 import { simulateLastWriteScript, simulateReplicaWipe } from './modelRepair.ts'
 import { simulateStorageComparison, simulateImageCheck, simulateStorageSwitch } from './modelStorage.ts'
-import { simulatePing, findReplicaOnPort, formatSimulatedTime, twinDtr } from './state.ts'
+import { simulatePing, findReplicaOnPort, formatSimulatedTime, twinDtr, hostUnixTime } from './state.ts'
+import { removeExitedInstallerContainer } from './modelReplica.ts'
+import { SETTINGS_PATHS } from './shortcuts.ts'
 
 /** Simulates DTR's installer, its HTTP API and the shell scripts in scripts.ts. */
 export const dtrModel: CommandModel = (line, host, estate) => {
@@ -32,6 +35,13 @@ export const dtrModel: CommandModel = (line, host, estate) => {
     : undefined
 }
 
+const API_SCRIPTS = ['cluster', 'unknown', 'settings', 'keep', 'images', 'storekey', 'api'].map(
+  name => `runbook-dtr-${name}`,
+)
+
+const DAEMON_DOWN_ERROR =
+  'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
+
 function simulateScript(
   scriptName: string,
   args: readonly string[],
@@ -40,34 +50,21 @@ function simulateScript(
   estate: Estate,
 ): Exit | PendingCommand | undefined {
   const stdin = line.stdin ?? ''
-  switch (scriptName) {
-    case 'runbook-dtr-cluster':
-    case 'runbook-dtr-unknown':
-    case 'runbook-dtr-settings':
-    case 'runbook-dtr-keep':
-    case 'runbook-dtr-images':
-    case 'runbook-dtr-storekey':
-    case 'runbook-dtr-api':
-      if (!getOsState(estate, host).curl) return commandNotFound('curl')
-      return simulateApiScript(scriptName, args, stdin, host, estate)
+  if (API_SCRIPTS.includes(scriptName)) {
+    if (!getOsState(estate, host).curl) return commandNotFound('curl')
+    return simulateApiScript(scriptName, args, stdin, host, estate)
   }
   if (scriptName === 'runbook-dtr-steady') return { tookMs: 35_000, finish: () => exit(0) }
   if (scriptName === 'runbook-dtr-mark')
     return exit(0, estate.hosts[host]?.files[`/run/runbook-dtr-${args[0] ?? ''}`] ? 'ours\n' : 'none\n')
-  if (scriptName === 'runbook-dtr-webcertificate')
-    return findReplicaOnPort(estate, host, Number(args[0])) === undefined
-      ? exit(4, '', 'nothing answers with a certificate\n')
-      : exit(
-          0,
-          `notAfter=${twinDtr(estate)?.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'}\nnames=DNS:dtr.example.com\nend=1\n`,
-        )
+  if (scriptName === 'runbook-dtr-webcertificate') {
+    if (findReplicaOnPort(estate, host, Number(args[0])) === undefined)
+      return exit(4, '', 'nothing answers with a certificate\n')
+    const expiry = twinDtr(estate)?.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
+    return exit(0, `notAfter=${expiry}\nnames=DNS:dtr.example.com\nend=1\n`)
+  }
   if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(estate, host))
-    return exit(
-      1,
-      '',
-      'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n',
-    )
+  if (!isEngineUp(estate, host)) return exit(1, '', DAEMON_DOWN_ERROR)
   switch (scriptName) {
     case 'runbook-dtr-replica':
       return simulateReplicaListing(host, estate)
@@ -95,8 +92,8 @@ function simulateScript(
       return simulateRunScript(line, host, estate)
     case 'runbook-dtr-clear': {
       const { containers } = ensureEngineState(estate, host)
-      const left = containers['dtr-phase2']
-      if (left?.exitCode === null) return exit(3, '', 'runbook: dtr-phase2 runs\n')
+      const helper = containers['dtr-phase2']
+      if (helper?.exitCode === null) return exit(3, '', 'runbook: dtr-phase2 runs\n')
       Reflect.deleteProperty(containers, 'dtr-phase2')
       return exit(0)
     }
@@ -105,14 +102,16 @@ function simulateScript(
     case 'runbook-dtr-wipe':
       return simulateReplicaWipe(estate, host, args[0] ?? '')
     case 'runbook-dtr-anew': {
-      const known = simulateApiScript('runbook-dtr-unknown', args.slice(1), stdin, host, estate)
-      return known.code === 3 && args[0] === 'ours'
+      const notMemberResult = simulateApiScript('runbook-dtr-unknown', args.slice(1), stdin, host, estate)
+      return notMemberResult.code === 3 && args[0] === 'ours'
         ? simulateBootstrapper({ ...line, argv: args.slice(3) }, estate)
-        : known
+        : notMemberResult
     }
     case 'runbook-dtr-leave': {
-      const known = simulateApiScript('runbook-dtr-unknown', args, stdin, host, estate)
-      return known.code === 3 ? simulateBootstrapper({ ...line, argv: args.slice(2) }, estate) : known
+      const notMemberResult = simulateApiScript('runbook-dtr-unknown', args, stdin, host, estate)
+      return notMemberResult.code === 3
+        ? simulateBootstrapper({ ...line, argv: args.slice(2) }, estate)
+        : notMemberResult
     }
     case 'runbook-dtr-login':
       return simulateApiRequest(estate, host, Number(args[0]), stdin, 'GET', '/api/v0/meta/cluster_status')
@@ -120,8 +119,8 @@ function simulateScript(
         ? exit(0)
         : simulateBootstrapper({ ...line, argv: args.slice(1) }, estate)
     case 'runbook-dtr-try': {
-      const ended = simulateBootstrapper({ ...line, argv: args }, estate)
-      return 'finish' in ended ? ended : { ...ended, code: 0 }
+      const result = simulateBootstrapper({ ...line, argv: args }, estate)
+      return 'finish' in result ? result : { ...result, code: 0 }
     }
     case 'runbook-dtr-start':
     case 'runbook-dtr-restart':
@@ -130,39 +129,32 @@ function simulateScript(
   return undefined
 }
 
-/** Removes the dtr-phase2 container if it has exited. */
-function removeExitedInstallerContainer(estate: Estate, host: string): void {
-  const { containers } = ensureEngineState(estate, host)
-  const helper = containers['dtr-phase2']
-  if (helper && helper.exitCode !== null) Reflect.deleteProperty(containers, 'dtr-phase2')
-}
-
 function simulateReplicaListing(host: string, estate: Estate): Exit {
   const containerLines = Object.entries(listContainersOnHost(estate, host))
     .filter(([name]) => name.includes('dtr-'))
-    .map(
-      ([name, container]) =>
-        `${name}|${container.labels['com.docker.dtr.version'] ?? ''}|${formatContainerStatus(container, estate.clockMs)}|${formatSimulatedTime(container.startsMs).slice(0, 19).replace('T', ' ')} +0000 UTC|${formatPublishedPorts(name, container, estate)}\n`,
-    )
-  const volumes = Object.keys(peekEngine(estate, host).volumes)
-    .filter(name => name.includes('dtr-'))
-    .map(name => `${name}\n`)
-  return exit(0, `${containerLines.join('')}volumes\n${volumes.join('')}end\n`)
+    .map(([name, container]) => {
+      const version = container.labels['com.docker.dtr.version'] ?? ''
+      const status = formatContainerStatus(container, estate.clockMs)
+      const createdAt = `${formatSimulatedTime(container.startsMs).slice(0, 19).replace('T', ' ')} +0000 UTC`
+      return [name, version, status, createdAt, formatPublishedPorts(name, container, estate)].join('|')
+    })
+  const volumeNames = Object.keys(peekEngine(estate, host).volumes).filter(name => name.includes('dtr-'))
+  return exit(0, [...containerLines, 'volumes', ...volumeNames, 'end\n'].join('\n'))
 }
 
 function simulateRemovingAllDtrParts(host: string, estate: Estate): Exit {
   const { containers, volumes } = ensureEngineState(estate, host)
   if (containers['dtr-phase2']?.exitCode === null)
     return exit(3, '', 'runbook: dtr-phase2 runs: a bootstrapper is at work\n')
-  for (const objectsByName of [containers, volumes])
-    for (const name of Object.keys(objectsByName))
-      if (/^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$/.test(name)) Reflect.deleteProperty(objectsByName, name)
+  const isDtrResource = (name: string): boolean => /^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$/.test(name)
+  deleteKeysWhere(containers, isDtrResource)
+  deleteKeysWhere(volumes, isDtrResource)
   const hasReplicaElsewhere = Object.keys(estate.hosts).some(name =>
     Object.keys(peekEngine(estate, name).containers).some(container =>
       container.startsWith('dtr-rethinkdb-'),
     ),
   )
-  // Removing the last member also deletes the database.
+  // DTR's database is gone once no simulated host has a replica left.
   if (!hasReplicaElsewhere) Reflect.deleteProperty(estate.shared, 'dtr')
   return exit(0)
 }
@@ -176,7 +168,7 @@ function simulatePortListing(host: string, estate: Estate): Exit {
   return exit(0, `${lines.join('')}end\n`)
 }
 
-/** Formats the Ports column of `docker ps`. Only a replica's nginx container publishes ports. */
+/** Formats the Ports column of `docker ps`. Of DTR's containers, only nginx publishes ports. */
 function formatPublishedPorts(name: string, { exitCode }: TwinContainer, estate: Estate): string {
   const replica = twinDtr(estate)?.members[name.replace('dtr-nginx-', '')]
   return exitCode === null && replica
@@ -204,9 +196,9 @@ function simulateStart(id: string, host: string, estate: Estate): Exit | Pending
             healthyMs: container.healthyMs === null ? null : current.clockMs + 20_000,
           })
       }
-      const known = twinDtr(current)?.members[id]
-      if (known) Reflect.deleteProperty(known, 'downFromMs')
-      if (known) Reflect.deleteProperty(known, 'staleMount')
+      const member = twinDtr(current)?.members[id]
+      delete member?.downFromMs
+      delete member?.staleMount
       return exit(0, replicaContainers.map(([name]) => `${name}\n`).join(''))
     },
   }
@@ -220,60 +212,38 @@ function simulateApiScript(
   estate: Estate,
 ): Exit {
   if (scriptName === 'runbook-dtr-api') {
-    const [method = '', port = '', path = '', codes = ''] = args
-    const answer = simulateApiRequest(estate, host, Number(port), stdin, method, path)
-    if (!answer) return connectionRefusedExit(Number(port))
-    return codes.split(' ').includes(String(answer.code))
-      ? exit(0)
-      : exit(22, '', `${answer.body}\n${answer.code}\n`)
+    const [method = '', port = '', path = '', successCodes = ''] = args
+    const response = simulateApiRequest(estate, host, Number(port), stdin, method, path)
+    if (!response) return connectionRefusedExit(Number(port))
+    return successCodes.split(' ').includes(String(response.code)) ? exit(0) : httpErrorExit(response)
   }
   if (scriptName === 'runbook-dtr-images') return simulateImageCheck(args, stdin, host, estate)
-  const port = Number(args[0])
+  const [portText, replicaId = ''] = args
+  const port = Number(portText)
+  const get = (path: string, login = stdin) => simulateApiRequest(estate, host, port, login, 'GET', path)
   if (scriptName === 'runbook-dtr-storekey') {
-    const [wanted = '', ...login] = stdin.split('\n')
-    const answer = simulateApiRequest(
-      estate,
-      host,
-      port,
-      login.join('\n'),
-      'GET',
-      '/api/v0/admin/settings/registry',
-    )
-    if (!answer) return connectionRefusedExit(port)
-    if (answer.code !== 200)
-      return exit(22, '', `curl: (22) The requested URL returned error: ${answer.code}\n`)
+    const [wantedKey = '', ...loginLines] = stdin.split('\n')
+    const response = get('/api/v0/admin/settings/registry', loginLines.join('\n'))
+    if (!response) return connectionRefusedExit(port)
+    if (response.code !== 200)
+      return exit(22, '', `curl: (22) The requested URL returned error: ${response.code}\n`)
     const storedKey = twinDtr(estate)?.storage['accesskey']
-    return exit(
-      0,
-      `key=${storedKey === undefined ? 'none' : storedKey === wanted ? 'same' : 'other'}\nend=1\n`,
-    )
+    if (storedKey === undefined) return exit(0, 'key=none\nend=1\n')
+    return exit(0, `key=${storedKey === wantedKey ? 'same' : 'other'}\nend=1\n`)
   }
   if (scriptName === 'runbook-dtr-keep') return simulateStorageSwitch(port, stdin, host, estate)
-  const get = (path: string) => simulateApiRequest(estate, host, port, stdin, 'GET', path)
   const status = get('/api/v0/meta/cluster_status')
-  if (!status)
-    return {
-      ...connectionRefusedExit(port),
-      stdout: scriptName === 'runbook-dtr-cluster' ? unixTimeLine(estate, host) : '',
-    }
-  if (scriptName === 'runbook-dtr-cluster')
-    return exit(0, `${unixTimeLine(estate, host)}${status.body}\n${status.code}\n`)
+  const timeLine = scriptName === 'runbook-dtr-cluster' ? `${hostUnixTime(estate, host)}\n` : ''
+  if (!status) return { ...connectionRefusedExit(port), stdout: timeLine }
+  if (scriptName === 'runbook-dtr-cluster') return exit(0, `${timeLine}${status.body}\n${status.code}\n`)
   if (scriptName === 'runbook-dtr-unknown') {
-    if (status.code !== 200) return exit(22, '', `${status.body}\n${status.code}\n`)
-    const known = twinDtr(estate)?.members[args[1] ?? ''] !== undefined
-    return known
-      ? exit(3, '', `runbook: the registry already knows replica ${args[1] ?? ''}, and it is not healthy.\n`)
-      : exit(0)
+    if (status.code !== 200) return httpErrorExit(status)
+    if (twinDtr(estate)?.members[replicaId] === undefined) return exit(0)
+    return exit(3, '', `runbook: the registry already knows replica ${replicaId}, and it is not healthy.\n`)
   }
-  const responses = [
-    '/api/v0/meta/settings',
-    '/api/v0/admin/settings/registry',
-    '/api/v0/repositories?pageSize=1',
-  ].map(get)
-  return exit(
-    0,
-    `${responses.map(response => `${response?.body ?? ''}\n${response?.code ?? 0}\n`).join('')}end\n`,
-  )
+  const responses = SETTINGS_PATHS.map(path => get(path))
+  const output = responses.map(response => `${response?.body ?? ''}\n${response?.code ?? 0}\n`)
+  return exit(0, `${output.join('')}end\n`)
 }
 
 function simulateCurl(
@@ -282,25 +252,21 @@ function simulateCurl(
   host: string,
   estate: Estate,
 ): Exit | undefined {
-  const address = args.at(-1) ?? ''
-  const features = /^https:\/\/127\.0\.0\.1:(\d+)(\/api\/v0\/meta\/features)$/.exec(address)
-  if (features) {
+  const [, portText, path = ''] = /^https:\/\/127\.0\.0\.1:(\d+)(\/.*)$/.exec(args.at(-1) ?? '') ?? []
+  const port = Number(portText)
+  if (path === '/api/v0/meta/features') {
     if (!getOsState(estate, host).curl) return commandNotFound('curl')
-    const port = Number(features[1])
-    const answer = simulateApiRequest(estate, host, port, stdin, 'GET', features[2] ?? '')
-    return answer ? exit(0, `${answer.body}\n${answer.code}\n`) : connectionRefusedExit(port)
+    const response = simulateApiRequest(estate, host, port, stdin, 'GET', path)
+    return response ? exit(0, `${response.body}\n${response.code}\n`) : connectionRefusedExit(port)
   }
-  const jobs = /^https:\/\/127\.0\.0\.1:(\d+)(\/api\/v0\/jobs\?.*)$/.exec(address)
-  if (jobs) {
-    const answer = simulateApiRequest(estate, host, Number(jobs[1]), stdin, 'GET', jobs[2] ?? '')
-    return answer ? exit(0, answer.body) : connectionRefusedExit(Number(jobs[1]))
+  if (path.startsWith('/api/v0/jobs?')) {
+    const response = simulateApiRequest(estate, host, port, stdin, 'GET', path)
+    return response ? exit(0, response.body) : connectionRefusedExit(port)
   }
-  const found = /^https:\/\/127\.0\.0\.1:(\d+)(\/_ping|\/ca)$/.exec(address)
-  if (!found || args.includes('runbook-ucp')) return undefined
+  if (!['/_ping', '/ca'].includes(path) || args.includes('runbook-ucp')) return undefined
   if (!getOsState(estate, host).curl) return commandNotFound('curl')
-  const port = Number(found[1])
   const ping = simulatePing(estate, host, port)
-  if (!ping || findReplicaOnPort(estate, host, port) === undefined) return connectionRefusedExit(port)
-  if (found[2] === '/ca') return exit(0, twinDtr(estate)?.ca ?? '')
+  if (!ping) return connectionRefusedExit(port)
+  if (path === '/ca') return exit(0, twinDtr(estate)?.ca ?? '')
   return exit(0, `${JSON.stringify({ Error: ping.error, Healthy: ping.code === 200 })}\n\n${ping.code}\n`)
 }

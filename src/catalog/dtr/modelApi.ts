@@ -3,29 +3,34 @@ import type { Estate, MutableJson } from '../../twin/estate.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { getSimulatedUcp } from '../ucp/estate.ts'
-import { createHash } from 'node:crypto'
+import { sha256 } from '../ucp/modelBootstrapper.ts'
+import { stringOrEmpty } from '../os/text.ts'
 import { reachesUcp, trustsUcp } from './modelTrust.ts'
 import {
   hasMajority,
-  hostUnixTime,
   isReplicaRunning,
   simulatePing,
   findReplicaOnPort,
   getLastHealthReportMs,
   formatSimulatedTime,
-  stringOrEmpty,
   type TwinDtr,
   twinDtr,
   getReplicaHealthError,
 } from './state.ts'
 
-/** Returns curl's error for a refused connection. */
+interface ApiResponse {
+  readonly code: number
+  readonly body: string
+}
+
 export function connectionRefusedExit(port: number): Exit {
-  return exit(
-    7,
-    '',
-    `curl: (7) Failed to connect to 127.0.0.1 port ${port} after 0 ms: Couldn't connect to server\n`,
-  )
+  const error = `curl: (7) Failed to connect to 127.0.0.1 port ${port} after 0 ms: Couldn't connect to server\n`
+  return exit(7, '', error)
+}
+
+export function httpErrorExit({ code, body }: ApiResponse): Exit {
+  const curlHttpErrorCode = 22
+  return exit(curlHttpErrorCode, '', `${body}\n${code}\n`)
 }
 
 /** True if the curl config has the administrator's credentials and DTR can verify them with UCP. */
@@ -33,20 +38,19 @@ export function isAdminLogin(estate: Estate, curlConfig: string): boolean {
   const ucp = getSimulatedUcp(estate)
   const login = /^user = (".*")$/m.exec(curlConfig)?.[1]
   if (!ucp || login === undefined || !trustsUcp(estate)) return false
-  const [name, ...rest] = (JSON.parse(login) as string).split(':')
-  const passwordHash = createHash('sha256').update(rest.join(':')).digest('hex')
-  return name === ucp.adminUsername && passwordHash === ucp.adminPasswordSha256
+  const [username, ...passwordParts] = (JSON.parse(login) as string).split(':')
+  return username === ucp.adminUsername && sha256(passwordParts.join(':')) === ucp.adminPasswordSha256
 }
 
-/** Simulates an API request to the replica on this host. Returns undefined if nothing listens on the port. */
+/** Simulates a request to the API of the DTR replica on this host. Returns undefined if nothing listens on the port. */
 export function simulateApiRequest(
   estate: Estate,
   host: string,
   port: number,
-  config: string,
+  curlConfig: string,
   method: string,
   path: string,
-): { readonly code: number; readonly body: string } | undefined {
+): ApiResponse | undefined {
   const dtr = twinDtr(estate)
   const ping = simulatePing(estate, host, port)
   if (!dtr || !ping) return undefined
@@ -55,7 +59,7 @@ export function simulateApiRequest(
       code: 500,
       body: '{"errors":[{"code":"INTERNAL_ERROR","message":"An internal server error occurred."}]}',
     }
-  if (!isAdminLogin(estate, config))
+  if (!isAdminLogin(estate, curlConfig))
     return { code: 401, body: '{"errors":[{"code":"UNAUTHORIZED","message":"Invalid credentials"}]}' }
   if (method === 'GET' && path === '/api/v0/meta/cluster_status')
     return { code: 200, body: renderClusterStatus(estate, dtr) }
@@ -77,33 +81,33 @@ export function simulateApiRequest(
     return { code: 200, body: JSON.stringify({ repositories: dtr.repositories.map(name => ({ name })) }) }
   }
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry/simple')
-    return simulateSetStorageRequest(dtr, parseCurlData(config))
+    return simulateSetStorageRequest(dtr, parseCurlData(curlConfig))
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry')
-    return simulateSetStorageRequest(dtr, parseCurlData(config), true)
+    return simulateSetStorageRequest(dtr, parseCurlData(curlConfig), true)
   if (method === 'POST' && path === '/api/v0/meta/settings') {
     dtr.readOnly =
-      (JSON.parse(parseCurlData(config)) as { readOnlyRegistry?: boolean }).readOnlyRegistry === true
+      (JSON.parse(parseCurlData(curlConfig)) as { readOnlyRegistry?: boolean }).readOnlyRegistry === true
     return { code: 202, body: '{}' }
   }
   return { code: 404, body: '{"errors":[{"code":"NOT_FOUND"}]}' }
 }
 
 /** Extracts the request body from the `data = "…"` line of a curl config. */
-export function parseCurlData(config: string): string {
+function parseCurlData(config: string): string {
   const data = /^data = (".*")$/m.exec(config)?.[1]
   return data === undefined ? '' : (JSON.parse(data) as string)
 }
 
-/** Builds the response in the format of DTR 2.7; see test/fixtures/dtr/cluster_status.json. */
+/** Builds the simulated cluster status in the format of DTR 2.7, as recorded in the test fixtures. */
 function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
   const ids = Object.keys(dtr.members)
   const up = ids.filter(id => isReplicaRunning(estate, id, dtr.members[id]?.host ?? ''))
   const down = ids.filter(id => !up.includes(id))
   const health = (id: string): string => {
-    const last = getLastHealthReportMs(estate, dtr, id)
-    if (last === undefined) return `Replica reported health too long ago: ${formatSimulatedTime(0)}`
-    if (estate.clockMs - last > 240_000)
-      return `Replica reported health too long ago: ${formatSimulatedTime(last)}`
+    const reportedMs = getLastHealthReportMs(estate, dtr, id)
+    if (reportedMs === undefined) return `Replica reported health too long ago: ${formatSimulatedTime(0)}`
+    if (estate.clockMs - reportedMs > 240_000)
+      return `Replica reported health too long ago: ${formatSimulatedTime(reportedMs)}`
     // DTR caches health reports, so a dead replica stays "OK" until its report expires.
     return up.includes(id) ? (getReplicaHealthError(estate, dtr, id) ?? 'OK') : 'OK'
   }
@@ -122,7 +126,7 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
     },
   }))
   const ready = down.length === 0
-  const holders = ids.filter(id => dtr.members[id]?.bare !== true)
+  const idsWithTables = ids.filter(id => dtr.members[id]?.bare !== true)
   const tables = ['properties', 'repositories', 'tags', 'manifests', 'blobs'].map(name => ({
     db: 'dtr2',
     name,
@@ -135,22 +139,15 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
     shards: [
       {
         primary_replicas: [`dtr_rethinkdb_${up[0] ?? ''}`],
-        replicas: holders.map(id => ({
+        replicas: idsWithTables.map(id => ({
           server: `dtr_rethinkdb_${id}`,
           state: up.includes(id) ? 'ready' : 'disconnected',
         })),
       },
     ],
   }))
-  const issues = ready
-    ? []
-    : [
-        {
-          critical: false,
-          description: `... some replicas are not ready. The following servers are not reachable: ${down.map(id => `dtr_rethinkdb_${id}`).join(', ')}`,
-          type: 'table_availability',
-        },
-      ]
+  const description = `... some replicas are not ready. The following servers are not reachable: ${down.map(id => `dtr_rethinkdb_${id}`).join(', ')}`
+  const issues = ready ? [] : [{ critical: false, description, type: 'table_availability' }]
   return JSON.stringify({
     rethink_system_tables: {
       cluster_config: [{ heartbeat_timeout_secs: 10, id: 'heartbeat' }],
@@ -159,12 +156,12 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
       server_status: servers,
       table_config: tables.map(({ name }) => ({
         name,
-        shards: [{ nonvoting_replicas: [], replicas: holders.map(id => `dtr_rethinkdb_${id}`) }],
+        shards: [{ nonvoting_replicas: [], replicas: idsWithTables.map(id => `dtr_rethinkdb_${id}`) }],
       })),
       table_status: tables,
     },
     replica_health: Object.fromEntries(ids.map(id => [id, health(id)])),
-    // Each replica stamps its report with its own host's clock.
+    // Each DTR replica dates its health report by its own host's clock, which may be skewed.
     replica_timestamp: Object.fromEntries(
       Object.entries(dtr.members).map(([id, { host }]) => [
         id,
@@ -203,19 +200,15 @@ function renderSettings(dtr: TwinDtr, id: string): string {
 }
 
 function renderStorageSettings(dtr: TwinDtr): object {
-  const { kind, ...rest } = dtr.storage
+  const { kind, ...driverSettings } = dtr.storage
   const common = { delete: { enabled: true }, maintenance: { readonly: { enabled: false } } }
   return ['local', 'path', 'nfs'].includes(kind)
     ? { ...common, filesystem: { rootdirectory: '/storage' } }
-    : { ...common, [kind]: rest }
+    : { ...common, [kind]: driverSettings }
 }
 
-function simulateSetStorageRequest(
-  dtr: TwinDtr,
-  body: string,
-  keepMetadata = false,
-): { readonly code: number; readonly body: string } {
-  // Simulated secrets are not valid JSON, so replace the GCS credentials before parsing.
+function simulateSetStorageRequest(dtr: TwinDtr, body: string, keepMetadata = false): ApiResponse {
+  // In a simulation the Google Cloud key file is not valid JSON, so replace it before parsing the request.
   const request = JSON.parse(body.replace(/("credentials":)[^{][^}]*/, '$1{}')) as {
     storage?: { [name: string]: { [key: string]: MutableJson } }
   }
@@ -225,9 +218,4 @@ function simulateSetStorageRequest(
   if (!keepMetadata) dtr.tags = {}
   dtr.storage = { ...request.storage?.[kind], kind }
   return { code: 202, body: '' }
-}
-
-/** Returns the timestamp line that `clusterStatusScript` prints first. */
-export function unixTimeLine(estate: Estate, host: string): string {
-  return `${hostUnixTime(estate, host)}\n`
 }

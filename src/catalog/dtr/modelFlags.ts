@@ -1,6 +1,8 @@
 import { isVersionAtLeast } from '../../plan/version.ts'
 
-/** Flags without a value. Other flags consume the next argument, even if it begins with dashes as PEM text does. */
+/**
+ * Flags of DTR's installer that take no value. All others consume the next argument, even one that starts with "--".
+ */
 const BOOLEAN_FLAGS = [
   '--debug',
   '--help-extended',
@@ -26,8 +28,8 @@ export function parseFlags(args: readonly string[]): ReadonlyMap<string, string>
   for (let i = 0; i < args.length; i++) {
     const arg = args[i] ?? ''
     if (!arg.startsWith('--')) continue
-    const [name = '', ...rest] = arg.split('=')
-    if (rest.length > 0) flags.set(name, rest.join('='))
+    const [name = '', ...valueParts] = arg.split('=')
+    if (valueParts.length > 0) flags.set(name, valueParts.join('='))
     else if (BOOLEAN_FLAGS.includes(name)) flags.set(name, 'true')
     else flags.set(name, args[++i] ?? '')
   }
@@ -39,7 +41,7 @@ const SETTING_FLAGS =
   'replica-http-port replica-https-port replica-rethinkdb-cache-mb dtr-external-url dtr-ca dtr-cert dtr-key enable-pprof http-proxy https-proxy no-proxy log-host log-protocol log-level dtr-storage-volume nfs-storage-url'
 const AUTH_AND_NFS_FLAGS = 'client-cert-auth-ca enable-client-cert-auth nfs-options async-nfs'
 
-/** Flags that each command accepts, according to the manuals of DTR 2.6 and 2.7. */
+/** Flags that each command of DTR's installer accepts, according to the manuals of DTR 2.6 and 2.7. */
 const FLAGS_BY_COMMAND: { readonly [verb: string]: string } = {
   install: `ucp-node replica-id overlay-subnet ${SETTING_FLAGS} ${AUTH_AND_NFS_FLAGS}`,
   join: 'ucp-node existing-replica-id replica-id replica-http-port replica-https-port replica-rethinkdb-cache-mb skip-network-test unsafe-join',
@@ -68,10 +70,9 @@ export function findUnknownFlag(
     ...(isVersionAtLeast(version, '2.9.0') && verb === 'install' ? ['custom-ca-cert-bundle'] : []),
     ...(version.startsWith('2.6.') && verb === 'upgrade' ? ['no-image-check'] : []),
   ].join(' ')
-  const known = new Set(`${COMMON_FLAGS} ${FLAGS_BY_COMMAND[verb] ?? ''} ${versionFlags}`.split(' '))
-  if (!isVersionAtLeast(version, '2.6.4')) known.delete('storage-migrated')
-  // These flags were added in DTR 2.6.0.
+  const acceptedFlags = new Set(`${COMMON_FLAGS} ${FLAGS_BY_COMMAND[verb] ?? ''} ${versionFlags}`.split(' '))
+  if (!isVersionAtLeast(version, '2.6.4')) acceptedFlags.delete('storage-migrated')
   if (!isVersionAtLeast(version, '2.6.0'))
-    for (const name of ['dtr-use-default-storage', 'nfs-options', 'async-nfs']) known.delete(name)
-  return [...flags.keys()].map(name => name.slice(2)).find(name => !known.has(name))
+    for (const name of ['dtr-use-default-storage', 'nfs-options', 'async-nfs']) acceptedFlags.delete(name)
+  return [...flags.keys()].map(name => name.slice(2)).find(name => !acceptedFlags.has(name))
 }

@@ -4,10 +4,11 @@ import { findContainerOnHost, type EngineState, ensureEngineState, peekEngine } 
 import { exit } from '../os/model.ts'
 import { parseNfsUrl } from '../storage/target.ts'
 import { formatLogLine } from '../ucp/logText.ts'
+import { splitImageTag } from '../ucp/estate.ts'
 import { COMPONENTS, type LogMessage } from './messages.ts'
 import { hasMajority, isReplicaRunning, type TwinDtr } from './state.ts'
 
-/** Simulated command durations. Observed: 114 to 160 s and 100 to 183 s for install and join, 20 s for destroy. */
+/** How long each command of DTR's installer takes in a simulation. Real installs and joins took 100 to 183 s. */
 export const COMMAND_DURATION_MS = {
   install: 130_000,
   restore: 150_000,
@@ -19,7 +20,7 @@ export const COMMAND_DURATION_MS = {
   'emergency-repair': 60_000,
 } as const
 
-/** Creates a replica's containers in the simulation, all running immediately. */
+/** Creates a DTR replica's containers on a simulated host, all running immediately. */
 export function createReplicaContainers(
   estate: Estate,
   host: string,
@@ -40,7 +41,7 @@ export function createReplicaContainers(
   }
 }
 
-/** Returns the installer's error if this replica cannot serve as --existing-replica-id, else undefined. */
+/** Returns the error that DTR's installer gives if it cannot work through this replica, or else undefined. */
 export function validateExistingReplica(
   estate: Estate,
   dtr: TwinDtr,
@@ -52,34 +53,52 @@ export function validateExistingReplica(
   if (!hasMajority(estate, dtr))
     return 'Failed to connect to the database: no majority of replicas is available'
   const version = replicaVersionLabel(estate, id, member.host)
-  const installerVersion = image.slice(image.lastIndexOf(':') + 1)
+  const [, installerVersion] = splitImageTag(image)
   return version === installerVersion
     ? undefined
     : `The bootstrapper is ${installerVersion}, the replica ${id} is ${version}`
 }
 
-/** Returns the version label of the replica's database container; '' if the container is missing. */
+/** Returns the DTR version of the replica's database container; '' if the container is missing. */
 export function replicaVersionLabel(estate: Estate, id: string, host: string): string {
   return findContainerOnHost(estate, host, `dtr-rethinkdb-${id}`)?.labels['com.docker.dtr.version'] ?? ''
 }
 
-/** Builds a replica's NFS volume. Empty `options` select DTR's defaults. */
 export function createNfsVolume(url: string, options: string): EngineState['volumes'][string] {
   const { server = '', export: device = '' } = parseNfsUrl(url) ?? {}
-  const o = `addr=${server},${options === '' ? 'rw,sync,actimeo=0' : options}`
-  return { driver: 'local', options: { type: 'nfs', device: `:${device}`, o }, files: {} }
+  const mountOptions = `addr=${server},${options === '' ? 'rw,sync,actimeo=0' : options}`
+  return { driver: 'local', options: { type: 'nfs', device: `:${device}`, o: mountOptions }, files: {} }
 }
 
-/** Returns a replica's NFS mount options without `addr=`. A joining replica inherits these options. */
+/** Returns the mount options of a simulated DTR replica's NFS volume, without the server address. */
 export function readMountOptions(estate: Estate, dtr: TwinDtr | undefined, id: string): string {
   const host = dtr?.members[id]?.host
   const volume = host === undefined ? undefined : peekEngine(estate, host).volumes[`dtr-registry-nfs-${id}`]
   return (volume?.options['o'] ?? '').replace(/^addr=[^,]*,?/, '')
 }
 
-/** Simulates an installer failure: fatal log lines and exit code 1. */
+export function removeExitedInstallerContainer(estate: Estate, host: string): void {
+  const { containers } = ensureEngineState(estate, host)
+  if (containers['dtr-phase2']?.exitCode !== null) delete containers['dtr-phase2']
+}
+
+export function listStoppedReplicaIds(estate: Estate, { members }: TwinDtr): readonly string[] {
+  return Object.keys(members).filter(id => !isReplicaRunning(estate, id, members[id]?.host ?? ''))
+}
+
+export function parseStorageFlags(flag: (name: string) => string): TwinDtr['storage'] {
+  const url = flag('--nfs-storage-url')
+  const path = flag('--dtr-storage-volume')
+  if (url !== '') return { kind: 'nfs', url }
+  return path !== '' ? { kind: 'path', path } : { kind: 'local' }
+}
+
 export function fatalExit(...messages: readonly string[]): Exit {
   return exit(1, '', formatLog(messages.map((text): LogMessage => ['fatal', text])))
+}
+
+export function successExit(...messages: readonly string[]): Exit {
+  return exit(0, '', formatLog(messages.map((text): LogMessage => ['info', text])))
 }
 
 export function formatLog(messages: readonly LogMessage[]): string {

@@ -2,12 +2,9 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
 import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
-import { mountShortcut } from './shortcuts.ts'
+import { nfsMountOptionsShortcut } from './shortcuts.ts'
 
-/**
- * Prints the mount options of a replica's NFS volume. Argument: ID.
- * The volume's name differs between the manuals and real installations.
- */
+/** Prints the mount options of the NFS volume of DTR replica $1. The volume has one of two names. */
 export const mountScript = `names=$(docker volume ls --quiet --filter "name=$1") || exit
 name=$(printf '%s\\n' "$names" | grep -E "^dtr-(registry-nfs|nfs-registry)-$1\\$")
 [ -n "$name" ] || { echo none=1; echo end=1; exit 0; }
@@ -22,7 +19,7 @@ export const mountFact: Fact<{ readonly options: readonly string[] }> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', textArg(args, 'id')],
-    shortcut: mountShortcut(textArg(args, 'id')),
+    shortcut: nfsMountOptionsShortcut(textArg(args, 'id')),
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null
@@ -32,7 +29,7 @@ export const mountFact: Fact<{ readonly options: readonly string[] }> = {
   },
 }
 
-/** Returns a check that the replica uses the playbook's NFS mount options; undefined if the playbook sets none. */
+/** Returns a check that a DTR replica uses the playbook's NFS mount options; undefined if the playbook sets none. */
 export function buildMountOptionsCheck(storage: StorageSpec, { host, id }: ReplicaSpec): Check | undefined {
   if (storage.kind !== 'nfs' || storage.options === undefined) return undefined
   return { fact: mountFact.name, host, args: { id }, is: { options: parseMountOptions(storage.options) } }

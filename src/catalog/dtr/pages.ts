@@ -7,7 +7,7 @@ export const dtrFindingPages: readonly RulePage[] = [
     title: 'The registry is lost, but can be restored from a backup',
     severity: 'error',
     acceptable: true,
-    why: 'DTR is missing from all hosts, but a complete backup exists. `runbook apply` does not restore backups: it would install an empty registry. That registry would block a later restore, and its backups would replace the good ones.',
+    why: 'DTR is missing from all hosts, but a complete backup exists. `runbook apply` does not restore backups: it would install an empty registry. An installed registry blocks a later restore, and new backups of the empty registry would replace the good ones.',
     fix: '`runbook restore FILE`, or `runbook resume` if a restore was interrupted. If you want an empty registry, accept the finding with the reason.',
   },
   {
@@ -85,7 +85,7 @@ export const dtrFindingPages: readonly RulePage[] = [
     code: 'RB0859',
     title: 'The images were not completely copied to the new storage',
     severity: 'error',
-    why: 'By accepting RB0858 in the playbook, you confirmed that the images were copied to the new storage. But some files are missing there or have a different size. Pulls of those images would fail after the switch.',
+    why: 'The playbook states (by accepting finding RB0858) that the images were copied to the new storage. But some files are missing there or have a different size. Pulls of those images would fail after the switch.',
     fix: 'Copy again, including the folders below /storage (rsync -a), then repeat the command. Every file is checked again right before the switch.',
   },
   {
@@ -245,7 +245,7 @@ export const dtrFindingPages: readonly RulePage[] = [
     code: 'RB0887',
     title: "Switching the registry's storage would erase all image tags",
     severity: 'error',
-    why: 'This DTR version would erase all image tags when its storage is switched. Tags are kept only from DTR 2.6.4 on, or 2.6.6 for object stores. Versions 2.6.0 to 2.6.3 always lose them, as does 2.5 with online garbage collection. Moving back to a local disk loses them in every version.',
+    why: 'This DTR version would erase all image tags when its storage is switched. Keeping the tags needs DTR 2.6.4 or later, or 2.6.6 for object stores. DTR 2.6.0 to 2.6.3 always erases them, and so does 2.5 with online garbage collection. Switching back to a local disk erases them in every version.',
     fix: 'Upgrade DTR first, then switch the storage.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md',

@@ -8,28 +8,30 @@ import { isMemberHealthy } from './clusterStatus.ts'
 import { createDtrFinding } from './find.ts'
 import { askCluster, askReplica, askSettings, type DtrTopology } from './questions.ts'
 
-/** Refuses to install a second registry when one may already run on swarm nodes outside the playbook. */
+/** Refuses to install a second DTR when one may already run on swarm nodes that the playbook does not name. */
 export function checkRegistryOnUnlistedNodes(
   { topology, ucp }: DtrTopology,
   { membership }: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
   if (membership.database !== 'silent' || membership.installed.length > 0) return []
-  // Replicas on stopped Docker Engines are reported as RB1101 instead.
+  // DTR replicas on hosts whose Docker Engine is stopped get a finding of their own (RB1101).
   if (findInstalledReplicas(topology, facts).length > 0) return []
-  const others = listSwarmNodes(ucp, facts).filter(({ hostname }) => topology.hosts[hostname] === undefined)
-  if (others.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
+  const unlistedNodes = listSwarmNodes(ucp, facts).filter(
+    ({ hostname }) => topology.hosts[hostname] === undefined,
+  )
+  if (unlistedNodes.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
   return [
     createDtrFinding(
       'RB0888',
       ['dtr', 'replicas'],
-      `a registry may run on ${others.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`,
+      `a registry may run on ${unlistedNodes.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`,
       'list one existing replica and its host in the playbook in place of a new replica, so that the others can join through it; a second apply can then replace it. If no registry is left, run docker network rm dtr-ol on a manager',
     ),
   ]
 }
 
-/** Reports that no running replica listens on its playbook port. A port change needs one reachable replica. */
+/** Reports that no DTR replica listens on its port from the playbook. Changing ports needs one reachable replica. */
 export function checkReplicaPorts(
   { dtr }: DtrTopology,
   { membership }: DtrChanges,
@@ -37,11 +39,11 @@ export function checkReplicaPorts(
 ): readonly Finding[] {
   if (membership.database !== 'silent') return []
   const running = dtr.replicas.flatMap(replica => {
-    const found = lookUpAnswer(askReplica(replica), facts)?.[replica.id]
-    return found?.running ? [{ ...replica, now: found.httpsPort ?? replica.httpsPort }] : []
+    const containers = lookUpAnswer(askReplica(replica), facts)?.[replica.id]
+    return containers?.running ? [{ ...replica, currentPort: containers.httpsPort ?? replica.httpsPort }] : []
   })
-  // If any replica already has the planned port, the failure has another cause.
-  if (running.length === 0 || running.some(replica => replica.now === replica.httpsPort)) return []
+  // If any DTR replica already listens on its port from the playbook, wrong ports are not why DTR does not answer.
+  if (running.length === 0 || running.some(replica => replica.currentPort === replica.httpsPort)) return []
   const help =
     dtr.replicas.length === 1
       ? 'set the current port in the playbook; to change the port of a single replica, use the DTR command `reconfigure --replica-https-port`'
@@ -50,13 +52,13 @@ export function checkReplicaPorts(
     createDtrFinding(
       'RB0817',
       ['dtr', 'replicas'],
-      `replicas run (${running.map(({ host, now }) => `${host} at ${now}`).join(', ')}), but none of them listens on its port in the playbook`,
+      `replicas run (${running.map(({ host, currentPort }) => `${host} at ${currentPort}`).join(', ')}), but none of them listens on its port in the playbook`,
       help,
     ),
   ]
 }
 
-/** Reports playbook replicas whose id belongs to a member on another host. */
+/** Reports DTR replicas that the playbook places on another host than the one where they run. */
 export function checkMovedReplicas(
   dtrTopology: DtrTopology,
   { membership }: DtrChanges,
@@ -64,17 +66,20 @@ export function checkMovedReplicas(
 ): readonly Finding[] {
   const { reportingReplica, installed } = membership
   if (!reportingReplica) return []
-  const placed = lookUpAnswer(askSettings(dtrTopology, reportingReplica), facts)?.replicas
+  const replicaSettings = lookUpAnswer(askSettings(dtrTopology, reportingReplica), facts)?.replicas
   const members = lookUpAnswer(askCluster(dtrTopology, reportingReplica), facts)?.members
   return dtrTopology.dtr.replicas.flatMap(({ host, id }, i) => {
-    const found = installed.filter(replica => replica.id === id && replica.containers > 0)
-    const now = found.length > 0 ? found[0]?.host : isMemberHealthy(members?.[id]) && placed?.[id]?.node
-    if (!now || found.some(replica => replica.host === host) || now === host) return []
+    const instances = installed.filter(replica => replica.id === id && replica.containers > 0)
+    const currentHost =
+      instances.length > 0
+        ? instances[0]?.host
+        : isMemberHealthy(members?.[id]) && replicaSettings?.[id]?.node
+    if (!currentHost || instances.some(replica => replica.host === host) || currentHost === host) return []
     return [
       createDtrFinding(
         'RB0874',
         ['dtr', 'replicas', i],
-        `replica ${id} is on ${now}, the playbook wants it on ${host}`,
+        `replica ${id} is on ${currentHost}, the playbook wants it on ${host}`,
         `delete the id from that entry and list ${id} under 'absent: {replicas: […]}': a new replica joins on ${host}, then the old replica is removed`,
         host,
       ),

@@ -1,7 +1,7 @@
-import { matchesSubset } from '../../plan/check.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
-import type { Check, Json } from '../../plan/step.ts'
+import type { Check } from '../../plan/step.ts'
 import type { DtrSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
+import { askUcpPing } from '../ucp/facts.ts'
 import { buildManagerUrl } from './commands.ts'
 import {
   loginManagerFact,
@@ -31,16 +31,26 @@ export function asDtrTopology(topology: Topology): DtrTopology | undefined {
   return ucp && dtr && dtr.replicas.length > 0 ? { topology, ucp, dtr } : undefined
 }
 
-/** Returns a query that asks the replica `through` for the state of member `id`. */
+/** Builds the query that asks one DTR replica (`viaReplica`) about the state of another (`id`). */
 export function askMember(dtrTopology: DtrTopology, viaReplica: ReplicaSpec, id: string) {
   return factQuery(memberFact, viaReplica.host, { ...adminQueryArgs(dtrTopology, viaReplica), id })
+}
+
+export const HEALTHY_MEMBER = { ok: true, fresh: true, present: true }
+
+export function buildMemberHealthyCheck(dtrTopology: DtrTopology, via: ReplicaSpec, id: string): Check {
+  return { ...askMember(dtrTopology, via, id), is: HEALTHY_MEMBER }
+}
+
+export function buildPingHealthyCheck(replica: ReplicaSpec): Check {
+  return { ...askPing(replica), is: { code: 200, healthy: true, database: true } }
 }
 
 export function askInterruptedRun({ host, id }: ReplicaSpec) {
   return factQuery(interruptedRunFact, host, { id })
 }
 
-/** Returns a check that replica `id` is either a healthy member or not a member at all. */
+/** Returns a check that DTR replica `id` is either healthy or not in the cluster at all. */
 export function buildHealthyOrAbsentCheck(
   dtrTopology: DtrTopology,
   viaReplica: ReplicaSpec,
@@ -76,10 +86,13 @@ export function askSettings(dtrTopology: DtrTopology, replica: ReplicaSpec) {
 /** Returns the query for the UCP manager that authenticates DTR's users. */
 export function askLoginManager(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   const { topology, ucp } = dtrTopology
-  const managers = Object.fromEntries(
+  const addressByManager = Object.fromEntries(
     ucp.managers.map(host => [host, new URL(buildManagerUrl(topology, ucp, host)).host]),
   )
-  return factQuery(loginManagerFact, replica.host, { ...adminQueryArgs(dtrTopology, replica), managers })
+  return factQuery(loginManagerFact, replica.host, {
+    ...adminQueryArgs(dtrTopology, replica),
+    managers: addressByManager,
+  })
 }
 
 export function askHealthReports(dtrTopology: DtrTopology, replica: ReplicaSpec) {
@@ -90,22 +103,21 @@ export function askWebCertificate({ host, httpsPort }: ReplicaSpec) {
   return factQuery(webCertificateFact, host, { port: httpsPort })
 }
 
-/** Returns the port and administrator credentials for an API query. */
 export function adminQueryArgs({ ucp }: DtrTopology, { httpsPort }: ReplicaSpec) {
   return { port: httpsPort, username: ucp.adminUsername, password: { ...ucp.adminPassword } }
 }
 
-/** Returns the checks that a replica runs the expected version, responds and is a healthy member. */
+/** Returns the checks that a DTR replica runs the expected version, responds, and is a healthy cluster member. */
 export function buildReplicaUpChecks(dtrTopology: DtrTopology, replica: ReplicaSpec): readonly Check[] {
   const { id } = replica
   return [
     { ...askReplica(replica), is: { [id]: { running: true, version: dtrTopology.dtr.version } } },
-    { ...askPing(replica), is: { code: 200, healthy: true, database: true } },
+    buildPingHealthyCheck(replica),
     { ...askCluster(dtrTopology, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
   ]
 }
 
-/** Returns the checks that a replica is healthy and runs `version` or later, so they still pass after an upgrade. */
+/** Returns the checks that a DTR replica is healthy and runs `version` or later, so they survive an upgrade. */
 export function buildReplicaMinVersionChecks(
   dtrTopology: DtrTopology,
   replica: ReplicaSpec,
@@ -115,19 +127,19 @@ export function buildReplicaMinVersionChecks(
   return [
     { ...askReplica(replica), is: { [id]: { running: true } } },
     { ...factQuery(versionReachedFact, host, { id, atLeast: version }), is: { reached: true } },
-    { ...askPing(replica), is: { code: 200, healthy: true, database: true } },
+    buildPingHealthyCheck(replica),
     { ...askCluster(dtrTopology, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
   ]
 }
 
-/** Returns a check that `replica` sees a healthy cluster, optionally with exactly the members `ids`. */
+/** Returns a check that `replica` sees a healthy DTR cluster, optionally with exactly the given members. */
 export function buildClusterHealthyCheck(
   dtrTopology: DtrTopology,
   replica: ReplicaSpec,
-  ids?: readonly string[],
+  expectedMembers?: readonly ReplicaSpec[],
 ): Check {
-  const is: Json = ids === undefined ? { whole: true } : { whole: true, ids: [...ids].sort() }
-  return { ...askCluster(dtrTopology, replica), is }
+  const ids = expectedMembers?.map(member => member.id).sort()
+  return { ...askCluster(dtrTopology, replica), is: { whole: true, ...(ids && { ids }) } }
 }
 
 export function getReplicaRunState(
@@ -137,12 +149,12 @@ export function getReplicaRunState(
   const replicasOnHost = lookUpAnswer(askReplica(replica), facts)
   if (replicasOnHost === undefined) return 'unknown'
   const containers = replicasOnHost?.[replica.id]
-  // A replica with only volumes, or only some containers, cannot be started.
+  // A DTR replica that lacks some or all of its containers cannot be started, so it counts as absent.
   if (!containers || containers.containers === 0 || containers.half) return 'absent'
   return containers.running ? 'running' : 'stopped'
 }
 
-/** Chooses the replica that others join through: the first healthy one, or else the first in the playbook. */
+/** Chooses the DTR replica that others join through: the first healthy one, or else the first in the playbook. */
 export function chooseDonorReplica(
   dtrTopology: DtrTopology,
   facts: Facts,
@@ -151,7 +163,7 @@ export function chooseDonorReplica(
   const staying = dtrTopology.dtr.replicas.filter(replica => !leavingIds.has(replica.id))
   const replicas = staying.length > 0 ? staying : dtrTopology.dtr.replicas
   const responding = replicas.filter(replica => lookUpAnswer(askPing(replica), facts)?.code === 200)
-  // A replica outside the database also responds to pings, so prefer a confirmed member.
+  // A leftover replica that DTR's database does not list also answers pings, so prefer a listed one.
   const isMember = ({ id }: ReplicaSpec): boolean =>
     responding.some(other => lookUpAnswer(askCluster(dtrTopology, other), facts)?.members?.[id]?.ok)
   const chosen = responding.find(isMember) ?? responding[0] ?? replicas[0]
@@ -159,13 +171,8 @@ export function chooseDonorReplica(
   return chosen
 }
 
-/** Chooses the UCP manager for the installer: the first healthy one, or else the first in the playbook. */
+/** Chooses the UCP manager for DTR's installer: the first healthy one, or else the first in the playbook. */
 export function chooseHealthyManager({ ucp }: DtrTopology, facts: Facts): string {
-  const healthy = ucp.managers.find(host =>
-    matchesSubset(
-      { healthy: true },
-      lookUpAnswer({ fact: 'ucp.ping', host, args: { port: ucp.controllerPort } }, facts),
-    ),
-  )
+  const healthy = ucp.managers.find(host => lookUpAnswer(askUcpPing(ucp, host), facts)?.healthy === true)
   return healthy ?? ucp.managers[0] ?? ''
 }

@@ -124,17 +124,9 @@ export function checkDtrSpec(topology: Topology): readonly Finding[] {
   const { dtr } = topology
   if (dtr === undefined) return []
   return applyAcceptances(topology, dtrRulePages, [
-    ...(topology.ucp === undefined
-      ? [
-          createFinding(
-            'RB0310',
-            ['dtr'],
-            "a registry needs UCP, and there is no 'ucp'",
-            "add a 'ucp' section",
-          ),
-        ]
-      : []),
-    ...checkReplicaCount(topology, dtr),
+    ...checkHasUcp(topology),
+    ...checkReplicaCount(dtr.replicas.length),
+    ...checkReplicaSites(topology, dtr),
     ...checkReplicaHosts(topology, dtr),
     ...checkPortConflicts(topology, dtr),
     ...checkOverlaySubnet(topology, dtr),
@@ -143,136 +135,86 @@ export function checkDtrSpec(topology: Topology): readonly Finding[] {
   ])
 }
 
-function checkReplicaCount(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
-  const path = ['dtr', 'replicas']
-  const count = replicas.length
-  const tolerated = Math.ceil(count / 2) - 1
-  const findings: Finding[] = []
+function checkHasUcp({ ucp }: Topology): readonly Finding[] {
+  if (ucp !== undefined) return []
+  return [
+    createFinding('RB0310', ['dtr'], "a registry needs UCP, and there is no 'ucp'", "add a 'ucp' section"),
+  ]
+}
+
+function checkReplicaCount(count: number): readonly Finding[] {
+  const report = (code: string, message: string, help: string) => [
+    createFinding(code, ['dtr', 'replicas'], message, help),
+  ]
   if (count === 1)
-    findings.push(
-      createFinding(
-        'RB0316',
-        path,
-        'one replica: the registry does not survive its loss',
-        'three tolerate one lost',
-      ),
+    return report('RB0316', 'one replica: the registry does not survive its loss', 'three tolerate one lost')
+  if (count === 2)
+    return report(
+      'RB0311',
+      '2 replicas tolerate 0 lost: each needs the other to write',
+      'use 1, or 3 (tolerates 1)',
     )
-  else if (count === 2)
-    findings.push(
-      createFinding(
-        'RB0311',
-        path,
-        '2 replicas tolerate 0 lost: each needs the other to write',
-        'use 1, or 3 (tolerates 1)',
-      ),
+  if (count > 7)
+    return report(
+      'RB0313',
+      `${count} replicas are too many: DTR recommends at most 7`,
+      'use 7 (tolerates 3) or fewer',
     )
-  else if (count > 7)
-    findings.push(
-      createFinding(
-        'RB0313',
-        path,
-        `${count} replicas are too many: DTR recommends at most 7`,
-        'use 7 (tolerates 3) or fewer',
-      ),
-    )
-  else if (count % 2 === 0 && count > 0) {
-    findings.push(
-      createFinding(
-        'RB0312',
-        path,
-        `${count} replicas tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`,
-        `use ${count - 1} (tolerates ${tolerated}) or ${count + 1} (tolerates ${tolerated + 1})`,
-      ),
-    )
-  }
-  const majoritySite = findSiteWhoseLossBreaksQuorum(
-    topology,
-    replicas.map(({ host }) => host),
-  )
-  if (majoritySite !== undefined)
-    findings.push(
-      createFinding(
-        'RB0319',
-        path,
-        `${majoritySite.count} of ${count} replicas are in site '${majoritySite.site}': losing that site would lose the majority`,
-        'move replicas to other sites',
-      ),
-    )
-  return findings
+  if (count === 0 || count % 2 === 1) return []
+  const tolerated = count / 2 - 1
+  const message = `${count} replicas tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`
+  const help = `use ${count - 1} (tolerates ${tolerated}) or ${count + 1} (tolerates ${tolerated + 1})`
+  return report('RB0312', message, help)
+}
+
+function checkReplicaSites(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
+  const hosts = replicas.map(({ host }) => host)
+  const majoritySite = findSiteWhoseLossBreaksQuorum(topology, hosts)
+  if (majoritySite === undefined) return []
+  const message = `${majoritySite.count} of ${hosts.length} replicas are in site '${majoritySite.site}': losing that site would lose the majority`
+  return [createFinding('RB0319', ['dtr', 'replicas'], message, 'move replicas to other sites')]
 }
 
 function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly Finding[] {
-  const free = (ucp?.workers ?? []).filter(host => !replicas.some(replica => replica.host === host))
+  const freeWorkers = (ucp?.workers ?? []).filter(host => !replicas.some(replica => replica.host === host))
+  const hint = freeWorkers.length > 0 ? `; workers without a replica: ${freeWorkers.join(', ')}` : ''
   return replicas.flatMap(({ host }, i) => {
     const path = ['dtr', 'replicas', i, 'host']
-    const first = replicas.findIndex(other => other.host === host)
-    if (first < i)
-      return [
-        createFinding(
-          'RB0314',
-          path,
-          `'${host}' already carries replica ${first + 1}`,
-          free.length > 0
-            ? `give each replica its own host; workers without a replica: ${free.join(', ')}`
-            : 'give each replica its own host',
-        ),
-      ]
-    if (ucp?.managers.includes(host))
-      return [
-        createFinding(
-          'RB0315',
-          path,
-          `'${host}' is a manager; replicas belong on workers`,
-          free.length > 0
-            ? `move the replica to a worker; workers without a replica: ${free.join(', ')}`
-            : 'move the replica to a worker',
-        ),
-      ]
-    return []
+    const firstIndexOnHost = replicas.findIndex(other => other.host === host)
+    if (firstIndexOnHost < i) {
+      const message = `'${host}' already carries replica ${firstIndexOnHost + 1}`
+      return [createFinding('RB0314', path, message, `give each replica its own host${hint}`)]
+    }
+    if (!ucp?.managers.includes(host)) return []
+    const message = `'${host}' is a manager; replicas belong on workers`
+    return [createFinding('RB0315', path, message, `move the replica to a worker${hint}`)]
   })
 }
 
 function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Finding[] {
-  // Check a manager's ports only if the playbook accepts replicas on managers (RB0315).
-  const mayShare = accepts?.some(({ code }) => code === 'RB0315') === true
+  // A DTR replica on a manager is already an error, so check the manager's ports only if the playbook accepts that.
+  const acceptsManagers = accepts?.some(({ code }) => code === 'RB0315') === true
   return replicas.flatMap(({ host, httpPort, httpsPort }, i) => {
-    const taken =
-      mayShare && ucp?.managers.includes(host)
+    const ucpPorts =
+      acceptsManagers && ucp?.managers.includes(host)
         ? { ...listUcpPorts(ucp.version, 'manager'), [ucp.controllerPort]: 'its controller' }
         : listUcpPorts(ucp?.version ?? '3', 'worker')
     const findings: Finding[] = []
-    if (httpPort === httpsPort)
-      findings.push(
-        createFinding(
-          'RB0708',
-          ['dtr', 'replicas', i, 'httpsPort'],
-          `the replica on '${host}' has HTTP and HTTPS on port ${httpPort}`,
-          'change one of the two',
-        ),
-      )
-    for (const [key, port] of [
-      ['httpPort', httpPort],
-      ['httpsPort', httpsPort],
-    ] as const) {
-      const use = taken[port]
-      if (use !== undefined)
-        findings.push(
-          createFinding(
-            'RB0709',
-            ['dtr', 'replicas', i, key],
-            `port ${port} of '${host}' is reserved by UCP (${use})`,
-            'choose another port for the replica',
-          ),
-        )
-      if (interlockPorts.includes(port))
-        findings.push(
-          createFinding(
-            'RB0710',
-            ['dtr', 'replicas', i, key],
-            `port ${port} of '${host}' is used by Interlock when layer 7 routing is enabled`,
-            'choose another, as 4443',
-          ),
-        )
+    const report = (code: string, key: string, message: string, help: string) =>
+      findings.push(createFinding(code, ['dtr', 'replicas', i, key], message, help))
+    if (httpPort === httpsPort) {
+      const message = `the replica on '${host}' has HTTP and HTTPS on port ${httpPort}`
+      report('RB0708', 'httpsPort', message, 'change one of the two')
+    }
+    for (const [key, port] of Object.entries({ httpPort, httpsPort })) {
+      if (ucpPorts[port] !== undefined) {
+        const message = `port ${port} of '${host}' is reserved by UCP (${ucpPorts[port]})`
+        report('RB0709', key, message, 'choose another port for the replica')
+      }
+      if (interlockPorts.includes(port)) {
+        const message = `port ${port} of '${host}' is used by Interlock when layer 7 routing is enabled`
+        report('RB0710', key, message, 'choose another, as 4443')
+      }
     }
     return findings
   })
@@ -284,40 +226,22 @@ function checkOverlaySubnet(topology: Topology, { replicas, extraFlags }: DtrSpe
   const path = ['dtr', 'extraFlags', flag.index]
   const subnet = parseCidr(flag.value)
   if (subnet === undefined || formatCidr(subnet) !== flag.value) {
-    return [
-      createFinding(
-        'RB0705',
-        path,
-        `${flag.value} is not a valid CIDR address range`,
-        subnet === undefined ? 'write a range such as 10.2.0.0/24' : `write ${formatCidr(subnet)}`,
-      ),
-    ]
+    const help = subnet === undefined ? 'write a range such as 10.2.0.0/24' : `write ${formatCidr(subnet)}`
+    return [createFinding('RB0705', path, `${flag.value} is not a valid CIDR address range`, help)]
   }
-  const used = replicas.find(({ host }) => {
-    const ip = parseIpv4(topology.hosts[host]?.address ?? '')
+  const addressOf = (host: string): string => topology.hosts[host]?.address ?? ''
+  const replicaInSubnet = replicas.find(({ host }) => {
+    const ip = parseIpv4(addressOf(host))
     return ip !== undefined && rangeContains(subnet, ip)
   })
-  const pods = parseCidr(topology.ucp?.podCidr ?? '')
-  return [
-    ...(used === undefined
-      ? []
-      : [
-          createFinding(
-            'RB0706',
-            path,
-            `${flag.value} is in use on '${used.host}' (${topology.hosts[used.host]?.address ?? ''})`,
-            'choose an unused address range for --overlay-subnet',
-          ),
-        ]),
-    ...(pods !== undefined && rangesOverlap(subnet, pods)
-      ? [
-          createFinding(
-            'RB0706',
-            path,
-            `${flag.value} overlaps the pods (${topology.ucp?.podCidr ?? ''})`,
-            'choose an unused address range for --overlay-subnet',
-          ),
-        ]
+  const podCidr = topology.ucp?.podCidr ?? ''
+  const podRange = parseCidr(podCidr)
+  const conflicts = [
+    ...(replicaInSubnet
+      ? [`is in use on '${replicaInSubnet.host}' (${addressOf(replicaInSubnet.host)})`]
       : []),
+    ...(podRange && rangesOverlap(subnet, podRange) ? [`overlaps the pods (${podCidr})`] : []),
   ]
+  const help = 'choose an unused address range for --overlay-subnet'
+  return conflicts.map(conflict => createFinding('RB0706', path, `${flag.value} ${conflict}`, help))
 }

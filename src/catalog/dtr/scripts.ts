@@ -3,30 +3,29 @@
  * config and are sent only to loopback. Read-only scripts must be fast: all queries to a host share one timeout.
  */
 
-/** Lists DTR's containers and volumes on this host. Older releases put the version in the compose project label. */
+/** Lists DTR's containers and volumes on this host. Old DTR releases have their version in another label. */
 export const listReplicasScript = `{ docker volume ls --quiet --filter name=dtr- && echo end; } | {
   docker ps --all --no-trunc --filter name=dtr- --format '{{.Names}}|{{or (.Label "com.docker.dtr.version") (.Label "com.docker.compose.project")}}|{{.Status}}|{{.CreatedAt}}|{{.Ports}}' || exit
   echo volumes
   cat
 }`
 
-/** Prints the host's time, which is needed for report ages, and DTR's cluster status. Argument: PORT. */
+/** Prints the host's time (to compute the age of health reports) and DTR's cluster status. Argument: PORT. */
 export const clusterStatusScript = `date -u +%s
 exec curl -sS -k --max-time 8 --config - -w '\\n%{http_code}\\n' "https://127.0.0.1:$1/api/v0/meta/cluster_status"`
 
-/** Runs a command unless the local replica accepts the login on stdin. Arguments: PORT COMMAND... */
+/** Runs a command unless the DTR replica on this host accepts the login on stdin. Arguments: PORT COMMAND... */
 export const unlessLoginWorksScript = `port=$1; shift
 code=$(curl -s -k --max-time 20 --config - -o /dev/null -w '%{http_code}' "https://127.0.0.1:$port/api/v0/meta/cluster_status")
 [ "$code" = 200 ] || exec "$@"`
 
-/** Runs the arguments as a command and ignores its failure. */
 export const ignoreFailureScript = '"$@" || true'
 
 /** Prints the name, image and published ports of each DTR nginx container on this host. */
 export const portsScript = `docker ps --all --no-trunc --filter name=dtr-nginx- --format '{{.Names}}|{{.Image}}|{{.Ports}}' || exit
 echo end`
 
-/** Fetches the settings, the storage settings and one repository, each with its HTTP status. Argument: PORT. */
+/** Prints DTR's settings, its storage settings and one repository, each with the HTTP status. Argument: PORT. */
 export const settingsScript = `set -u
 config=$(cat)
 get() {
@@ -38,7 +37,7 @@ get /api/v0/admin/settings/registry
 get '/api/v0/repositories?pageSize=1'
 echo end`
 
-/** Sends an API request and fails unless the HTTP status is in CODES. Arguments: METHOD PORT PATH CODES. */
+/** Sends a request to DTR's API and fails unless the HTTP status is in CODES. Arguments: METHOD PORT PATH CODES. */
 export const apiScript = `set -u
 answer=$(curl -sS -k --max-time 60 --config - -X "$1" -H 'Content-Type: application/json' -w '\\n%{http_code}' "https://127.0.0.1:$2$3") || exit
 code=\${answer##*
@@ -94,7 +93,7 @@ case $code in 200|201|202|204) exit 0 ;; esac
 printf '%s\\n' "$answer" | tail -c 400 >&2
 exit 22`
 
-/** Exits with 3 if the replica is a database member, whose data must not be deleted. Arguments: PORT ID. */
+/** Exits with 3 if DTR's database still lists the replica, whose data must then be kept. Arguments: PORT ID. */
 export const assertNotMemberScript = `set -u
 answer=$(curl -sS -k --max-time 20 --config - -w '\\n%{http_code}' "https://127.0.0.1:$1/api/v0/meta/cluster_status") || exit
 code=\${answer##*
@@ -109,7 +108,7 @@ case $health in
     exit 3 ;;
 esac`
 
-/** Runs the removal command only if the replica is a database member. Arguments: PORT ID COMMAND... */
+/** Runs the removal command only if DTR's database lists the replica. Arguments: PORT ID COMMAND... */
 export const removeIfMemberScript = `known() (
 ${assertNotMemberScript}
 )
@@ -123,8 +122,8 @@ case $? in
 esac`
 
 /**
- * Removes the member left by an interrupted join. Fails if the id is a member for any other reason.
- * Arguments: MARK PORT ID COMMAND..., where MARK is the output of `readMarkerScript`.
+ * Removes a DTR replica whose join was interrupted. Fails if the database lists the id for any other reason. Arguments:
+ * MARK PORT ID COMMAND..., where MARK is the output of `readMarkerScript`.
  */
 export const removeFailedJoinScript = `known() (
 ${assertNotMemberScript}
@@ -141,7 +140,7 @@ fi
 printf '%s\\n' "$why" >&2
 exit "$code"`
 
-/** Removes an exited helper container, then pulls the installer image if it is missing. Argument: IMAGE. */
+/** Removes the stopped helper container of DTR's installer, then pulls the installer image $1 if it is missing. */
 export const pullImageScript = `if [ "$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)" = false ]; then
   docker logs --tail 20 dtr-phase2 2>&1
   docker rm dtr-phase2 >/dev/null || exit
@@ -149,11 +148,10 @@ fi
 docker image inspect "$1" >/dev/null 2>&1 || exec docker pull "$1"`
 
 /**
- * Runs an install or join so that it is safe to repeat. Arguments: ID COMMAND...
- * A marker file under /run records an unfinished run and expires after a day or a reboot. With the marker, the
- * replica's leftover containers and volumes are deleted; without it, leftovers make the script fail.
- * Signals do not reach the installer's containers, so on TERM the script removes them. Phase 1 is removed first,
- * because it could restart phase 2.
+ * Makes a DTR install or join safe to repeat. Arguments: ID COMMAND... A marker file in /run records an unfinished
+ * attempt for a day. Leftovers of the replica are deleted if the marker exists, and otherwise make the script fail. On
+ * SIGTERM the script removes the installer's containers, which signals do not reach; the main one goes first, because
+ * it could restart its helper.
  */
 export const guardedRunScript = `set -u
 id=$1; shift
@@ -195,10 +193,7 @@ fi
 [ "$code" -ne 0 ] || rm -f "$mark"
 exit "$code"`
 
-/**
- * Prints 'ours' if runbook recently began an install or join of this replica and did not finish it, else 'none'.
- * Argument: ID.
- */
+/** Prints 'ours' if runbook left an install or join of DTR replica $1 unfinished in the last day, else 'none'. */
 export const readMarkerScript = `[ -n "$(find "/run/runbook-dtr-$1" -mmin -1440 2>/dev/null)" ] && echo ours || echo none`
 
 /**
@@ -212,7 +207,7 @@ while [ "$good" -lt 7 ] && [ "$bad" -lt 12 ]; do
   sleep 5
 done`
 
-/** Prints the end of an exited helper container's log and removes the container. Fails if it still runs. */
+/** Prints the last log lines of the DTR installer's helper container and removes it. Fails if it still runs. */
 export const removeHelperScript = `set -u
 running=$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null) || exit 0
 [ "$running" = false ] || { echo "runbook: dtr-phase2 runs: another bootstrapper is at work" >&2; exit 3; }
@@ -225,7 +220,7 @@ export const sweepScript = `running=$(docker inspect --format '{{.State.Running}
 docker ps --all --format '{{.Names}}' | grep -E '^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$' | while read -r name; do docker rm --force "$name" >/dev/null || exit; done
 docker volume ls --quiet | grep -E '^dtr-[a-z-]+-[0-9a-f]{12}$' | while read -r name; do docker volume rm "$name" >/dev/null || exit; done`
 
-/** Starts a replica's containers, the database first. Argument: ID. */
+/** Starts the containers of DTR replica $1, the database first. */
 export const startScript = `set -u
 names=$(docker ps --all --format '{{.Names}}') || exit 1
 c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
@@ -233,8 +228,8 @@ c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
 docker start "dtr-rethinkdb-$1" && docker start $c`
 
 /**
- * Prints the Unix time of the last write to a replica's database tables. Argument: ID.
- * Log and metadata files are ignored, because even an outdated member writes them at startup.
+ * Prints when DTR replica $1 last wrote to its database tables, in Unix time. Log and metadata files are ignored,
+ * because even a replica with outdated data writes them at startup.
  */
 export const lastWriteScript = `v=$(docker volume ls --quiet --filter "name=dtr-rethink-$1") || exit
 case $v in *"dtr-rethink-$1"*) ;; *) echo none=1; echo end=1; exit 0 ;; esac
@@ -246,7 +241,7 @@ at=$(newest ! -name log_file ! -name '*metadata' ! -path '*/tmp/*')
 [ -n "$at" ] && echo "written=$at" || echo none=1
 echo end=1`
 
-/** Deletes the containers and volumes of a replica that is no longer a member. Argument: ID. */
+/** Deletes the containers and volumes of DTR replica $1, which must have left the cluster. */
 export const wipeScript = `names=$(docker ps --all --format '{{.Names}}') || exit
 volumes=$(docker volume ls --quiet) || exit
 c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$")
@@ -254,7 +249,7 @@ v=$(printf '%s\\n' "$volumes" | grep -E "^dtr-[a-z-]+-$1\\$")
 [ -z "$c" ] || docker rm --force $c >/dev/null || exit
 [ -z "$v" ] || docker volume rm --force $v >/dev/null`
 
-/** Restarts a replica's containers so that they remount their storage. Argument: ID. */
+/** Restarts the containers of DTR replica $1 so that they remount their storage. */
 export const restartScript = `names=$(docker ps --all --format '{{.Names}}') || exit
 c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
 [ -n "$c" ] || { echo "runbook: no container of replica $1 is on this host" >&2; exit 3; }

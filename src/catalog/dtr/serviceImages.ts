@@ -7,7 +7,7 @@ export const serviceImagesScript = `ids=$(docker service ls --quiet) || exit
 [ -z "$ids" ] || docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' $ids || exit
 echo end`
 
-/** Image digests that swarm services use. These images may have no tag, and registries do not list untagged images. */
+/** Images that swarm services use by digest. They may have no tag, so a registry's tag list would miss them. */
 export const serviceImagesFact: Fact<readonly string[]> = {
   name: 'dtr.used',
   subject: (_, host) => `the services that ${host} manages`,
@@ -18,12 +18,12 @@ export const serviceImagesFact: Fact<readonly string[]> = {
   parse(exit, args) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
-    const start = `${textArg(args, 'registry')}/`
+    const registryPrefix = `${textArg(args, 'registry')}/`
     const images = lines
-      .filter(line => line.startsWith(start))
+      .filter(line => line.startsWith(registryPrefix))
       .flatMap(line => {
         const [, name, digest] =
-          /^([^@]+?)(?::[^:/@]+)?@(sha256:[0-9a-f]{64})$/.exec(line.slice(start.length)) ?? []
+          /^([^@]+?)(?::[^:/@]+)?@(sha256:[0-9a-f]{64})$/.exec(line.slice(registryPrefix.length)) ?? []
         return name === undefined || digest === undefined ? [] : [`${name}@${digest}`]
       })
     return [...new Set(images)].sort()

@@ -2,12 +2,10 @@ import { createHash } from 'node:crypto'
 import type { Json } from '../../plan/step.ts'
 import { isObject, getProperty, objectOrEmpty, type OrRefused, parseJson, stringOrEmpty } from '../os/text.ts'
 
-/** DTR's settings, as read from its API. */
 export type DtrSettings = {
   /** External host name, in lower case and without ':443'. */
   readonly host: string
   readonly storage: StorageSettings
-  /** True if the registry has no repositories. */
   readonly empty: boolean
   readonly createOnPush: boolean
   readonly readOnly: boolean
@@ -24,13 +22,13 @@ export type DtrSettings = {
   readonly authority: string
 }
 
-/** Result of a settings query: null if nothing listens, undefined if unknown. */
+/** Result of querying DTR's settings: null if nothing listens on the port, undefined if the query failed. */
 export type SettingsAnswer = OrRefused<DtrSettings> | null | undefined
 
 /** Storage type (local, path, nfs or an object store) and its non-secret settings. */
 export type StorageSettings = { readonly kind: string; readonly [name: string]: Json }
 
-/** Storage settings that are not secret. All other settings are discarded. */
+/** The DTR storage settings that are not secret. All others are discarded when the settings are read. */
 const PUBLIC_STORAGE_KEYS = [
   'bucket',
   'region',
@@ -46,7 +44,7 @@ const PUBLIC_STORAGE_KEYS = [
 ]
 const OBJECT_STORES = ['s3', 'azure', 'gcs', 'swift', 'oss']
 
-/** Parses the output of `settingsScript`. Returns undefined if the output is incomplete. */
+/** Parses the API responses that hold DTR's settings. Returns undefined if the output is incomplete. */
 export function parseDtrSettings(stdout: string): OrRefused<DtrSettings> | undefined {
   const lines = stdout.split('\n').filter(line => line !== '')
   if (lines.at(-1) !== 'end') return undefined
@@ -101,7 +99,7 @@ function numberOrNull(value: Json | undefined): number | null {
   return typeof value === 'number' ? value : null
 }
 
-/** Hashes PEM text with exactly one trailing newline, so that the hash matches that of the file. */
+/** Hashes PEM text with exactly one trailing newline, so that the hash equals that of the certificate's file. */
 function pemFingerprint(pem: string): string {
   return pem.trim() === '' ? '' : createHash('sha256').update(`${pem.trim()}\n`).digest('hex')
 }

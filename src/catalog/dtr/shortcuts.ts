@@ -41,58 +41,55 @@ export const portsShortcut = engineShortcut([containersPath('dtr-nginx-')], cont
   'end',
 ])
 
-export function mountShortcut(id: string): Shortcut {
-  const names = [`dtr-registry-nfs-${id}`, `dtr-nfs-registry-${id}`]
+export function nfsMountOptionsShortcut(replicaId: string): Shortcut {
+  const nfsVolumeNames = [`dtr-registry-nfs-${replicaId}`, `dtr-nfs-registry-${replicaId}`]
   return engineShortcut([volumesPath('dtr-')], listing => {
-    const [volume, another] = itemsOf(getProperty(listing, 'Volumes')).filter(entry =>
-      names.includes(textAt(entry, 'Name')),
-    )
-    if (volume === undefined) return ['none=1', 'end=1']
-    return another === undefined ? [`options=${textAt(volume, 'Options.o')}`, 'end=1'] : undefined
+    const volumes = itemsOf(getProperty(listing, 'Volumes'))
+    const [nfsVolume, duplicate] = volumes.filter(volume => nfsVolumeNames.includes(textAt(volume, 'Name')))
+    if (nfsVolume === undefined) return ['none=1', 'end=1']
+    return duplicate === undefined ? [`options=${textAt(nfsVolume, 'Options.o')}`, 'end=1'] : undefined
   })
 }
 
-/**
- * Builds a replacement for a query script from HTTP requests to the local replica.
- * The login comes from stdin, as a curl config.
- */
-function replicaShortcut(
+/** Replaces a query script with HTTP requests to the DTR replica on the same host. The login comes from stdin. */
+function buildDtrApiShortcut(
   port: string,
   paths: readonly string[],
-  print: (responses: readonly HttpResponse[]) => string | undefined,
+  formatStdout: (responses: readonly HttpResponse[]) => string | undefined,
 ): Shortcut {
   return {
     curl: ['curl', '--insecure', '--config', '-'],
     urls: paths.map(path => `https://127.0.0.1:${port}${path}`),
     onlyIfShared: true,
     toExit(responses) {
-      const stdout = print(responses)
+      const stdout = formatStdout(responses)
       return stdout === undefined ? undefined : { code: 0, stdout, stderr: '' }
     },
   }
 }
 
-function printWithStatus(responses: readonly HttpResponse[]): string {
+function formatBodiesAndStatuses(responses: readonly HttpResponse[]): string {
   return responses.map(({ body, status }) => `${body}\n${status}\n`).join('')
 }
 
-/** The replica runs on the queried host, so the `Date` header gives that host's time. */
+/** Replaces `clusterStatusScript`. The host's time is taken from the `Date` header of DTR's response. */
 export function clusterStatusShortcut(port: string): Shortcut {
-  return replicaShortcut(port, ['/api/v0/meta/cluster_status'], responses => {
+  return buildDtrApiShortcut(port, ['/api/v0/meta/cluster_status'], responses => {
     const nowMs = Date.parse(responses[0]?.headers.get('date') ?? '')
-    return Number.isNaN(nowMs) ? undefined : `${nowMs / 1000}\n${printWithStatus(responses)}`
+    return Number.isNaN(nowMs) ? undefined : `${nowMs / 1000}\n${formatBodiesAndStatuses(responses)}`
   })
 }
 
+export const SETTINGS_PATHS = [
+  '/api/v0/meta/settings',
+  '/api/v0/admin/settings/registry',
+  '/api/v0/repositories?pageSize=1',
+]
+
 export function settingsShortcut(port: string): Shortcut {
-  const paths = [
-    '/api/v0/meta/settings',
-    '/api/v0/admin/settings/registry',
-    '/api/v0/repositories?pageSize=1',
-  ]
-  return replicaShortcut(port, paths, responses => `${printWithStatus(responses)}end\n`)
+  return buildDtrApiShortcut(port, SETTINGS_PATHS, responses => `${formatBodiesAndStatuses(responses)}end\n`)
 }
 
 export function featuresShortcut(port: string): Shortcut {
-  return replicaShortcut(port, ['/api/v0/meta/features'], printWithStatus)
+  return buildDtrApiShortcut(port, ['/api/v0/meta/features'], formatBodiesAndStatuses)
 }

@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
 import type { StatusRow } from '../product.ts'
-import { FRESH_SECONDS } from './clusterStatus.ts'
+import { MAX_REPORT_AGE_SECONDS } from './clusterStatus.ts'
 import { requiredComponents, type ReplicaContainers } from './containers.ts'
 import { observeMembership } from './members.ts'
 import {
@@ -16,7 +16,6 @@ import {
   asDtrTopology,
 } from './questions.ts'
 
-/** Builds the status rows for each replica, the certificate and the database. */
 export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
@@ -37,7 +36,7 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
       return {
         ...row,
         state: 'ok',
-        detail: `${version}${describeHealthReportAge(dtrTopology, replica.id, facts)}`,
+        detail: version + describeHealthReportAge(dtrTopology, replica.id, facts),
       }
     const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
     return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
@@ -65,21 +64,20 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
   return [...rows, { ...row, state: cluster.whole && !cluster.even ? 'ok' : 'degraded', detail }]
 }
 
-/** Describes how many of the replica's expected containers are running. */
 function describeRunningContainers({ version, containers, up, half }: ReplicaContainers): string {
   if (!half) return `${up} of ${containers} containers up`
   return `${up} of ${requiredComponents(version).length} containers up; the others were never made or are gone`
 }
 
-/** Formats the age of a replica's health report, such as ', reported itself 12 s ago'. */
+/** Formats the age of a DTR replica's last health report, such as ', reported itself 12 s ago'. */
 function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Facts): string {
-  const age = lookUpAnswer(askHealthReports(dtrTopology, chooseDonorReplica(dtrTopology, facts)), facts)?.[id]
-    ?.ageSeconds
+  const query = askHealthReports(dtrTopology, chooseDonorReplica(dtrTopology, facts))
+  const age = lookUpAnswer(query, facts)?.[id]?.ageSeconds
   if (age === undefined || age === null) return ''
-  return `, reported itself ${Math.max(0, age)} s ago${age > FRESH_SECONDS ? ', which is too long' : ''}`
+  return `, reported itself ${Math.max(0, age)} s ago${age > MAX_REPORT_AGE_SECONDS ? ', which is too long' : ''}`
 }
 
-/** Returns one status row per distinct certificate expiry date. */
+/** Returns one status row per distinct expiry date among the web certificates of the DTR replicas. */
 function buildCertificateStatusRows(dtrTopology: DtrTopology, facts: Facts): readonly StatusRow[] {
   const hostsByExpiry = new Map<string, string>()
   for (const replica of dtrTopology.dtr.replicas) {

@@ -11,6 +11,7 @@ import {
   minVersionKeepingTags,
   canMigrateStorage,
   STORAGE_DIFFERS,
+  isImageCopyConfirmed,
 } from './changes.ts'
 import { buildStorageLocationSettings } from './plays/objectStorage.ts'
 import { askStoreKey } from './storeKey.ts'
@@ -19,21 +20,21 @@ import type { SettingsAnswer } from './settings.ts'
 
 const path = ['storage']
 
-/** Reports differences between DTR's storage and the playbook. A switch needs the operator's confirmation. */
+/** Reports differences between DTR's storage and the playbook. Switching storage needs the operator's confirmation. */
 export function checkStorageSettings(
   dtrTopology: DtrTopology,
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
   const donor = chooseDonorReplica(dtrTopology, facts)
-  const { storage: target, accepts } = dtrTopology.topology
+  const target = dtrTopology.topology.storage
   const settings = lookUpAnswer(askSettings(dtrTopology, donor), facts)
   if (!settings?.storage || !needsStorageSwitch(target, settings))
     return [
       ...checkStorageConnection(target, settings, donor.host),
       ...checkStorageAccessKey(dtrTopology, facts),
       ...checkMountOptions(dtrTopology, changes, donor.host),
-      ...warnIfReadOnly(settings, donor.host),
+      ...checkReadOnlyMode(settings, donor.host),
     ]
   const mismatch = createDtrFinding(
     STORAGE_DIFFERS,
@@ -42,30 +43,21 @@ export function checkStorageSettings(
     'set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags',
     donor.host,
   )
-  if (accepts?.some(({ code }) => code === STORAGE_DIFFERS) !== true) return [mismatch]
+  if (!isImageCopyConfirmed(dtrTopology.topology)) return [mismatch]
   if (changes.migrationOrder !== undefined)
     return [mismatch, ...checkMigrationReadiness(dtrTopology, settings, facts)]
   const version = changes.membership.version ?? dtrTopology.dtr.version
-  const refused =
-    target.kind === 'local'
-      ? createDtrFinding(
-          'RB0887',
-          path,
-          'DTR cannot switch back to local disk storage',
-          'set the storage that the registry currently uses in the playbook',
-          donor.host,
-        )
-      : createDtrFinding(
-          'RB0887',
-          path,
-          `DTR ${version} erases every tag when its storage is switched to ${target.kind}`,
-          `upgrade to ${minVersionKeepingTags(target)} or later first`,
-          donor.host,
-        )
-  return [mismatch, refused]
+  const isLocal = target.kind === 'local'
+  const message = isLocal
+    ? 'DTR cannot switch back to local disk storage'
+    : `DTR ${version} erases every tag when its storage is switched to ${target.kind}`
+  const help = isLocal
+    ? 'set the storage that the registry currently uses in the playbook'
+    : `upgrade to ${minVersionKeepingTags(target)} or later first`
+  return [mismatch, createDtrFinding('RB0887', path, message, help, donor.host)]
 }
 
-/** Reports replicas with local storage whose removal would delete images. */
+/** Reports DTR replicas whose removal would delete images that exist only on their local disk. */
 export function checkLocalImageLoss(
   dtrTopology: DtrTopology,
   changes: DtrChanges,
@@ -73,15 +65,15 @@ export function checkLocalImageLoss(
 ): readonly Finding[] {
   const { reportingReplica, installed } = changes.membership
   const settings = reportingReplica && lookUpAnswer(askSettings(dtrTopology, reportingReplica), facts)
-  // Ignore lost hosts, because their images are gone already.
+  // Ignore replicas whose host is lost, because the images on that host are gone already.
   const members = [
     ...changes.unhealthyToRemove,
     ...changes.blockingMembers,
     ...changes.healthyToRemove,
   ].filter(member => member.state === 'healthy' || installed.some(({ id }) => id === member.id))
-  const going = [...members, ...changes.strays]
-  if (going.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
-  const names = going.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
+  const toBeRemoved = [...members, ...changes.strays]
+  if (toBeRemoved.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
+  const names = toBeRemoved.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
   return [
     createDtrFinding(
       'RB0807',
@@ -92,25 +84,22 @@ export function checkLocalImageLoss(
   ]
 }
 
-/** Reports connection settings of the object store that differ from the playbook. */
 function checkStorageConnection(
   target: StorageSpec,
   settings: SettingsAnswer,
   host: string,
 ): readonly Finding[] {
   const current = settings?.storage
-  const wanted: { readonly [key: string]: readonly [name: string, value: Json] } =
-    target.kind === 's3'
-      ? {
-          secure: ['secure', target.secure],
-          skipVerify: ['skipverify', target.skipVerify],
-          v4auth: ['v4auth', target.v4auth],
-        }
-      : target.kind === 'azure'
-        ? { realm: ['realm', target.realm] }
-        : {}
-  return Object.entries(wanted).flatMap(([key, [name, value]]) => {
-    const observed = formatJsonValue(current?.[name])
+  const wanted = {
+    ...(target.kind === 's3' && {
+      secure: target.secure,
+      skipVerify: target.skipVerify,
+      v4auth: target.v4auth,
+    }),
+    ...(target.kind === 'azure' && { realm: target.realm }),
+  }
+  return Object.entries(wanted).flatMap(([key, value]) => {
+    const observed = formatJsonValue(current?.[key.toLowerCase()])
     if (current?.kind !== target.kind || observed === '' || observed === formatJsonValue(value)) return []
     const message = `the registry reaches its ${target.kind} storage with ${key} ${observed}, the playbook says ${formatJsonValue(value)}`
     return [
@@ -141,7 +130,7 @@ function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly
   ]
 }
 
-/** Reports changed NFS mount options if this DTR version cannot apply them without erasing all tags. */
+/** Reports changed NFS mount options if this DTR version cannot apply them without erasing all image tags. */
 function checkMountOptions(
   { topology, dtr }: DtrTopology,
   { changesMountOptions }: DtrChanges,
@@ -160,7 +149,7 @@ function checkMountOptions(
   ]
 }
 
-/** Reports what blocks a storage switch: missing files, or a registry that still accepts pushes. */
+/** Reports what blocks a switch of DTR's storage: files that were not copied, or pushes that are still allowed. */
 function checkMigrationReadiness(
   dtrTopology: DtrTopology,
   settings: SettingsAnswer,
@@ -171,30 +160,20 @@ function checkMigrationReadiness(
   const comparison = query && lookUpAnswer(query, facts)
   const observed = canVerifyCopy(settings?.storage, comparison) ? comparison : undefined
   const missing = observed === null ? 'the target folder does not exist' : describeMissingFiles(observed)
-  return [
-    ...(missing === undefined
-      ? []
-      : [
-          createDtrFinding(
-            'RB0859',
-            path,
-            `the copy of the images is incomplete: ${missing}`,
-            'copy what the registry has mounted at /storage, with the folders in it, then try again',
-            donor.host,
-          ),
-        ]),
-    ...(settings?.readOnly === false
-      ? [
-          createDtrFinding(
-            'RB0895',
-            path,
-            'the registry still accepts pushes, so images pushed after the copy would be lost in the storage switch',
-            `${READ_ONLY_ADVICE}, copy the images again, then retry; apply allows pushes again after the switch`,
-            donor.host,
-          ),
-        ]
-      : []),
-  ]
+  const findings: Finding[] = []
+  if (missing !== undefined) {
+    const message = `the copy of the images is incomplete: ${missing}`
+    const help = 'copy what the registry has mounted at /storage, with the folders in it, then try again'
+    findings.push(createDtrFinding('RB0859', path, message, help, donor.host))
+  }
+  if (settings?.readOnly === false) {
+    const message =
+      'the registry still accepts pushes, so images pushed after the copy would be lost in the storage switch'
+    const help =
+      'make it read-only (POST /api/v0/meta/settings {"readOnlyRegistry": true}), copy the images again, then retry; apply allows pushes again after the switch'
+    findings.push(createDtrFinding('RB0895', path, message, help, donor.host))
+  }
+  return findings
 }
 
 function describeMissingFiles(observed: CopyComparison | undefined): string | undefined {
@@ -202,10 +181,7 @@ function describeMissingFiles(observed: CopyComparison | undefined): string | un
   return `${observed.missing} of ${observed.looked} checked files are missing or differ in size, for example ${observed.first}`
 }
 
-const READ_ONLY_ADVICE = `make it read-only (POST /api/v0/meta/settings {"readOnlyRegistry": true})`
-
-/** Warns that the registry is in read-only mode. */
-function warnIfReadOnly(settings: SettingsAnswer, host: string): readonly Finding[] {
+function checkReadOnlyMode(settings: SettingsAnswer, host: string): readonly Finding[] {
   if (!settings?.readOnly) return []
   return [
     createDtrFinding(
@@ -218,8 +194,8 @@ function warnIfReadOnly(settings: SettingsAnswer, host: string): readonly Findin
   ]
 }
 
-function describeStorage({ kind, ...rest }: { readonly [name: string]: Json }): string {
-  const details = Object.values(rest).filter(value => typeof value === 'string' && value !== '')
+function describeStorage({ kind, ...settings }: { readonly [name: string]: Json }): string {
+  const details = Object.values(settings).filter(value => typeof value === 'string' && value !== '')
   return details.length === 0
     ? formatJsonValue(kind)
     : `${formatJsonValue(kind)} (${details.map(formatJsonValue).join(', ')})`

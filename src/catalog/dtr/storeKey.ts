@@ -37,7 +37,7 @@ export const storeKeyFact: Fact<{ readonly key: string }> = {
   },
 }
 
-/** Returns the query that compares S3 access keys; undefined if the playbook sets no key. */
+/** Builds the query that compares DTR's S3 access key with the playbook's; undefined if the playbook sets no key. */
 export function askStoreKey(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   const { storage } = dtrTopology.topology
   if (storage.kind !== 's3' || !storage.accessKey) return undefined

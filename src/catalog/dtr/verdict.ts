@@ -1,21 +1,21 @@
 import type { DtrMembership, ObservedMember } from './members.ts'
 
 /**
- * Overall state of the registry. With 'unwell', the database has quorum but most members are unhealthy, as in a
- * storage outage. With 'no-login', the database has quorum but UCP does not verify logins.
+ * DTR's overall health. 'unwell' means that the database has quorum but most replicas are unhealthy, as in a storage
+ * outage. 'no-login' means that the database has quorum but UCP does not verify logins.
  */
 export type Verdict = 'none' | 'healthy' | 'degraded' | 'unwell' | 'no-login' | 'lost' | 'ghost' | 'unknown'
 
-/** The registry's overall state, with replica ids grouped by condition. */
+/** DTR's overall health, with the ids of its replicas grouped by their state. */
 export interface Diagnosis {
   readonly verdict: Verdict
-  /** True if the number of members is even, which adds no fault tolerance and risks a split brain. */
+  /** True if DTR has an even number of replicas, which adds no fault tolerance and risks a split brain. */
   readonly even: boolean
   readonly ghosts: readonly string[]
   readonly strays: readonly string[]
   readonly failed: readonly string[]
   readonly stopped: readonly string[]
-  /** Ids of members left incomplete by an interrupted install or join. */
+  /** Ids of the DTR replicas that an interrupted install or join left incomplete. */
   readonly half: readonly string[]
   readonly healthy: readonly string[]
 }
@@ -33,10 +33,7 @@ export type Operation =
   | 'emergency-repair'
   | 'restore'
 
-/**
- * The operations that are safe in each registry state, inferred from the DTR manual.
- * `destroy` is only for replicas that are not members.
- */
+/** The operations that are safe in each state of DTR's health, inferred from its manual. */
 export const ALLOWED_OPERATIONS: { readonly [verdict in Verdict]: readonly Operation[] } = {
   none: ['install', 'start', 'destroy', 'restore'],
   healthy: ['start', 'join', 'remove-healthy', 'destroy', 'reconfigure', 'backup', 'upgrade'],
@@ -48,7 +45,6 @@ export const ALLOWED_OPERATIONS: { readonly [verdict in Verdict]: readonly Opera
   unknown: ['start'],
 }
 
-/** Advice for the operator in each registry state. */
 export const ADVICE_BY_VERDICT: { readonly [verdict in Verdict]: string } = {
   none: 'nothing is installed: install first',
   healthy: 'all is well',
@@ -90,20 +86,20 @@ function classifyRegistryHealth(membership: DtrMembership, healthyCount: number)
     if (withVolumesOnly.length === 0) return 'none'
     return unreadableHosts.length > 0 ? 'unknown' : 'lost'
   }
-  const ghostCount = members.filter(member => member.state === 'ghost').length
-  return classifyHealthByCounts(members.length, healthyCount, ghostCount, membership.acceptsWrites)
+  const vanishedMemberCount = members.filter(member => member.state === 'ghost').length
+  return classifyHealthByCounts(members.length, healthyCount, vanishedMemberCount, membership.acceptsWrites)
 }
 
-/** Classifies the registry by its member counts. `writes` is true if the database accepts writes. */
 export function classifyHealthByCounts(
   memberCount: number,
   healthyCount: number,
-  ghostCount: number,
+  vanishedMemberCount: number,
   acceptsWrites: boolean,
 ): Verdict {
   if (memberCount === 0) return 'none'
-  if (healthyCount < Math.floor(memberCount / 2) + 1) return acceptsWrites ? 'unwell' : 'lost'
-  if (ghostCount > 0) return 'ghost'
+  const majority = Math.floor(memberCount / 2) + 1
+  if (healthyCount < majority) return acceptsWrites ? 'unwell' : 'lost'
+  if (vanishedMemberCount > 0) return 'ghost'
   return healthyCount === memberCount ? 'healthy' : 'degraded'
 }
 

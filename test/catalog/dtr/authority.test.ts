@@ -113,22 +113,25 @@ describe('how a registry is led over to another authority', () => {
   })
 
   it('begins with the managers that it does not ask', () => {
-    const then = { ask: 'm1', last: 'm2' }
     expect(way({ m1: 'old', m2: 'old', m3: 'old' }, asking('m2'))).toEqual({
-      ...{ asks: 'm2', detour: false, first: ['m1', 'm3'], then },
+      ...{ loginManager: 'm2', needsDirectAddress: false, renewFirst: ['m1', 'm3'], nextLoginManager: 'm1' },
     })
   })
 
   it('goes on where another plan was broken off, before and after it asks another manager', () => {
     expect(way({ m1: 'old', m2: 'new', m3: 'old' }, asking('m1'))).toEqual({
-      ...{ asks: 'm1', detour: false, first: ['m3'], then: { ask: 'm2', last: 'm1' } },
+      ...{ loginManager: 'm1', needsDirectAddress: false, renewFirst: ['m3'], nextLoginManager: 'm2' },
     })
-    expect(way({ m1: 'old', m2: 'new' }, asking('m2'))).toEqual({ asks: 'm2', detour: false, first: ['m1'] })
+    expect(way({ m1: 'old', m2: 'new' }, asking('m2'))).toEqual({
+      loginManager: 'm2',
+      needsDirectAddress: false,
+      renewFirst: ['m1'],
+    })
   })
 
   it('has one that asks a balancer ask a manager first', () => {
     expect(way({ m1: 'old', m2: 'old' }, asking(null))).toEqual({
-      ...{ asks: 'm2', detour: true, first: ['m1'], then: { ask: 'm1', last: 'm2' } },
+      ...{ loginManager: 'm2', needsDirectAddress: true, renewFirst: ['m1'], nextLoginManager: 'm1' },
     })
   })
 

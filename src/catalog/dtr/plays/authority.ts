@@ -1,50 +1,47 @@
-import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
+import type { Check, HostName } from '../../../plan/step.ts'
 import { buildReplaceCertificateStep } from '../../ucp/plays/recertify.ts'
 import { buildReconfigureCommand } from '../commands.ts'
 import { askLoginManager } from '../questions.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
-import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigure.ts'
+import { reconfigureStepDefaults, buildRollingReconfigureOps, type StepFactory } from './reconfigure.ts'
 
-/** Put these steps under one heading, which keeps them together and in order in the printed plan. */
+/** The heading under which the printed plan shows the steps of a change of UCP's CA. */
 const section = "Another authority for UCP's certificates"
-
-type StepFactory = (needs: readonly StepId[]) => Step
 
 /** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. */
 export function planUcpTrustChange(context: DtrContext): readonly StepFactory[] {
-  const { caRotation, losesItsManager } = context.changes
+  const { caRotation, isLoginManagerLeaving } = context.changes
   const { certificates } = context.ucp
-  if (!caRotation)
-    return losesItsManager
-      ? [
-          needs => ({
-            ...buildSwitchLoginManagerStep(context, context.installer.manager)(needs),
-            section: DTR_SECTION,
-          }),
-        ]
-      : []
+  if (!caRotation) {
+    if (!isLoginManagerLeaving) return []
+    const buildStep = buildSwitchLoginManagerStep(context, context.installer.manager)
+    return [needs => ({ ...buildStep(needs), section: DTR_SECTION })]
+  }
   if ('why' in caRotation || !certificates) return []
   const { topology, ucp, facts } = context
-  const { asks, detour, first, then } = caRotation
+  const { loginManager, needsDirectAddress, renewFirst, nextLoginManager } = caRotation
   const renew =
-    (host: HostName, asked: HostName): StepFactory =>
+    (host: HostName, managerInUse: HostName): StepFactory =>
     needs => {
       const step = buildReplaceCertificateStep(topology, ucp, certificates, facts, host, needs)
-      return { ...step, section, requires: [...step.requires, buildUsesLoginManagerCheck(context, asked)] }
+      const requires = [...step.requires, buildUsesLoginManagerCheck(context, managerInUse)]
+      return { ...step, section, requires }
     }
-  return [
-    ...(detour ? [buildSwitchLoginManagerStep(context, asks)] : []),
-    ...first.map(host => renew(host, asks)),
-    ...(then ? [buildSwitchLoginManagerStep(context, then.ask, asks), renew(then.last, then.ask)] : []),
+  const firstSteps = [
+    ...(needsDirectAddress ? [buildSwitchLoginManagerStep(context, loginManager)] : []),
+    ...renewFirst.map(host => renew(host, loginManager)),
   ]
+  if (nextLoginManager === undefined) return firstSteps
+  const switchStep = buildSwitchLoginManagerStep(context, nextLoginManager, loginManager)
+  return [...firstSteps, switchStep, renew(loginManager, nextLoginManager)]
 }
 
 function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
   return { ...askLoginManager(context, context.donor), is: { manager } }
 }
 
-/** Points DTR's logins at `manager` and trusts that manager's CA. An undo returns to `before`. */
+/** Makes DTR verify logins with the UCP on `manager` and trust its CA. A rollback returns to `previousManager`. */
 function buildSwitchLoginManagerStep(
   context: DtrContext,
   manager: HostName,
@@ -56,11 +53,10 @@ function buildSwitchLoginManagerStep(
     dtr: wanted.dtr,
     installer: { ...installer, dtr: wanted.dtr, manager: host },
   })
-  const ops = (host: HostName) =>
-    buildRollingReconfigureOps(
-      contextFor(host),
-      buildReconfigureCommand(contextFor(host).installer, donor, []),
-    )
+  const buildSwitchOps = (host: HostName) => {
+    const command = buildReconfigureCommand(contextFor(host).installer, donor, [])
+    return buildRollingReconfigureOps(contextFor(host), command)
+  }
   const step = reconfigureStepDefaults(contextFor(manager), [])
   return needs => ({
     ...step,
@@ -68,22 +64,19 @@ function buildSwitchLoginManagerStep(
     needs,
     id: `dtr.reconfigure@${donor.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
     title: `Make the registry check logins with UCP on ${manager}${previousManager === undefined ? '' : ', and trust the authority of its new certificate'}`,
-    run: ops(manager),
-    // A later step may point DTR at yet another manager, so the first switch only checks that DTR uses some
-    // manager directly.
+    run: buildSwitchOps(manager),
+    // The first switch accepts any UCP manager as its result, because a later step may point DTR at yet another one.
     goal: [
       previousManager === undefined
         ? { ...askLoginManager(context, donor), is: { direct: true } }
         : buildUsesLoginManagerCheck(context, manager),
     ],
-    ...(previousManager === undefined
-      ? {}
-      : {
-          undo: {
-            goal: [buildUsesLoginManagerCheck(context, previousManager)],
-            run: ops(previousManager),
-            withinSeconds: step.withinSeconds,
-          },
-        }),
+    ...(previousManager !== undefined && {
+      undo: {
+        goal: [buildUsesLoginManagerCheck(context, previousManager)],
+        run: buildSwitchOps(previousManager),
+        withinSeconds: step.withinSeconds,
+      },
+    }),
   })
 }

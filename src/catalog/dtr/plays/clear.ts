@@ -5,9 +5,9 @@ import { removeHelperScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
-/** Builds the step that removes an exited dtr-phase2 container, whose name would block the next installer run. */
+/** Removes the stopped helper container of DTR's installer, whose name would block the installer's next run. */
 export function buildRemoveHelperStep(
-  _making: DtrContext,
+  _context: DtrContext,
   replica: Pick<ReplicaSpec, 'host'>,
   needs: readonly StepId[],
 ): Step {

@@ -41,120 +41,116 @@ import { buildVerifyClusterStep } from './verify.ts'
  * 4. Remove members that left the playbook. Doing so after the joins preserves redundancy.
  * 5. Upgrade, reconfigure and verify.
  */
-export const convergeDtr: Play = given => {
-  const facts = planInterleavedUpgrade(given.topology, given.facts)?.facts ?? given.facts
-  const context = { ...given, facts }
-  const dtrTopology = asDtrTopology(context.topology)
+export const convergeDtr: Play = ({ topology, facts: observedFacts, after }) => {
+  const facts = planInterleavedUpgrade(topology, observedFacts)?.facts ?? observedFacts
+  const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
-  const made = createDtrContext(dtrTopology, context.facts)
-  const { changes, donor } = made
+  const { replicas } = dtrTopology.dtr
+  const context = createDtrContext(dtrTopology, facts)
+  const { changes, donor } = context
+  const { members, database, hasMixedVersions } = changes.membership
   const steps: Step[] = []
-  const add = (more: readonly Step[]): void => {
-    steps.push(...more)
-  }
   const needs = () => {
     const last = steps.at(-1)
-    return last ? [last.id] : context.after
+    return last ? [last.id] : after
   }
-  const isGoing = (id: string): boolean => changes.unhealthyToRemove.some(member => member.id === id)
-  const comesBack = (id: string): boolean => dtrTopology.dtr.replicas.some(replica => replica.id === id)
-  // Joining a replica requires all members to be healthy.
-  // For a running but unhealthy member, the start step just waits for health.
-  const isMember = (id: string, state: ObservedMember['state']): boolean =>
-    changes.membership.members.some(member => member.id === id && member.state === state)
-  const stopped = dtrTopology.dtr.replicas.filter(replica => {
-    const state = getReplicaRunState(replica, context.facts)
-    const { database, strays } = changes.membership
-    // Do not start replicas that will be removed or are not database members.
-    if (isGoing(replica.id) || strays.some(stray => stray.id === replica.id)) return false
-    if (changes.moved.some(moved => moved.id === replica.id)) return false
-    // A start cannot fix an unreachable object store.
-    if (changes.idsWithoutStorage.includes(replica.id)) return false
-    // Leftovers of an interrupted install or join are recreated instead of started.
-    const ours = lookUpAnswer(askInterruptedRun(replica), context.facts)?.ours
-    if (ours && !changes.membership.members.some(member => member.id === replica.id)) return false
-    // Without a member list, any host with a stopped Docker Engine may hold a member.
-    const isThere =
-      database !== 'listed' && changes.membership.installed.some(({ containers }) => containers > 0)
-    const isOff = isThere && isEngineStopped(dtrTopology.topology, context.facts, replica.host)
-    if (state === 'stopped' || isMember(replica.id, 'stopped') || isOff) return true
-    return state === 'running' && (isMember(replica.id, 'failed') || !['listed', 'silent'].includes(database))
-  })
-  for (const host of usedHosts(dtrTopology.topology).sort())
-    if (lookUpAnswer(askHelper({ host }), context.facts)?.left)
-      add([buildRemoveHelperStep(made, { host }, needs())])
-  // Health checks need a login, so skip them while logins fail.
-  const loginsFail = changes.membership.database === 'no-login'
-  stopped.forEach((replica, i) => {
-    add([
-      buildStartReplicaStep(made, replica, needs(), i === stopped.length - 1 && !loginsFail ? stopped : []),
-    ])
-  })
-  if (loginsFail) add([buildMoveLoginsStep(made, needs())])
-  for (const makeStep of planPortChanges(made)) add([makeStep(needs())])
-  const staying = new Set(changes.membership.members.map(member => member.id))
-  const removal = (current: DtrContext, candidate: ObservedMember): Step => {
-    staying.delete(candidate.id)
-    return buildRemoveReplicaStep(current, candidate, [...staying].sort(), needs(), comesBack(candidate.id))
+  for (const host of usedHosts(topology).sort())
+    if (lookUpAnswer(askHelper({ host }), facts)?.left)
+      steps.push(buildRemoveHelperStep(context, { host }, needs()))
+  const toStart = replicas.filter(replica => needsStartStep(context, replica))
+  const loginsFail = database === 'no-login'
+  for (const replica of toStart) {
+    // Checking a DTR replica's health needs a login, so no start step waits for health while logins fail.
+    const awaitedReplicas = replica === toStart.at(-1) && !loginsFail ? toStart : []
+    steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
-  for (const member of changes.unhealthyToRemove) add([removal(made, member)])
-  // Mixed versions mean an interrupted upgrade, which must finish before members join or leave.
-  const { hasMixedVersions, database } = changes.membership
-  const endsFirst = hasMixedVersions && database === 'listed'
-  if (endsFirst) add(planDtrUpgrade(made, needs(), staying))
-  const now = endsFirst ? withTargetVersion(made) : made
-  if (changes.migrationOrder === 'first') add([buildMigrateStorageStep(withCurrentMembersOnly(now))(needs())])
-  for (const stray of changes.strays) add([buildDestroyStrayStep(now, stray, needs())])
-  // New replicas join through the `donor` replica.
-  // Unless that is the first replica, it already exists and only needs starting.
-  if (donor !== dtrTopology.dtr.replicas[0] && !stopped.includes(donor))
-    add([buildStartReplicaStep(made, donor, needs())])
-  else if (!stopped.includes(donor) && !changes.idsWithoutStorage.includes(donor.id))
-    add([buildInstallFirstReplicaStep(made, needs())])
-  if (changes.migrationOrder === undefined) add(planObjectStorage(made, needs()))
-  const isTaken = ({ host }: ReplicaSpec): boolean =>
+  if (loginsFail) steps.push(buildMoveLoginsStep(context, needs()))
+  for (const buildStep of planPortChanges(context)) steps.push(buildStep(needs()))
+  const memberIds = new Set(members.map(member => member.id))
+  const removeMember = (stepContext: DtrContext, member: ObservedMember): void => {
+    memberIds.delete(member.id)
+    const willRejoin = hasId(replicas, member.id)
+    steps.push(buildRemoveReplicaStep(stepContext, member, [...memberIds].sort(), needs(), willRejoin))
+  }
+  for (const member of changes.unhealthyToRemove) removeMember(context, member)
+  // Mixed DTR versions mean an interrupted upgrade, which must finish before replicas join or leave.
+  const upgradesFirst = hasMixedVersions && database === 'listed'
+  if (upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
+  const joinContext = upgradesFirst ? withTargetVersion(context) : context
+  if (changes.migrationOrder === 'first')
+    steps.push(buildMigrateStorageStep(withCurrentMembersOnly(joinContext))(needs()))
+  for (const stray of changes.strays) steps.push(buildDestroyStrayStep(joinContext, stray, needs()))
+  // New DTR replicas join through an existing one (`donor`). Only the playbook's first replica is ever installed.
+  if (donor !== replicas[0] && !toStart.includes(donor))
+    steps.push(buildStartReplicaStep(context, donor, needs()))
+  else if (!toStart.includes(donor) && !changes.idsWithoutStorage.includes(donor.id))
+    steps.push(buildInstallFirstReplicaStep(context, needs()))
+  if (changes.migrationOrder === undefined) steps.push(...planObjectStorage(context, needs()))
+  const isHostOccupied = ({ host }: ReplicaSpec) =>
     changes.blockingMembers.some(member => member.host === host)
-  // If a replica with the same host and port is removed first, that drains it in the load balancer.
-  // The join must enable it again.
-  const isReplacing = ({ host, httpsPort }: ReplicaSpec): boolean =>
-    [...changes.unhealthyToRemove, ...changes.blockingMembers].some(
-      member => member.host === host && member.httpsPort === httpsPort,
-    )
-  // Replace one replica at a time; removing all at once could leave a single member.
-  const free = dtrTopology.dtr.replicas.filter(replica => !isTaken(replica))
-  for (const replica of [...free, ...dtrTopology.dtr.replicas.filter(isTaken)]) {
+  // Old DTR replicas are replaced one at a time, because removing them all first could leave a single replica.
+  for (const replica of [
+    ...replicas.filter(replica => !isHostOccupied(replica)),
+    ...replicas.filter(isHostOccupied),
+  ]) {
     for (const member of changes.blockingMembers)
-      if (member.host === replica.host) add([removal(now, member)])
-    const isMoved = changes.moved.some(moved => moved.id === replica.id)
-    if (replica !== donor && !stopped.includes(replica) && !isMoved)
-      add([buildJoinReplicaStep(now, replica, needs(), isGoing(replica.id) || isReplacing(replica))])
-    staying.add(replica.id)
+      if (member.host === replica.host) removeMember(joinContext, member)
+    if (replica !== donor && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id))
+      steps.push(
+        buildJoinReplicaStep(joinContext, replica, needs(), replacesRemovedReplica(changes, replica)),
+      )
+    memberIds.add(replica.id)
   }
-  for (const member of changes.healthyToRemove) add([removal(now, member)])
-  if (!endsFirst) add(planDtrUpgrade(made, needs(), staying))
-  for (const makeStep of [...planReconfiguration(made), ...planUcpTrustChange(made)]) add([makeStep(needs())])
+  for (const member of changes.healthyToRemove) removeMember(joinContext, member)
+  if (!upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
+  for (const buildStep of [...planReconfiguration(context), ...planUcpTrustChange(context)])
+    steps.push(buildStep(needs()))
   return [
-    ...steps.map(step => allowReplicaToRecoverByItself(step, dtrTopology, context.facts)),
-    buildVerifyClusterStep(made, needs()),
+    ...steps.map(step => allowReplicaToRecoverByItself(step, dtrTopology, facts)),
+    buildVerifyClusterStep(context, needs()),
   ]
 }
 
-/** Inputs shared by all builders of DTR steps. */
+function hasId(replicas: readonly { readonly id: string }[], id: string): boolean {
+  return replicas.some(replica => replica.id === id)
+}
+
+/** True if a DTR replica is stopped, or is running but must become healthy before other replicas can join. */
+function needsStartStep({ topology, changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
+  const { database, members, strays, installed } = changes.membership
+  if (hasId([...changes.unhealthyToRemove, ...strays, ...changes.portChanges], replica.id)) return false
+  // Starting a DTR replica does not help if it cannot reach the object store.
+  if (changes.idsWithoutStorage.includes(replica.id)) return false
+  const member = members.find(({ id }) => id === replica.id)
+  // What an interrupted install or join left of a DTR replica is recreated, not started.
+  if (!member && lookUpAnswer(askInterruptedRun(replica), facts)?.ours) return false
+  // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
+  const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
+  if (areMembersUnknown && isEngineStopped(topology, facts, replica.host)) return true
+  const runState = getReplicaRunState(replica, facts)
+  if (runState === 'stopped' || member?.state === 'stopped') return true
+  return runState === 'running' && (member?.state === 'failed' || !['listed', 'silent'].includes(database))
+}
+
+function replacesRemovedReplica(changes: DtrChanges, { id, host, httpsPort }: ReplicaSpec): boolean {
+  const removedReplicas = [...changes.unhealthyToRemove, ...changes.blockingMembers]
+  const reusesAddress = removedReplicas.some(
+    removed => removed.host === host && removed.httpsPort === httpsPort,
+  )
+  return reusesAddress || hasId(changes.unhealthyToRemove, id)
+}
+
 export interface DtrContext extends DtrTopology {
-  /** The playbook's target settings. In contrast, `dtr` has the version that currently runs. */
+  /** The playbook's settings with the target DTR version. The inherited `dtr` has the version that runs now. */
   readonly wanted: DtrTopology
   readonly changes: DtrChanges
   readonly facts: Facts
   readonly installer: BootstrapperContext
   readonly donor: ReplicaSpec
-  /** All playbook replicas except the one through which new replicas join. */
+  /** All DTR replicas of the playbook except `donor`, the one through which new replicas join. */
   readonly otherReplicas: readonly ReplicaSpec[]
 }
 
-/**
- * Builds the context for planning DTR's steps.
- * New replicas join through the replica `through`, by default a healthy one.
- */
 export function createDtrContext(
   wanted: DtrTopology,
   facts: Facts,
@@ -163,29 +159,28 @@ export function createDtrContext(
   const changes = computeDtrChanges(wanted, facts)
   const brokenIds = new Set(changes.unhealthyToRemove.map(member => member.id))
   const donor = preferredReplica ?? chooseDonorReplica(wanted, facts, brokenIds)
-  const others = wanted.dtr.replicas.filter(replica => replica !== donor)
-  // The installer's version must match the replica that it connects to.
+  const otherReplicas = wanted.dtr.replicas.filter(replica => replica !== donor)
+  // DTR's installer must have the same version as the replica that it connects to.
   const runningVersion = getRunningReplicaVersion(changes, donor) ?? changes.membership.version
   const dtr = withDtrVersion(wanted.dtr, runningVersion ?? wanted.dtr.version)
-  // While UCP changes its CA, keep using the manager that DTR trusts.
+  // While UCP changes its CA, DTR's installer keeps using the manager whose certificate DTR trusts.
   const { caRotation } = changes
-  const manager = caRotation && 'asks' in caRotation ? caRotation.asks : chooseHealthyManager(wanted, facts)
-  const run = { ...wanted, dtr, manager }
-  return { ...wanted, dtr, wanted, changes, facts, donor, otherReplicas: others, installer: run }
+  const manager =
+    caRotation && 'loginManager' in caRotation ? caRotation.loginManager : chooseHealthyManager(wanted, facts)
+  const installer = { ...wanted, dtr, manager }
+  return { ...wanted, dtr, wanted, changes, facts, donor, otherReplicas, installer }
 }
 
-/** Returns the context with DTR at the playbook's version, for steps that follow the upgrade. */
+/** Switches the planning context to the playbook's DTR version, for steps that run after the upgrade. */
 export function withTargetVersion(context: DtrContext): DtrContext {
   const { dtr } = context.wanted
   return { ...context, dtr, installer: { ...context.installer, dtr } }
 }
 
-/** Returns the context restricted to replicas that are already members. */
 function withCurrentMembersOnly(context: DtrContext): DtrContext {
   const { donor, changes, otherReplicas } = context
-  const isCurrentMember = (candidate: ReplicaSpec): boolean =>
-    changes.membership.members.some(({ id }) => id === candidate.id) &&
-    !changes.unhealthyToRemove.some(({ id }) => id === candidate.id)
+  const isCurrentMember = ({ id }: ReplicaSpec): boolean =>
+    hasId(changes.membership.members, id) && !hasId(changes.unhealthyToRemove, id)
   const currentMembers = otherReplicas.filter(isCurrentMember)
   return {
     ...context,
@@ -194,25 +189,20 @@ function withCurrentMembersOnly(context: DtrContext): DtrContext {
   }
 }
 
-/** Returns the checks that a replica is up. If an upgrade follows in the same plan, newer versions pass the checks too. */
+/** Returns the checks that a DTR replica is up. If the plan upgrades DTR later, newer versions pass too. */
 export function buildReplicaGoalChecks(context: DtrContext, replica: ReplicaSpec): readonly Check[] {
   const { upgradePath } = context.changes
-  if (upgradePath?.kind !== 'hops' || upgradePath.versions.length === 0)
-    return buildReplicaUpChecks(context, replica)
-  return buildReplicaMinVersionChecks(
-    context,
-    replica,
-    getRunningReplicaVersion(context.changes, replica) ?? context.dtr.version,
-  )
+  const willUpgrade = upgradePath?.kind === 'hops' && upgradePath.versions.length > 0
+  if (!willUpgrade) return buildReplicaUpChecks(context, replica)
+  const minVersion = getRunningReplicaVersion(context.changes, replica) ?? context.dtr.version
+  return buildReplicaMinVersionChecks(context, replica, minVersion)
 }
 
-/** Returns a member's version, or the oldest version in the cluster if the member is stopped and unreadable. */
+/** Returns a DTR replica's version. For a stopped replica that cannot be read, returns the oldest in the cluster. */
 function getRunningReplicaVersion({ membership }: DtrChanges, { id }: ReplicaSpec): string | undefined {
-  const { installed, members, strays, version } = membership
-  if (strays.some(stray => stray.id === id)) return undefined
-  const ownVersion = installed.find(replica => replica.id === id && replica.version !== '')?.version
-  return (
-    ownVersion ??
-    (members.some(member => member.id === id && member.state === 'stopped') ? version : undefined)
-  )
+  const { installed, members, strays, version: clusterVersion } = membership
+  if (hasId(strays, id)) return undefined
+  const containerVersion = installed.find(replica => replica.id === id && replica.version !== '')?.version
+  const isStopped = members.some(member => member.id === id && member.state === 'stopped')
+  return containerVersion ?? (isStopped ? clusterVersion : undefined)
 }

@@ -1,6 +1,5 @@
 import type { Step, StepId } from '../../../plan/step.ts'
-import { FATAL_LINE } from '../../docker/api.ts'
-import { buildInstallCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { buildInstallCommand, installerOpDefaults } from '../commands.ts'
 import { askReplica, buildClusterHealthyCheck, buildReplicaUpChecks } from '../questions.ts'
 import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
 import {
@@ -11,7 +10,7 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
-/** Builds the step that installs the first replica. DTR may not refuse a second install, so the step checks. */
+/** Installs the first DTR replica. The installer may not refuse a second installation, so the step checks for one. */
 export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { donor, otherReplicas, installer, dtr } = context
   return {
@@ -29,11 +28,7 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
     during: [],
     run: [
       buildPullInstallerImageOp(context),
-      {
-        exec: buildInstallCommand(installer, donor),
-        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
-        failsOn: FATAL_LINE,
-      },
+      { exec: buildInstallCommand(installer, donor), ...installerOpDefaults },
       {
         await: [...buildReplicaUpChecks(context, donor), buildClusterHealthyCheck(context, donor)],
         withinSeconds: 600,
@@ -42,7 +37,7 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
     goal: buildReplicaGoalChecks(context, donor),
     withinSeconds: 300,
     risk: 'none',
-    // Safe to repeat: the script deletes only the leftovers of an interrupted install of the same replica id.
+    // Repeating a DTR install is safe: it deletes only what an interrupted install of the same replica left behind.
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 140, p90Seconds: 300 },

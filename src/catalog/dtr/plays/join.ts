@@ -1,10 +1,8 @@
-import type { Change, Check, Step, StepId } from '../../../plan/step.ts'
+import type { Change, Check, Step, StepId, Op } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
-import { FATAL_LINE } from '../../docker/api.ts'
 import { buildBackInBalancerChecks } from '../../docker/inService.ts'
-import { buildJoinCommand, buildRemoveCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
-import { curlLoginConfig } from '../facts.ts'
+import { buildJoinCommand, buildRemoveCommand, installerOpDefaults } from '../commands.ts'
 import {
   askInterruptedRun,
   askMember,
@@ -12,6 +10,8 @@ import {
   buildClusterHealthyCheck,
   buildHealthyOrAbsentCheck,
   buildReplicaUpChecks,
+  buildMemberHealthyCheck,
+  HEALTHY_MEMBER,
 } from '../questions.ts'
 import { removeFailedJoinScript, removeIfMemberScript, wipeScript } from '../scripts.ts'
 import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
@@ -21,49 +21,29 @@ import {
   BOOTSTRAPPER_LANE,
   listInstallerPreconditions,
   DTR_SECTION,
+  wrapInAdminScript,
 } from './preconditions.ts'
 
-/**
- * Builds the step that adds a replica through an existing one (the donor), and waits until both report a healthy
- * cluster.
- */
+/** Adds a DTR replica through an existing one, and waits until both report a healthy cluster. */
 export function buildJoinReplicaStep(
   context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
-  /** True if the replica replaces a member just removed, so its host must return to the load balancer. */
+  /** True if the DTR replica replaces one that was just removed, so its host must return to the load balancer. */
   isReplacement = false,
-  /** True to delete the replica's old containers and volumes once DTR confirms that the id is not a member. */
+  /** True to delete the replica's old containers and volumes, once DTR's database no longer lists it. */
   wipeLeftovers = false,
 ): Step {
-  const { donor, installer, ucp } = context
+  const { donor, installer } = context
   const rejoinChecks: readonly Check[] = isReplacement
     ? [
-        {
-          ...askMember(context, donor, replica.id),
-          is: { ok: true, fresh: true, present: true, copies: true },
-        },
+        { ...askMember(context, donor, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
         ...buildBackInBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
       ]
     : []
-  const removal = buildRemoveCommand(installer, donor, replica.id)
   const marker = { fact: askInterruptedRun(replica), pick: 'left' } as const
-  const removeFailedJoin = {
-    ...removal,
-    argv: [
-      ...[
-        'sh',
-        '-c',
-        removeFailedJoinScript,
-        'runbook-dtr-anew',
-        marker,
-        String(donor.httpsPort),
-        replica.id,
-      ],
-      ...removal.argv,
-    ],
-    stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
-  }
+  const guard = [removeFailedJoinScript, 'runbook-dtr-anew', marker, String(donor.httpsPort), replica.id]
+  const removeFailedJoin = wrapInAdminScript(context, guard, buildRemoveCommand(installer, donor, replica.id))
   return {
     id: `dtr.join@${replica.host}`,
     kind: 'dtr.join',
@@ -71,8 +51,7 @@ export function buildJoinReplicaStep(
     section: DTR_SECTION,
     host: replica.host,
     needs,
-    // If a replica that is to be removed has died since planning, stop: a new plan must remove that replica
-    // before this join.
+    // Do not join if a DTR replica that is due for removal has failed since planning: it must be removed first.
     requires: [
       ...listInstallerPreconditions(context),
       buildNodeReadyCheck(context, replica),
@@ -80,29 +59,13 @@ export function buildJoinReplicaStep(
     ],
     during: [],
     run: [
-      { await: [buildDonorHealthyCheck(context, donor)], withinSeconds: 600 },
+      { await: [buildMemberHealthyCheck(context, donor, donor.id)], withinSeconds: 600 },
       buildPullInstallerImageOp(context),
-      // Remove the member left by an interrupted join, because an unhealthy member blocks all joins.
-      {
-        exec: removeFailedJoin,
-        on: donor.host,
-        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
-        failsOn: FATAL_LINE,
-      },
+      // Remove the database entry of an interrupted join, because DTR refuses joins while any replica is unhealthy.
+      { exec: removeFailedJoin, on: donor.host, ...installerOpDefaults },
       { await: [buildClusterHealthyCheck(context, donor)], withinSeconds: 600 },
-      ...(wipeLeftovers
-        ? [
-            {
-              exec: { argv: ['sh', '-c', wipeScript, 'runbook-dtr-wipe', replica.id] },
-              timeoutSeconds: 300,
-            },
-          ]
-        : []),
-      {
-        exec: buildJoinCommand(installer, replica, donor),
-        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
-        failsOn: FATAL_LINE,
-      },
+      ...(wipeLeftovers ? [buildWipeReplicaOp(replica)] : []),
+      { exec: buildJoinCommand(installer, replica, donor), ...installerOpDefaults },
       {
         await: [
           ...buildReplicaUpChecks(context, replica),
@@ -111,13 +74,13 @@ export function buildJoinReplicaStep(
         ],
         withinSeconds: 600,
       },
-      // The removal drained the host in the load balancer, so enable it again.
+      // Removing the old replica took this host out of the load balancer, so put it back.
       ...(isReplacement ? putBackIntoBalancers(context.topology, context.facts, replica.host) : []),
     ],
     goal: [...buildReplicaGoalChecks(context, replica), ...rejoinChecks],
     withinSeconds: 300,
     risk: 'none',
-    // Safe to repeat: the script cleans up after an interrupted join, and a running job is reattached.
+    // Repeating a DTR join is safe, because the step first cleans up after an interrupted attempt.
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 150, p90Seconds: 300 },
@@ -125,44 +88,26 @@ export function buildJoinReplicaStep(
   }
 }
 
-/** Returns a check that the replica through which others join is healthy, regardless of the other members. */
-function buildDonorHealthyCheck(context: DtrContext, donor: ReplicaSpec): Check {
-  return { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } }
-}
-
-/** Builds the undo of a join: removes the replica from the database if it is a member, then cleans its host. */
+/** Builds the rollback of a join: removes the replica from DTR's database if it is listed, then cleans its host. */
 function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
-  const { donor, installer, ucp, topology, facts } = context
-  const gone: Check = { ...askMember(context, donor, replica.id), is: null }
-  const remove = buildRemoveCommand(installer, donor, replica.id)
+  const { donor, installer, topology, facts } = context
+  const notMemberCheck: Check = { ...askMember(context, donor, replica.id), is: null }
+  const guard = [removeIfMemberScript, 'runbook-dtr-leave', String(donor.httpsPort), replica.id]
+  const removeIfMember = wrapInAdminScript(context, guard, buildRemoveCommand(installer, donor, replica.id))
   return {
-    goal: [gone, { ...askReplica(replica), is: null }],
+    goal: [notMemberCheck, { ...askReplica(replica), is: null }],
     run: [
-      {
-        await: [buildDonorHealthyCheck(context, donor)],
-        withinSeconds: 120,
-      },
+      { await: [buildMemberHealthyCheck(context, donor, donor.id)], withinSeconds: 120 },
       ...takeOutOfBalancers(topology, facts, replica.host),
       { ...buildPullInstallerImageOp(context), on: donor.host },
-      {
-        exec: {
-          ...remove,
-          argv: [
-            ...['sh', '-c', removeIfMemberScript, 'runbook-dtr-leave', String(donor.httpsPort), replica.id],
-            ...remove.argv,
-          ],
-          stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
-        },
-        on: donor.host,
-        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
-        failsOn: FATAL_LINE,
-      },
-      { await: [gone], withinSeconds: 300 },
-      {
-        exec: { argv: ['sh', '-c', wipeScript, 'runbook-dtr-wipe', replica.id] },
-        timeoutSeconds: 300,
-      },
+      { exec: removeIfMember, on: donor.host, ...installerOpDefaults },
+      { await: [notMemberCheck], withinSeconds: 300 },
+      buildWipeReplicaOp(replica),
     ],
     withinSeconds: 120,
   }
+}
+
+function buildWipeReplicaOp({ id }: ReplicaSpec): Op {
+  return { exec: { argv: ['sh', '-c', wipeScript, 'runbook-dtr-wipe', id] }, timeoutSeconds: 300 }
 }

@@ -1,5 +1,5 @@
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, Command, Op, Step, StepId, Value } from '../../../plan/step.ts'
+import type { Check, Command, StepId } from '../../../plan/step.ts'
 import type { StorageSpec } from '../../../playbook/topology.ts'
 import { formatJsonValue } from '../../os/text.ts'
 import { parseNfsUrl } from '../../storage/target.ts'
@@ -9,7 +9,7 @@ import { curlLoginConfig } from '../facts.ts'
 import { askImageIntegrity } from '../images.ts'
 import { buildMountOptionsCheck } from '../mount.ts'
 import { askSettings } from '../questions.ts'
-import { apiScript, switchStorageScript } from '../scripts.ts'
+import { switchStorageScript } from '../scripts.ts'
 import type { StorageSettings } from '../settings.ts'
 import type { DtrContext } from './converge.ts'
 import { buildStorageLocationSettings, storageSectionJson } from './objectStorage.ts'
@@ -18,88 +18,84 @@ import {
   buildOpsBeforeReconfigure,
   reconfigureStepDefaults,
   buildRollingReconfigureOps,
+  type StepFactory,
 } from './reconfigure.ts'
+import { buildSetReadOnlyCommand } from './readOnly.ts'
 
-/** Timeout for comparing all files. A large registry has a million files. */
+/** Timeout for comparing every file of DTR's old and new storage. A large registry has a million files. */
 const COMPARE_TIMEOUT_SECONDS = 4 * 3600
 
-/** Builds the step that switches the storage back end, keeps the tags, verifies images and allows pushes again. */
-export function buildMigrateStorageStep(context: DtrContext): (needs: readonly StepId[]) => Step {
+/** Switches DTR to the new storage without losing tags, verifies sample images, and allows pushes again. */
+export function buildMigrateStorageStep(context: DtrContext): StepFactory {
   const { donor, topology, facts, ucp } = context
   const { storage: target } = topology
   const settings = lookUpAnswer(askSettings(context, donor), facts)
   const query = queryStorageCopyComparison(target, donor)
-  const copied = query && canVerifyCopy(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
-  const compareAll = copied && compareAllFilesCommand(target, donor)
+  const copyQuery = query && canVerifyCopy(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
+  const compareAll = copyQuery && compareAllFilesCommand(target, donor)
   const isReadOnly = settings?.readOnly === true
-  const images = buildImagesStillIntactCheck(context)
-  const admin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
-  const port = String(donor.httpsPort)
-  const write = (text: string, args: readonly Value[], stdin: Value): Op => ({
-    exec: { argv: ['sh', '-c', text, ...args], stdin },
-    timeoutSeconds: 180,
-  })
-  const section = storageSectionJson(target)
-  const change = section
+  const imagesIntact = buildImagesStillIntactCheck(context)
+  const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
+  const objectStoreJson = storageSectionJson(target)
+  const switchOps = objectStoreJson
     ? [
         ...buildOpsBeforeReconfigure(context),
-        write(switchStorageScript, ['runbook-dtr-keep', port], { join: [admin, ...section, '\n'] }),
+        {
+          exec: {
+            argv: ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(donor.httpsPort)],
+            stdin: { join: [adminLogin, ...objectStoreJson, '\n'] },
+          },
+          timeoutSeconds: 180,
+        },
         buildWaitForHealthyReplicasOp(context),
       ]
     : storageSwitchCommands(context, target, settings?.storage).flatMap(command =>
         buildRollingReconfigureOps(context, command),
       )
-  const allowPushes = write(
-    apiScript,
-    ['runbook-dtr-api', 'POST', port, '/api/v0/meta/settings', '200 202'],
-    {
-      join: [admin, 'data = "{\\"readOnlyRegistry\\":false}"\n'],
-    },
-  )
   return needs => ({
     ...reconfigureStepDefaults(context, needs),
     id: `dtr.migrate@${donor.host}`,
     kind: 'dtr.migrate',
-    title: `Move the registry to ${target.kind} storage and keep its tags (${copied ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
+    title: `Move the registry to ${target.kind} storage and keep its tags (${copyQuery ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
     requires: [
       ...reconfigureStepDefaults(context, needs).requires,
-      ...(copied ? [{ ...copied, is: { missing: 0 } }] : []),
+      ...(copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : []),
     ],
     run: [
       ...(compareAll
         ? [{ exec: compareAll, timeoutSeconds: COMPARE_TIMEOUT_SECONDS, failsOn: '^missing=[1-9]' }]
         : []),
-      ...change,
-      { await: [images], withinSeconds: 300 },
-      ...(isReadOnly ? [allowPushes] : []),
+      ...switchOps,
+      { await: [imagesIntact], withinSeconds: 300 },
+      ...(isReadOnly ? [{ exec: buildSetReadOnlyCommand(ucp, donor, false), timeoutSeconds: 180 }] : []),
     ],
     goal: [
       {
         ...askSettings(context, donor),
         is: { storage: buildStorageLocationSettings(target), ...(isReadOnly ? { readOnly: false } : {}) },
       },
-      images,
+      imagesIntact,
     ],
     risk: 'irreversible',
   })
 }
 
-/** Returns a check that the sampled images that were complete at planning time are still complete. */
+/** Returns a check that the sample images which had all their layers at planning time still have them. */
 function buildImagesStillIntactCheck(context: DtrContext): Check {
   const query = askImageIntegrity(context, context.donor)
   const sampledImages = lookUpAnswer(query, context.facts)?.images ?? {}
-  const completeImages = Object.entries(sampledImages).filter(([, isWhole]) => isWhole === true)
+  const completeImages = Object.entries(sampledImages).filter(([, isComplete]) => isComplete === true)
   return { ...query, is: { images: Object.fromEntries(completeImages) } }
 }
 
 /** Builds one step per replica to change NFS mount options, because DTR applies them per replica. */
-export function planRemounts(context: DtrContext): readonly ((needs: readonly StepId[]) => Step)[] {
+export function planRemounts(context: DtrContext): readonly StepFactory[] {
   const { storage } = context.topology
   if (storage.kind !== 'nfs') return []
   return context.dtr.replicas.flatMap(replica => {
-    const mounted = buildMountOptionsCheck(storage, replica)
-    if (mounted === undefined) return []
-    const images = buildImagesStillIntactCheck(context)
+    const mountCheck = buildMountOptionsCheck(storage, replica)
+    if (mountCheck === undefined) return []
+    const imagesIntact = buildImagesStillIntactCheck(context)
     return (needs: readonly StepId[]) => ({
       ...reconfigureStepDefaults(context, needs),
       id: `dtr.reconfigure@${replica.host}:mount`,
@@ -109,14 +105,14 @@ export function planRemounts(context: DtrContext): readonly ((needs: readonly St
           context,
           buildReconfigureCommand(context.installer, replica, buildNfsMigrationFlags(storage)),
         ),
-        { await: [images], withinSeconds: 300 },
+        { await: [imagesIntact], withinSeconds: 300 },
       ],
-      goal: [mounted, images],
+      goal: [mountCheck, imagesIntact],
     })
   })
 }
 
-/** Builds the commands that switch to a path or export. An old NFS server is detached first, or it may stay mounted. */
+/** Builds the commands that move DTR to a path or NFS export. An old NFS server must be detached first. */
 function storageSwitchCommands(
   { donor, otherReplicas, installer }: DtrContext,
   target: StorageSpec,

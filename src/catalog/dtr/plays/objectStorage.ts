@@ -1,10 +1,10 @@
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, Json, Step, StepId, Value } from '../../../plan/step.ts'
+import type { Json, Step, StepId, Value } from '../../../plan/step.ts'
 import type { StorageSpec } from '../../../playbook/topology.ts'
 import { buildJsonBody } from '../../docker/api.ts'
 import { curlLoginConfig } from '../facts.ts'
 import { isSameStorageLocation } from '../changes.ts'
-import { askPing, askSettings, buildClusterHealthyCheck } from '../questions.ts'
+import { askSettings, buildClusterHealthyCheck, buildPingHealthyCheck } from '../questions.ts'
 import { apiScript, awaitStableHealthScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
@@ -13,7 +13,7 @@ type ObjectStorage = Exclude<StorageSpec, { kind: 'local' | 'path' | 'nfs' }>
 
 const COMMON_STORAGE_JSON = '"delete":{"enabled":true},"maintenance":{"readonly":{"enabled":false}}'
 
-/** Builds the step that sets the object store while the registry is empty. A later change could erase all tags. */
+/** Configures DTR's object store while the registry is still empty. A later change could erase all image tags. */
 export function planObjectStorage(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { donor, topology, ucp } = context
   const { storage } = topology
@@ -23,13 +23,13 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
   }
   const path = '/api/v0/admin/settings/registry/simple'
   const settings = lookUpAnswer(askSettings(context, donor), context.facts)
-  // If the registry has images, check only the storage setting and not its health, so that a storage outage does
-  // not trigger this step.
+  // Once DTR holds images, its health is not part of the goal, so that a storage outage cannot trigger this step.
   const isInUse = settings?.empty === false
-  const works: readonly Check[] = isInUse
-    ? []
-    : [{ ...askPing(donor), is: { code: 200, healthy: true, database: true } }]
+  const healthChecks = isInUse ? [] : [buildPingHealthyCheck(donor)]
+  const port = String(donor.httpsPort)
+  const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
   const isElsewhere = settings?.storage !== undefined && !isSameStorageLocation(storage, settings.storage)
+  const expectedStorage = isElsewhere ? buildStorageLocationSettings(storage) : publicStorageSettings(storage)
   return [
     {
       id: `dtr.storage@${donor.host}`,
@@ -43,34 +43,19 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
       run: [
         {
           exec: {
-            argv: [
-              ...['sh', '-c', apiScript, 'runbook-dtr-api', 'PUT', String(donor.httpsPort), path],
-              '200 201 202 204',
-            ],
-            stdin: {
-              join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), 'data = ', { json: body }, '\n'],
-            },
+            argv: ['sh', '-c', apiScript, 'runbook-dtr-api', 'PUT', port, path, '200 201 202 204'],
+            stdin: { join: [adminLogin, 'data = ', { json: body }, '\n'] },
           },
           timeoutSeconds: 120,
         },
-        // Wait for stable health, because DTR accepts the settings even if it cannot reach the store.
+        // DTR accepts storage settings even if it cannot reach the store, so wait until its health check has settled.
         {
-          exec: {
-            argv: ['sh', '-c', awaitStableHealthScript, 'runbook-dtr-steady', String(donor.httpsPort)],
-          },
+          exec: { argv: ['sh', '-c', awaitStableHealthScript, 'runbook-dtr-steady', port] },
           timeoutSeconds: 300,
         },
-        { await: [...works, buildClusterHealthyCheck(context, donor)], withinSeconds: 120 },
+        { await: [...healthChecks, buildClusterHealthyCheck(context, donor)], withinSeconds: 120 },
       ],
-      goal: [
-        {
-          ...askSettings(context, donor),
-          is: {
-            storage: isElsewhere ? buildStorageLocationSettings(storage) : publicStorageSettings(storage),
-          },
-        },
-        ...works,
-      ],
+      goal: [{ ...askSettings(context, donor), is: { storage: expectedStorage } }, ...healthChecks],
       withinSeconds: 120,
       risk: 'none',
       inDoubt: 'repeat',
@@ -85,7 +70,7 @@ export function storageSectionJson(storage: StorageSpec): readonly Value[] | und
   return [`{${COMMON_STORAGE_JSON},`, ...storageDriverJson(storage), '}']
 }
 
-/** Returns the non-secret storage settings in the format of the `dtr.settings` fact. */
+/** Returns the playbook's non-secret storage settings under the names that DTR's API uses. */
 export function publicStorageSettings(storage: StorageSpec): { readonly [key: string]: Json } {
   switch (storage.kind) {
     case 'local':
@@ -142,19 +127,19 @@ function storageDriverJson(storage: ObjectStorage): readonly Value[] {
       return [
         '"gcs":',
         dropClosingBrace(buildJsonBody({ bucket: storage.bucket, rootdirectory: storage.rootDirectory })),
-        // Embed the key as a JSON object; `keyfile` would have to be a path inside the registry's container.
+        // Embed the Google Cloud key as JSON, because `keyfile` would have to be a path inside DTR's container.
         ',"credentials":',
         storage.keyFile,
         '}',
       ]
     case 'swift': {
       const { authUrl, username, password, container, tenant, domain, region } = storage
-      const place = {
+      const scope = {
         ...(tenant !== undefined && { tenant }),
         ...(domain !== undefined && { domain }),
         ...(region !== undefined && { region }),
       }
-      return ['"swift":', buildJsonBody({ authurl: authUrl, username, password, container, ...place })]
+      return ['"swift":', buildJsonBody({ authurl: authUrl, username, password, container, ...scope })]
     }
   }
 }

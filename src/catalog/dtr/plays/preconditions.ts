@@ -1,16 +1,16 @@
-import type { Check, Precondition, Op } from '../../../plan/step.ts'
+import type { Check, Precondition, Op, Command, Value } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { buildUcpHealthyCheck, buildNodeByNameCheck, buildAdminSchedulingCheck } from '../../ucp/cluster.ts'
 import { pullImageScript } from '../scripts.ts'
 import { askHelper } from '../questions.ts'
+import { curlLoginConfig } from '../facts.ts'
 import type { DtrContext } from './converge.ts'
 
-/** Heading of the registry's steps in the printed plan. */
 export const DTR_SECTION = 'Registry'
-/** Name of the group of steps that must run one at a time, because the installer's helper container has a fixed name. */
+/** Steps in this lane run one at a time, because DTR's installer always uses the same container name. */
 export const BOOTSTRAPPER_LANE = 'dtr-bootstrapper'
 
-/** How long to wait for another installer run to end. A run usually takes three minutes. */
+/** How long to wait for another run of DTR's installer to end. A run usually takes three minutes. */
 const HELPER_WAIT_SECONDS = 900
 
 /** Preconditions of DTR's installer: a healthy manager, scheduling allowed for admins, and no other run. */
@@ -18,7 +18,7 @@ export function listInstallerPreconditions({ ucp, installer }: DtrContext): read
   return [
     buildUcpHealthyCheck(ucp, installer.manager),
     buildAdminSchedulingCheck(ucp, installer.manager),
-    // Wait for a running helper container to exit or be removed by the operator.
+    // If DTR's installer is already running on a host, wait until its helper container is gone.
     ...installer.dtr.replicas.map(replica => ({
       ...askHelper(replica),
       is: { running: false },
@@ -27,7 +27,6 @@ export function listInstallerPreconditions({ ucp, installer }: DtrContext): read
   ]
 }
 
-/** Builds the operation that pulls the installer image unless the host already has it. */
 export function buildPullInstallerImageOp({ dtr }: DtrContext): Op {
   return {
     exec: { argv: ['sh', '-c', pullImageScript, 'runbook-dtr-image', dtr.image] },
@@ -35,8 +34,18 @@ export function buildPullInstallerImageOp({ dtr }: DtrContext): Op {
   }
 }
 
-/** Returns a check that the replica's host is a ready swarm node with the role from the playbook. */
+/** Returns a check that a DTR replica's host is a ready swarm node with the role from the playbook. */
 export function buildNodeReadyCheck({ installer, ucp }: DtrContext, { host }: ReplicaSpec): Check {
   const role = ucp.managers.includes(host) ? 'manager' : 'worker'
   return buildNodeByNameCheck(installer.manager, host, { role, state: 'ready' })
+}
+
+/** Prefixes a command with a shell script that queries DTR's API as the administrator and then may run the command. */
+export function wrapInAdminScript(
+  { ucp }: DtrContext,
+  scriptAndArgs: readonly Value[],
+  command: Command,
+): Command {
+  const stdin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
+  return { ...command, argv: ['sh', '-c', ...scriptAndArgs, ...command.argv], stdin }
 }

@@ -1,5 +1,5 @@
-import type { Change, Op, Step, StepId } from '../../../plan/step.ts'
-import type { ReplicaSpec } from '../../../playbook/topology.ts'
+import type { Change, Step, StepId, Command } from '../../../plan/step.ts'
+import type { ReplicaSpec, UcpSpec } from '../../../playbook/topology.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { curlLoginConfig } from '../facts.ts'
 import { askSettings, type DtrTopology } from '../questions.ts'
@@ -20,27 +20,24 @@ export function readOnlyModeStep(
     host,
     needs,
     ...setReadOnlyMode(dtrTopology, replica, isReadOnly),
-    // A rollback undoes switching to read-only, but never makes the registry read-only again.
+    // A rollback allows pushes again, but never switches DTR back to read-only.
     undo: isReadOnly ? setReadOnlyMode(dtrTopology, replica, false) : { run: [], goal: [], withinSeconds: 0 },
   }
 }
 
 function setReadOnlyMode(dtrTopology: DtrTopology, replica: ReplicaSpec, isReadOnly: boolean): Change {
-  const { ucp } = dtrTopology
-  const data = JSON.stringify(JSON.stringify({ readOnlyRegistry: isReadOnly }))
-  const run: Op = {
-    exec: {
-      argv: [
-        ...['sh', '-c', apiScript, 'runbook-dtr-api', 'POST', String(replica.httpsPort)],
-        ...['/api/v0/meta/settings', '200 202'],
-      ],
-      stdin: { join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), `data = ${data}\n`] },
-    },
-    timeoutSeconds: 90,
-  }
   return {
-    run: [run],
+    run: [{ exec: buildSetReadOnlyCommand(dtrTopology.ucp, replica, isReadOnly), timeoutSeconds: 90 }],
     goal: [{ ...askSettings(dtrTopology, replica), is: { readOnly: isReadOnly } }],
     withinSeconds: 30,
+  }
+}
+
+export function buildSetReadOnlyCommand(ucp: UcpSpec, replica: ReplicaSpec, isReadOnly: boolean): Command {
+  const request = ['POST', String(replica.httpsPort), '/api/v0/meta/settings']
+  const quotedBody = JSON.stringify(JSON.stringify({ readOnlyRegistry: isReadOnly }))
+  return {
+    argv: ['sh', '-c', apiScript, 'runbook-dtr-api', ...request, '200 202'],
+    stdin: { join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), `data = ${quotedBody}\n`] },
   }
 }

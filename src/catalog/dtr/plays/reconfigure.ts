@@ -1,5 +1,5 @@
-import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/step.ts'
-import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
+import type { Check, HostName, Op, Step, StepId, Value, Command } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { buildBackInBalancerChecks, waitForPeers } from '../../docker/inService.ts'
 import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
@@ -8,9 +8,14 @@ import {
   buildBalancerReloadedChecks,
   takeOutOfBalancers,
 } from '../../loadBalancer/drain.ts'
-import { buildCertificateFlags, buildReconfigureCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import {
+  buildCertificateFlags,
+  buildReconfigureCommand,
+  BOOTSTRAPPER_TIMEOUT_SECONDS,
+  buildPortFlags,
+} from '../commands.ts'
 import { externalHostName, canMigrateStorage } from '../changes.ts'
-import { askMember, askPing, askSettings, buildClusterHealthyCheck } from '../questions.ts'
+import { askMember, askPing, askSettings, buildClusterHealthyCheck, type DtrTopology } from '../questions.ts'
 import { type DtrContext, buildReplicaGoalChecks, withTargetVersion } from './converge.ts'
 import { buildMigrateStorageStep, planRemounts } from './migrate.ts'
 import {
@@ -20,25 +25,23 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
-type StepFactory = (needs: readonly StepId[]) => Step
+export type StepFactory = (needs: readonly StepId[]) => Step
 
-/** Plans the changes of host name, certificate, storage and mount options. These steps run after any upgrade. */
-export function planReconfiguration(context: DtrContext): readonly StepFactory[] {
-  const { changes } = context
-  const upgradedContext = withTargetVersion(context)
+/** Plans the changes of DTR's host name, certificate, storage and mount options. They run after any upgrade. */
+export function planReconfiguration(currentContext: DtrContext): readonly StepFactory[] {
+  const context = withTargetVersion(currentContext)
+  const { changes, dtr, topology } = context
+  const needsRemount = changes.changesMountOptions && canMigrateStorage(dtr.version, topology.storage)
   return [
     ...(changes.changesHostName || changes.changesCertificate
-      ? [buildSetNameAndCertificateStep(upgradedContext)]
+      ? [buildSetNameAndCertificateStep(context)]
       : []),
-    ...(changes.migrationOrder === 'last' ? [buildMigrateStorageStep(upgradedContext)] : []),
-    ...(changes.changesMountOptions &&
-    canMigrateStorage(upgradedContext.dtr.version, upgradedContext.topology.storage)
-      ? planRemounts(upgradedContext)
-      : []),
+    ...(changes.migrationOrder === 'last' ? [buildMigrateStorageStep(context)] : []),
+    ...(needsRemount ? planRemounts(context) : []),
   ]
 }
 
-/** Changes the external host name and the certificate in one run, because the two must match. */
+/** Changes DTR's external host name and its certificate in one run, because the two must match. */
 function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
   const { donor, dtr } = context
   const { certificates } = dtr
@@ -66,26 +69,25 @@ function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
   })
 }
 
-/** Plans port changes one replica at a time: drain in the load balancer, reconfigure, enable again. */
+/** Changes the ports of one DTR replica at a time, while that replica is out of the load balancer. */
 export function planPortChanges(context: DtrContext): readonly StepFactory[] {
   const { topology, facts, changes, dtr } = context
-  return changes.moved.map(({ id }, i): StepFactory => {
+  return changes.portChanges.map(({ id }, i): StepFactory => {
     const replica = dtr.replicas.find(replica => replica.id === id)
     if (!replica) throw new Error(`replica ${id} is not planned`)
     const viaReplica =
-      dtr.replicas.find(replica => !changes.moved.some(moved => moved.id === replica.id)) ?? context.donor
-    // The load balancer keeps the old ports for replicas that have not moved yet.
-    const later = new Map(changes.moved.slice(i + 1).map(replica => [replica.id, replica]))
-    const mixed: Topology = {
+      dtr.replicas.find(replica => !changes.portChanges.some(moved => moved.id === replica.id)) ??
+      context.donor
+    // The load balancer must keep the old ports of the DTR replicas whose ports change in a later step.
+    const oldPortsById = new Map(changes.portChanges.slice(i + 1).map(replica => [replica.id, replica]))
+    const interimTopology: Topology = {
       ...topology,
-      dtr: { ...dtr, replicas: dtr.replicas.map(replica => ({ ...replica, ...later.get(replica.id) })) },
+      dtr: {
+        ...dtr,
+        replicas: dtr.replicas.map(replica => ({ ...replica, ...oldPortsById.get(replica.id) })),
+      },
     }
-    const flags = [
-      '--replica-http-port',
-      String(replica.httpPort),
-      '--replica-https-port',
-      String(replica.httpsPort),
-    ]
+    const flags = buildPortFlags(replica)
     return needs => ({
       ...reconfigureStepDefaults(context, needs),
       id: `dtr.reconfigure@${replica.host}:ports`,
@@ -98,20 +100,18 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
         ...buildOpsBeforeReconfigure(context),
         buildReconfigureOp(context, buildReconfigureCommand(context.installer, replica, flags)),
         { await: [{ ...askPing(replica), is: { code: 200 } }], withinSeconds: 600 },
-        ...buildReloadAndEnableOps(mixed, facts, replica.host),
+        ...buildReloadAndEnableOps(interimTopology, facts, replica.host),
       ],
-      // Only the last port change checks the load balancer's final configuration, since earlier ones leave it
-      // half updated.
+      // The load balancer has its final configuration only after the last port change, so only that step checks it.
       goal: [
         ...buildReplicaGoalChecks(context, replica),
         ...buildBackInBalancerChecks(topology, facts, replica.host, ['dtr']),
-        ...(later.size === 0 ? buildBalancerReloadedChecks(mixed, facts) : []),
+        ...(oldPortsById.size === 0 ? buildBalancerReloadedChecks(interimTopology, facts) : []),
       ],
     })
   })
 }
 
-/** Returns the fields that all `reconfigure` steps share. */
 export function reconfigureStepDefaults(
   context: DtrContext,
   needs: readonly StepId[],
@@ -122,7 +122,7 @@ export function reconfigureStepDefaults(
     host: context.donor.host,
     needs,
     requires: listInstallerPreconditions(context),
-    // Replicas restart one at a time, so no downtime is expected if there are several.
+    // DTR replicas restart one at a time, so no outage is expected if there are several.
     during: [],
     withinSeconds: 600,
     risk: 'interrupts',
@@ -132,7 +132,6 @@ export function reconfigureStepDefaults(
   }
 }
 
-/** Waits until all members are healthy, then pulls the installer image. */
 export function buildOpsBeforeReconfigure(context: DtrContext): readonly Op[] {
   return [
     { await: [buildClusterHealthyCheck(context, context.donor)], withinSeconds: 600 },
@@ -140,55 +139,39 @@ export function buildOpsBeforeReconfigure(context: DtrContext): readonly Op[] {
   ]
 }
 
-/** Runs a command that restarts each replica in turn, while the load balancer routes clients to the others. */
-export function buildRollingReconfigureOps(
-  context: DtrContext,
-  command: ReturnType<typeof buildReconfigureCommand>,
-): readonly Op[] {
+/**
+ * Runs DTR's `reconfigure`, which restarts each replica in turn, while the load balancer sends clients to the others.
+ */
+export function buildRollingReconfigureOps(context: DtrContext, command: Command): readonly Op[] {
   const { topology, facts, dtr } = context
-  const op = buildReconfigureOp(context, command)
-  const steering = steerDtrTraffic(
-    topology,
-    facts,
-    hostRestartedLast(context),
-    reconfigureTimeoutSeconds(dtr.replicas.length) + 1200,
-  )
+  const steeringSeconds = reconfigureTimeoutSeconds(dtr.replicas.length) + 1200
+  const steering = steerDtrTraffic(topology, facts, hostRestartedLast(context), steeringSeconds)
   return [
     ...buildOpsBeforeReconfigure(context),
     ...steering.begin,
-    op,
+    buildReconfigureOp(context, command),
     buildWaitForHealthyReplicasOp(context),
     ...steering.end,
   ]
 }
 
-/**
- * Guesses the host that restarts last.
- * The order is undocumented, but the replica that the installer connects to probably goes first.
- */
+/** Guesses which DTR replica restarts last. The one that the installer connects to probably restarts first. */
 export function hostRestartedLast({ dtr, donor }: Pick<DtrContext, 'dtr' | 'donor'>): HostName {
   return dtr.replicas.findLast(replica => replica.id !== donor.id)?.host ?? donor.host
 }
 
 const reconfigureTimeoutSeconds = (replicas: number): number => BOOTSTRAPPER_TIMEOUT_SECONDS + 600 * replicas
 
-function buildReconfigureOp(context: DtrContext, command: ReturnType<typeof buildReconfigureCommand>): Op {
+export function buildReconfigureOp({ dtr }: DtrTopology, command: Command): Op {
   return {
     exec: command,
-    timeoutSeconds: reconfigureTimeoutSeconds(context.dtr.replicas.length),
+    timeoutSeconds: reconfigureTimeoutSeconds(dtr.replicas.length),
     failsOn: FATAL_LINE,
   }
 }
 
-/** Waits until every replica responds and the cluster is healthy. */
 export function buildWaitForHealthyReplicasOp(context: DtrContext): Op {
   const { dtr, donor } = context
-  const buildPingCheck = (candidate: ReplicaSpec) => ({
-    ...askPing(candidate),
-    is: { code: 200, healthy: true },
-  })
-  return {
-    await: [...dtr.replicas.map(buildPingCheck), buildClusterHealthyCheck(context, donor)],
-    withinSeconds: 1200,
-  }
+  const pingChecks = dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200, healthy: true } }))
+  return { await: [...pingChecks, buildClusterHealthyCheck(context, donor)], withinSeconds: 1200 }
 }

@@ -4,9 +4,9 @@ import { FATAL_LINE } from '../../docker/api.ts'
 import { waitForPeers } from '../../docker/inService.ts'
 import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { isEngineStopped, type ObservedMember, type StrayReplica } from '../members.ts'
-import { buildDestroyCommand, buildRemoveCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { buildDestroyCommand, buildRemoveCommand, installerOpDefaults } from '../commands.ts'
 import { incompleteReplicaFact, curlLoginConfig } from '../facts.ts'
-import { askMember, askReplica, buildHealthyOrAbsentCheck } from '../questions.ts'
+import { askMember, askReplica, buildHealthyOrAbsentCheck, buildMemberHealthyCheck } from '../questions.ts'
 import { assertNotMemberScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import {
@@ -16,54 +16,44 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
-/** Builds the step that drains a member and removes it. Removing a healthy member requires all others to be healthy. */
+/** Drains a DTR replica and removes it. A healthy replica is removed only while all others are healthy. */
 export function buildRemoveReplicaStep(
   context: DtrContext,
   member: ObservedMember,
-  staying: readonly string[],
+  remainingIds: readonly string[],
   needs: readonly StepId[],
-  /** True if the same replica id joins again later in the plan. */
   willRejoin = false,
 ): Step {
   const { donor, installer, topology, facts } = context
-  const where = member.host === undefined ? '' : ` on ${member.host}`
+  const onHost = member.host === undefined ? '' : ` on ${member.host}`
   const isHealthy = member.state === 'healthy'
-  const gone: Check = { ...askMember(context, donor, member.id), is: null }
-  const healthyCheck = (id: string): Check => ({
-    ...askMember(context, donor, id),
-    is: { ok: true, fresh: true, present: true },
-  })
+  const notMemberCheck: Check = { ...askMember(context, donor, member.id), is: null }
+  const healthyChecks = (isHealthy ? remainingIds : [donor.id]).map(id =>
+    buildMemberHealthyCheck(context, donor, id),
+  )
   return {
     id: `dtr.remove@${donor.host}:${member.id}`,
     kind: 'dtr.remove',
-    title: `Remove ${isHealthy ? '' : `${member.state} `}replica ${member.id}${where} for good`,
+    title: `Remove ${isHealthy ? '' : `${member.state} `}replica ${member.id}${onHost} for good`,
     section: DTR_SECTION,
     host: donor.host,
     needs,
-    requires: [
-      ...listInstallerPreconditions(context),
-      ...(isHealthy ? staying : [donor.id]).map(healthyCheck),
-    ],
+    requires: [...listInstallerPreconditions(context), ...healthyChecks],
     during: [],
     run: [
       ...(isHealthy && member.host !== undefined ? waitForPeers(topology, facts, member.host, ['dtr']) : []),
       ...(member.host === undefined ? [] : takeOutOfBalancers(topology, facts, member.host)),
       buildPullInstallerImageOp(context),
-      {
-        exec: buildRemoveCommand(installer, donor, member.id),
-        timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
-        failsOn: FATAL_LINE,
-      },
-      { await: [gone, ...(isHealthy ? staying : [donor.id]).map(healthyCheck)], withinSeconds: 600 },
+      { exec: buildRemoveCommand(installer, donor, member.id), ...installerOpDefaults },
+      { await: [notMemberCheck, ...healthyChecks], withinSeconds: 600 },
     ],
-    // The step's success checks are repeated at the end of the run, so they must also pass once this replica id
-    // has rejoined.
+    // Goals are checked again at the end of the run, so this one must still hold after the replica has rejoined.
     goal: willRejoin
       ? [buildHealthyOrAbsentCheck(context, donor, member.id), ...buildNoPartialReplicaChecks(member)]
-      : [gone, ...buildReplicaRemovedChecks(context, member)],
+      : [notMemberCheck, ...buildReplicaRemovedChecks(context, member)],
     withinSeconds: 120,
     risk: 'irreversible',
-    // Safe to repeat: the step first checks whether the member is already gone.
+    // Repeating the removal is safe, because the step first checks whether the DTR replica is already gone.
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 75, p90Seconds: 600 },
@@ -71,8 +61,8 @@ export function buildRemoveReplicaStep(
 }
 
 /**
- * Builds the step that deletes a replica that is not a database member.
- * Membership is checked again first, because `destroy` on a member would leave a dead entry in the database.
+ * Deletes a leftover replica after checking again that DTR's database does not list it. Destroying a listed replica
+ * would leave a dead entry in the database.
  */
 export function buildDestroyStrayStep(
   context: DtrContext,
@@ -90,7 +80,7 @@ export function buildDestroyStrayStep(
     requires: [
       ...listInstallerPreconditions(context),
       { ...askMember(context, donor, stray.id), is: null },
-      { ...askMember(context, donor, donor.id), is: { ok: true, fresh: true, present: true } },
+      buildMemberHealthyCheck(context, donor, donor.id),
     ],
     during: [],
     run: [
@@ -114,20 +104,21 @@ export function buildDestroyStrayStep(
   }
 }
 
-/** Returns a check that the host no longer has an incomplete set of the replica's containers. */
 function buildNoPartialReplicaChecks({ id, host, state }: ObservedMember): readonly Check[] {
-  return host === undefined || state !== 'half'
-    ? []
-    : [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
+  const isIncomplete = state === 'half'
+  if (host === undefined || !isIncomplete) return []
+  return [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
 }
 
-/** Returns a check that the host has no replica left, unless it is unreachable or also holds another replica. */
+/**
+ * Returns a check that the host has no DTR replica left; none if the host cannot be queried or has a second replica.
+ */
 function buildReplicaRemovedChecks(
   { topology, changes, facts }: DtrContext,
   { id, host }: { readonly id: string; readonly host: string | undefined },
 ): readonly Check[] {
   if (host === undefined || topology.hosts[host] === undefined) return []
-  // A host without a role in the playbook keeps its Docker Engine stopped, so it cannot be checked.
+  // runbook does not start Docker on a host without a role in the playbook, so its containers cannot be listed.
   if (!topology.docker.hosts.includes(host) && isEngineStopped(topology, facts, host)) return []
   const hasOtherReplica = changes.membership.installed.some(
     replica => replica.host === host && replica.id !== id,

@@ -1,6 +1,5 @@
 import type { Op, Step, StepId } from '../../../plan/step.ts'
-import { FATAL_LINE } from '../../docker/api.ts'
-import { buildEmergencyRepairCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
+import { buildEmergencyRepairCommand, installerOpDefaults } from '../commands.ts'
 import { askMajority, askDatabaseWorks } from '../lossFacts.ts'
 import { askReplica, buildClusterHealthyCheck, buildReplicaUpChecks } from '../questions.ts'
 import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
@@ -13,9 +12,8 @@ import {
 } from './preconditions.ts'
 
 /**
- * Builds two steps: the emergency repair, and pointing DTR's logins at a working UCP manager.
- * They are separate so that the second can be retried.
- * The repair refuses to run again once the registry has a majority.
+ * Splits DTR's emergency repair into the repair itself and the step that restores logins. The latter can then be
+ * retried, whereas the repair refuses to run once DTR has a quorum again.
  */
 export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { donor: survivor, installer } = context
@@ -40,7 +38,7 @@ export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly St
   ]
 }
 
-/** Builds the step that rebuilds the registry from one survivor. The step refuses if the registry works again. */
+/** Rebuilds DTR from one surviving replica. The step refuses to run if DTR works again. */
 export function buildEmergencyRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { donor: survivor, installer } = context
   return {
@@ -54,7 +52,7 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
       ...listInstallerPreconditions(context),
       { ...askReplica(survivor), is: { [survivor.id]: {} } },
       { ...askDatabaseWorks(context, survivor), is: { works: false } },
-      // Check the quorum separately, because a failing login causes the same server error as a lost quorum.
+      // Check DTR's quorum separately, because a failing login causes the same server error as a lost quorum.
       ...installer.dtr.replicas.map(replica => ({ ...askMajority(replica), is: { seen: false } })),
     ],
     during: [],
@@ -65,7 +63,7 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
     ],
     withinSeconds: 300,
     risk: 'irreversible',
-    // Safe to repeat: the preconditions are rechecked, and a second repair drops no more data.
+    // Repeating the emergency repair is safe: its preconditions are checked again, and it drops no more data.
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 90, p90Seconds: 600 },
@@ -76,11 +74,7 @@ function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {
   const { donor: survivor, installer } = context
   return [
     buildPullInstallerImageOp(context),
-    {
-      exec: buildEmergencyRepairCommand(installer, survivor),
-      timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
-      failsOn: FATAL_LINE,
-    },
+    { exec: buildEmergencyRepairCommand(installer, survivor), ...installerOpDefaults },
     { await: [{ ...askMajority(survivor), is: { seen: true } }], withinSeconds: 600 },
   ]
 }

@@ -1,12 +1,12 @@
-import type { Check, Step, StepId } from '../../../plan/step.ts'
+import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import { askPing } from '../questions.ts'
+import { buildPingHealthyCheck } from '../questions.ts'
 import { restartScript } from '../scripts.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
-/** Builds the step that restarts a replica which stays unhealthy after a storage outage. */
+/** Restarts a DTR replica that stays unhealthy after a storage outage. */
 export function buildRestartReplicaStep(replica: ReplicaSpec, needs: readonly StepId[]): Step {
-  const healthyCheck: Check = { ...askPing(replica), is: { code: 200, healthy: true, database: true } }
+  const healthyCheck = buildPingHealthyCheck(replica)
   return {
     id: `dtr.restart@${replica.host}`,
     kind: 'dtr.restart',

@@ -9,10 +9,7 @@ export function buildStartReplicaStep(
   context: DtrContext,
   replica: ReplicaSpec,
   needs: readonly StepId[],
-  /**
-   * Replicas whose health this step waits for.
-   * No replica is healthy before a majority runs, so only the last start step waits.
-   */
+  /** The DTR replicas whose health this step waits for. None is healthy until a majority has been started. */
   awaitedReplicas: readonly ReplicaSpec[] = [replica],
 ): Step {
   const step = buildStartContainersStep(replica, needs)
@@ -21,7 +18,7 @@ export function buildStartReplicaStep(
     : { ...step, goal: awaitedReplicas.flatMap(replica => buildReplicaGoalChecks(context, replica)) }
 }
 
-/** Builds the step that starts a replica's containers without waiting for its health. */
+/** Starts a DTR replica's containers without waiting for the replica to become healthy. */
 export function buildStartContainersStep(
   replica: Pick<ReplicaSpec, 'id' | 'host'>,
   needs: readonly StepId[],

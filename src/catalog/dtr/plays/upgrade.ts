@@ -1,4 +1,5 @@
 import type { Step, StepId } from '../../../plan/step.ts'
+import { chainSteps } from '../../../plan/dependencies.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
 import { buildContentTrustOffCheck } from '../../ucp/trust.ts'
@@ -22,46 +23,36 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
-/** Timeout for the job that relinks blobs in a large registry. */
+/** Timeout for the metadata migration that a large DTR runs after an upgrade to 2.6. */
 const BLOB_RELINK_TIMEOUT_SECONDS = 6 * 3600
 
-/** Plans one irreversible upgrade step per minor version. Each step can be rerun after a failure. */
+/** Plans one irreversible DTR upgrade step per minor version. Each step can be rerun after a failure. */
 export function planDtrUpgrade(
   context: DtrContext,
   needs: readonly StepId[],
-  /** Ids of the replicas that are members when the upgrade starts. */
-  present: ReadonlySet<string>,
-  part: SurroundingHops = noSurroundingHops,
+  memberIds: ReadonlySet<string>,
+  otherHops: SurroundingHops = noSurroundingHops,
 ): readonly Step[] {
   const { upgradePath, membership } = context.changes
   if (upgradePath?.kind !== 'hops') return []
   const { dtr } = context.wanted
-  const presentDtr = { ...dtr, replicas: dtr.replicas.filter(({ id }) => present.has(id)) }
-  const stepContext: DtrContext = { ...context, wanted: { ...context.wanted, dtr: presentDtr } }
-  const steps: Step[] = []
-  let from = membership.version ?? ''
-  upgradePath.versions.forEach((version, i) => {
-    const after = steps.at(-1)
-    steps.push(
-      buildUpgradeStep(
-        stepContext,
-        from,
-        version,
-        [part.before + i + 1, part.before + upgradePath.versions.length + part.after],
-        after ? [after.id] : needs,
-      ),
-    )
-    from = version
+  const currentDtr = { ...dtr, replicas: dtr.replicas.filter(({ id }) => memberIds.has(id)) }
+  const stepContext: DtrContext = { ...context, wanted: { ...context.wanted, dtr: currentDtr } }
+  const { versions } = upgradePath
+  const hopCount = otherHops.before + versions.length + otherHops.after
+  const steps = versions.map((version, i) => {
+    const from = versions[i - 1] ?? membership.version ?? ''
+    return buildUpgradeStep(stepContext, from, version, otherHops.before + i + 1, hopCount)
   })
-  return steps
+  return chainSteps(needs, steps)
 }
 
 function buildUpgradeStep(
   context: DtrContext,
   from: string,
   version: string,
-  [hopNumber, hopCount]: readonly [number, number],
-  needs: readonly StepId[],
+  hopNumber: number,
+  hopCount: number,
 ): Step {
   const { donor, ucp, wanted } = context
   const dtr = withDtrVersion(wanted.dtr, version)
@@ -72,21 +63,23 @@ function buildUpgradeStep(
       ? buildReplicaUpChecks(stepContext, replica)
       : buildReplicaMinVersionChecks(stepContext, replica, version),
   )
-  const limitSeconds = (BOOTSTRAPPER_TIMEOUT_SECONDS + parseMaxWaitSeconds(dtr)) * count
+  const timeoutSeconds = (BOOTSTRAPPER_TIMEOUT_SECONDS + parseMaxWaitSeconds(dtr)) * count
   const steering = steerDtrTraffic(
     context.topology,
     context.facts,
     hostRestartedLast(stepContext),
-    limitSeconds + 600 * count,
+    timeoutSeconds + 600 * count,
   )
-  const hops = hopCount === 1 ? '' : ` (hop ${hopNumber} of ${hopCount})`
+  const followsUpgradeTo26 = hopNumber > 1 && minorVersionOf(from) === '2.6'
+  const metadataMigrated = buildBlobLinksDoneCheck(stepContext, donor)
+  const hopSuffix = hopCount === 1 ? '' : ` (hop ${hopNumber} of ${hopCount})`
   return {
     id: `dtr.upgrade@${donor.host}:${version}`,
     kind: 'dtr.upgrade',
-    title: `Upgrade the registry from ${from} to ${version} with ${dtr.image}${hops}`,
+    title: `Upgrade the registry from ${from} to ${version} with ${dtr.image}${hopSuffix}`,
     section: DTR_SECTION,
     host: donor.host,
-    needs,
+    needs: [],
     requires: [
       ...listInstallerPreconditions(stepContext),
       buildContentTrustOffCheck(ucp, context.installer.manager, context.facts),
@@ -95,25 +88,16 @@ function buildUpgradeStep(
         is: { ok: true, fresh: true },
       })),
     ],
-    // One replica restarts at a time. With fewer than three replicas, every restart interrupts service.
+    // The upgrade restarts one DTR replica at a time. With fewer than three replicas an outage is unavoidable.
     during: count < 3 ? [] : [{ ...askPing(donor), is: { code: 503, healthy: false, database: false } }],
     run: [
       { await: [buildClusterHealthyCheck(stepContext, donor)], withinSeconds: 600 },
-      ...(hopNumber > 1 && minorVersionOf(from) === '2.6'
-        ? [
-            {
-              await: [buildBlobLinksDoneCheck(stepContext, donor)],
-              withinSeconds: BLOB_RELINK_TIMEOUT_SECONDS,
-            },
-          ]
+      ...(followsUpgradeTo26
+        ? [{ await: [metadataMigrated], withinSeconds: BLOB_RELINK_TIMEOUT_SECONDS }]
         : []),
       buildPullInstallerImageOp(stepContext),
       ...steering.begin,
-      {
-        exec: buildUpgradeCommand(stepContext.installer, donor),
-        timeoutSeconds: limitSeconds,
-        failsOn: FATAL_LINE,
-      },
+      { exec: buildUpgradeCommand(stepContext.installer, donor), timeoutSeconds, failsOn: FATAL_LINE },
       {
         await: [...upgradedChecks, buildClusterHealthyCheck(stepContext, donor)],
         withinSeconds: 600 * count,

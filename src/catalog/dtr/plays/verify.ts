@@ -3,16 +3,10 @@ import { buildClusterHealthyCheck } from '../questions.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
 
-/** Builds the final step, which waits until exactly the playbook's replicas are healthy members. */
+/** Builds DTR's last step, which waits until the cluster has exactly the playbook's replicas and all are healthy. */
 export function buildVerifyClusterStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { donor, dtr } = context
-  const goal = [
-    buildClusterHealthyCheck(
-      context,
-      donor,
-      dtr.replicas.map(replica => replica.id),
-    ),
-  ]
+  const goal = [buildClusterHealthyCheck(context, donor, dtr.replicas)]
   return {
     id: `dtr.whole@${donor.host}`,
     kind: 'dtr.whole',
