@@ -1,7 +1,7 @@
 import type { Finding, RulePage } from '../plan/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-/** Downgrades the findings that the playbook accepts to notes, if their rule allows that. */
+/** Downgrades findings to notes if the playbook lists their code under `accept` and their rule allows that. */
 export function applyAcceptances(
   topology: Topology,
   pages: readonly RulePage[],

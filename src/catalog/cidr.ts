@@ -6,19 +6,20 @@ export interface Cidr {
 
 /** Parses an IPv4 address into a 32-bit number. Returns undefined if the text is invalid. */
 export function parseIpv4(text: string): number | undefined {
-  const parts = /^\d{1,3}(?:\.\d{1,3}){3}$/.test(text) ? text.split('.').map(Number) : []
-  if (parts.length !== 4 || parts.some(part => part > 255)) return undefined
-  return parts.reduce((sum, part) => sum * 256 + part, 0)
+  const octets = /^\d{1,3}(?:\.\d{1,3}){3}$/.test(text) ? text.split('.').map(Number) : []
+  if (octets.length !== 4 || octets.some(octet => octet > 255)) return undefined
+  return octets.reduce((sum, octet) => sum * 256 + octet, 0)
 }
 
 /** Parses 'a.b.c.d/n' and clears any host bits. Returns undefined if the text is invalid. */
 export function parseCidr(text: string): Cidr | undefined {
-  const [address, length, ...rest] = text.split('/')
+  const [address, prefixLength, ...rest] = text.split('/')
   const ip = parseIpv4(address ?? '')
-  const bits = /^\d{1,2}$/.test(length ?? '') ? Number(length) : 33
-  if (ip === undefined || bits > 32 || rest.length > 0) return undefined
-  const size = 2 ** (32 - bits)
-  return { base: Math.floor(ip / size) * size, bits }
+  const bits = Number(prefixLength)
+  if (ip === undefined || !/^\d{1,2}$/.test(prefixLength ?? '') || bits > 32 || rest.length > 0)
+    return undefined
+  const addressCount = 2 ** (32 - bits)
+  return { base: Math.floor(ip / addressCount) * addressCount, bits }
 }
 
 export function formatCidr({ base, bits }: Cidr): string {

@@ -19,9 +19,9 @@ export function compilePlan(
 ): Plan {
   const activeProducts = products.filter(product => product.wanted(topology))
   const stepsByProduct = buildProductSteps(topology, products, facts)
-  const placing = activeProducts.find(product => product.place)
+  const customStepsProduct = activeProducts.find(product => product.place)
   const steps =
-    placing?.place?.({ topology, facts, after: [] }, stepsByProduct) ??
+    customStepsProduct?.place?.({ topology, facts, after: [] }, stepsByProduct) ??
     stepsByProduct.flatMap(product => product.steps)
   const override = topology.accepts?.find(({ code }) => code === MAJORITY_LOSS_CODE)
   const quorums = activeProducts
@@ -40,7 +40,7 @@ export function compilePlan(
       only: {
         chosen: only.chosen,
         hosts: only.hosts,
-        follow: placing?.followers?.(topology, facts) ?? [],
+        follow: customStepsProduct?.followers?.(topology, facts) ?? [],
       },
     }),
   }
@@ -48,12 +48,12 @@ export function compilePlan(
 
 /** Returns the host facts that go into a plan's digest: all except secrets and values that change on their own. */
 export function stableFacts(products: readonly Product[], facts: Facts): Facts {
-  const excluded = new Set(
+  const unstableNames = new Set(
     products.flatMap(product =>
       product.facts.filter(fact => fact.volatile ?? fact.secret).map(fact => fact.name),
     ),
   )
-  return new Map([...facts].filter(([key]) => !excluded.has(key.slice(0, key.indexOf('@')))))
+  return new Map([...facts].filter(([key]) => !unstableNames.has(key.slice(0, key.indexOf('@')))))
 }
 
 /** Returns the steps of each product in the playbook, in dependency order. */
@@ -76,10 +76,7 @@ export function buildProductSteps(
     })
 }
 
-/**
- * Lists all host facts that planning needs: those for building the steps, for the steps' checks and for the
- * health checks.
- */
+/** Lists all host facts that planning needs: those for building the steps, for the steps' checks and for the health checks. */
 export function listRequiredFacts(
   topology: Topology,
   products: readonly Product[],

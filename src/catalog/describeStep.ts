@@ -18,19 +18,21 @@ export const stepDescriber: StepDescriber = {
   },
   isPermanent: ({ kind }) => pagesByKind.get(kind)?.permanent === true,
   playbookCommands: step =>
-    isOwnStep(step)
+    isUserDefinedStep(step)
       ? listOwnStepCommands(step)
-      : listProductStepCommands(step).map(command => ({ label: '$', command })),
+      : listUserCommandsInBuiltInStep(step).map(command => ({ label: '$', command })),
   goalLines: (step, facts, diffed) =>
-    isOwnStep(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind) ? describeGoal(step, facts, diffed) : [],
+    isUserDefinedStep(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)
+      ? describeGoal(step, facts, diffed)
+      : [],
 }
 
-function isOwnStep({ kind }: Step): boolean {
+function isUserDefinedStep({ kind }: Step): boolean {
   return /^steps?\./.test(kind)
 }
 
 /** Returns the user-written commands that a built-in step runs: those for snapshots and for an external load balancer. */
-function listProductStepCommands({ kind, run }: Step): readonly Command[] {
+function listUserCommandsInBuiltInStep({ kind, run }: Step): readonly Command[] {
   const commands = run.flatMap(op => ('exec' in op ? [op.exec] : []))
   return SNAPSHOT_KINDS.includes(kind)
     ? commands.slice(0, 1)

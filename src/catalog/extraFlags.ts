@@ -96,29 +96,15 @@ export function checkExtraFlags(product: 'ucp' | 'dtr', flags: readonly string[]
     const instead = managedFlags[product][flag]
     if (instead !== undefined)
       return [createFinding('RB0341', path, `${flag} is set by runbook`, `use ${instead}`)]
-    if (secretFlags.has(flag))
-      return [
-        createFinding(
-          'RB0342',
-          path,
-          `${flag} puts a secret on the command line`,
-          'delete the flag; if it contained a real secret, replace that secret with a new one',
-        ),
-      ]
+    if (secretFlags.has(flag)) {
+      const help = 'delete the flag; if it contained a real secret, replace that secret with a new one'
+      return [createFinding('RB0342', path, `${flag} puts a secret on the command line`, help)]
+    }
     if (flag === '--unsafe-join')
-      return [
-        createFinding('RB0343', path, '--unsafe-join may split the registry and lose data', 'delete it'),
-      ]
-    if (checkSkippingFlags.has(flag))
-      return [
-        createFinding(
-          'RB0344',
-          path,
-          `${flag} switches off a check`,
-          'delete it, or accept RB0344 with a reason',
-        ),
-      ]
-    return []
+      return [createFinding('RB0343', path, `${flag} may split the registry and lose data`, 'delete it')]
+    if (!checkSkippingFlags.has(flag)) return []
+    const help = 'delete it, or accept RB0344 with a reason'
+    return [createFinding('RB0344', path, `${flag} switches off a check`, help)]
   })
 }
 

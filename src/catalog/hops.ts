@@ -7,7 +7,7 @@ export type UpgradePath =
   /** The upgrade must pass through a minor version for which runbook knows no release to install. */
   | { readonly kind: 'no-station'; readonly line: string }
 
-/** Numbers of upgrade steps that come before and after the current ones, in an upgrade through several versions. */
+/** In an upgrade through several versions: how many upgrades come before and after the ones being planned. */
 export interface SurroundingHops {
   readonly before: number
   readonly after: number
@@ -19,10 +19,7 @@ export const noSurroundingHops: SurroundingHops = { before: 0, after: 0 }
 export interface ReleaseLines {
   readonly lines: readonly string[]
   readonly stations: { readonly [line: string]: string }
-  /**
-   * For each minor version: the oldest release that can upgrade to it (`least`), and the release that older ones
-   * install first (`stop`).
-   */
+  /** Minor versions that can only be reached from release `least` or later. An older installation first upgrades to `stop`. */
   readonly entries?: { readonly [line: string]: { readonly least: string; readonly stop: string } }
 }
 
@@ -42,12 +39,13 @@ export function findUpgradePath(
   if (start < 0 || end < 0) return { kind: 'no-station', line: minorVersionOf(start < 0 ? from : to) }
   const versions: string[] = []
   for (const line of lines.slice(start + 1, Math.max(start + 1, end))) {
-    const known = stations[line]
+    const defaultRelease = stations[line]
     const isReached =
-      minorVersionOf(newest) === line && (known === undefined || compareVersions(newest, known) > 0)
-    const station = isReached ? newest : known
-    if (station === undefined) return { kind: 'no-station', line }
-    versions.push(station)
+      minorVersionOf(newest) === line &&
+      (defaultRelease === undefined || compareVersions(newest, defaultRelease) > 0)
+    const release = isReached ? newest : defaultRelease
+    if (release === undefined) return { kind: 'no-station', line }
+    versions.push(release)
   }
   versions.push(to)
   return {
@@ -57,8 +55,7 @@ export function findUpgradePath(
       const entry =
         minorVersionOf(before) === minorVersionOf(version) ? undefined : entries[minorVersionOf(version)]
       if (!entry || compareVersions(before, entry.least) >= 0) return [version]
-      // If some hosts already run a release newer than the required intermediate one, use theirs.
-      // Skip it if it is in the target minor version.
+      // An interrupted upgrade may have left some hosts beyond the required intermediate release. Never downgrade those hosts.
       const stop = compareVersions(newest, entry.stop) > 0 ? newest : entry.stop
       return minorVersionOf(stop) === minorVersionOf(version) ? [version] : [stop, version]
     }),
@@ -72,18 +69,20 @@ interface ImageSpec {
   readonly image: string
 }
 
-/** Returns the spec for another version. The image moves to that version's default repository unless it is custom. */
+/** Returns the UCP or DTR settings for another version. A default image repository follows the version; a custom one stays. */
 export function specAtVersion<Spec extends ImageSpec>(
-  spec: Spec,
-  name: 'ucp' | 'dtr',
+  settings: Spec,
+  product: 'ucp' | 'dtr',
   version: string,
   defaultRepositoryOf: (version: string) => string,
 ): Spec {
-  if (version === spec.version) return spec
-  const currentRepository = spec.image.slice(0, spec.image.lastIndexOf(`/${name}:`))
+  if (version === settings.version) return settings
+  const currentRepository = settings.image.slice(0, settings.image.lastIndexOf(`/${product}:`))
   const repository =
-    currentRepository === defaultRepositoryOf(spec.version) ? defaultRepositoryOf(version) : currentRepository
-  return { ...spec, version, repository, image: `${repository}/${name}:${version}` }
+    currentRepository === defaultRepositoryOf(settings.version)
+      ? defaultRepositoryOf(version)
+      : currentRepository
+  return { ...settings, version, repository, image: `${repository}/${product}:${version}` }
 }
 
 /** Returns the minor version, such as '2.7' for '2.7.6'. */

@@ -5,7 +5,6 @@ import type { Topology } from '../playbook/topology.ts'
 import { applyAcceptances } from './accept.ts'
 import { isIpAddress } from './ucp/address.ts'
 
-/** A certificate supplied by the playbook, with the contents of its files. */
 interface SuppliedCertificate {
   readonly path: readonly string[]
   readonly ca: string
@@ -25,10 +24,10 @@ export interface ContentReaders {
 /** Checks the chain, names, dates and keys of the playbook's certificates. Unreadable files are reported elsewhere. */
 export function checkCertificates(
   topology: Topology,
-  texts: ContentReaders,
+  readers: ContentReaders,
   nowMs: number,
 ): readonly Finding[] {
-  const findings = listSuppliedCertificates(topology, texts).flatMap(supplied => {
+  const findings = listSuppliedCertificates(topology, readers).flatMap(supplied => {
     const [chain, authorities] = [parseCertificates(supplied.cert), parseCertificates(supplied.ca)]
     if (typeof chain === 'string') return [createDamagedFileFinding([...supplied.path, 'cert'], chain)]
     if (typeof authorities === 'string')
@@ -47,7 +46,7 @@ export function checkCertificates(
 
 function listSuppliedCertificates(
   { hosts, ucp, dtr, registry, loadBalancer }: Topology,
-  texts: ContentReaders,
+  readers: ContentReaders,
 ): readonly SuppliedCertificate[] {
   const ucpNames = [
     ...(loadBalancer?.ucp === undefined ? [] : [loadBalancer.ucp.name]),
@@ -68,8 +67,8 @@ function listSuppliedCertificates(
     { section: 'registry', spec: registry?.certificates, names: registryNames },
   ].flatMap(({ section, spec, names }): readonly SuppliedCertificate[] => {
     if (spec === undefined) return []
-    const [ca, cert] = [texts.file(spec.ca.file), texts.file(spec.cert.file)]
-    const key = texts.secret(spec.key.secret)
+    const [ca, cert] = [readers.file(spec.ca.file), readers.file(spec.cert.file)]
+    const key = readers.secret(spec.key.secret)
     if (ca === undefined || cert === undefined) return []
     const path = [section, 'certificates']
     return [{ path, ca, cert, names: [...new Set(names)], ...(key !== undefined && { key }) }]
@@ -99,12 +98,8 @@ function parseCertificates(pem: string): readonly X509Certificate[] | string {
 }
 
 function createDamagedFileFinding(path: readonly string[], message: string): Finding {
-  return createFinding(
-    'RB0215',
-    path,
-    message,
-    'get a fresh copy of the file from the issuer of the certificate',
-  )
+  const help = 'get a fresh copy of the file from the issuer of the certificate'
+  return createFinding('RB0215', path, message, help)
 }
 
 function checkPrivateKey(
@@ -113,38 +108,26 @@ function checkPrivateKey(
   leaf: X509Certificate,
 ): readonly Finding[] {
   if (key === undefined) return []
-  const at = [...path, 'key']
+  const keyProblem = (message: string, help: string) => [
+    createFinding('RB0218', [...path, 'key'], message, help),
+  ]
   let privateKey: KeyObject
   try {
     privateKey = createPrivateKey(key)
   } catch {
-    const isEncrypted = /ENCRYPTED/.test(key)
-    return [
-      createFinding(
-        'RB0218',
-        at,
-        isEncrypted ? 'the key is locked with a passphrase' : 'this is no private key in PEM form',
-        isEncrypted ? '`openssl pkey -in KEY -out OPEN_KEY` opens it' : "it should begin with '-----BEGIN'",
-      ),
-    ]
+    return /ENCRYPTED/.test(key)
+      ? keyProblem('the key is locked with a passphrase', '`openssl pkey -in KEY -out OPEN_KEY` opens it')
+      : keyProblem('this is no private key in PEM form', "it should begin with '-----BEGIN'")
   }
   if (leaf.checkPrivateKey(privateKey)) return []
-  const later = chain.findIndex(certificate => certificate.checkPrivateKey(privateKey))
-  return [
-    later < 0
-      ? createFinding(
-          'RB0218',
-          at,
-          `this is the key of another certificate, not of ${formatSubject(leaf)}`,
-          'name the key that the certificate was requested with',
-        )
-      : createFinding(
-          'RB0215',
-          [...path, 'cert'],
-          `the key's certificate is number ${later + 1} in the file, but servers present the first certificate`,
-          'put the server certificate first in the file, followed by the certificates that signed it',
-        ),
-  ]
+  const ownerIndex = chain.findIndex(certificate => certificate.checkPrivateKey(privateKey))
+  if (ownerIndex < 0) {
+    const message = `this is the key of another certificate, not of ${formatSubject(leaf)}`
+    return keyProblem(message, 'name the key that the certificate was requested with')
+  }
+  const message = `the key's certificate is number ${ownerIndex + 1} in the file, but servers present the first certificate`
+  const help = 'put the server certificate first in the file, followed by the certificates that signed it'
+  return [createFinding('RB0215', [...path, 'cert'], message, help)]
 }
 
 /** Checks that a chain of signatures leads from the server certificate to a certificate authority. */
@@ -153,17 +136,14 @@ function checkChain(
   chain: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): readonly Finding[] {
-  const at = [...path, 'cert']
+  const chainProblem = (message: string, help: string) => [
+    createFinding('RB0215', [...path, 'cert'], message, help),
+  ]
   const [leaf] = chain
-  if (leaf !== undefined && !allowsServerAuth(leaf))
-    return [
-      createFinding(
-        'RB0215',
-        at,
-        `${formatSubject(leaf)} is not for servers, by its extended key usage`,
-        'get a certificate with the extended key usage serverAuth',
-      ),
-    ]
+  if (leaf !== undefined && !allowsServerAuth(leaf)) {
+    const message = `${formatSubject(leaf)} is not for servers, by its extended key usage`
+    return chainProblem(message, 'get a certificate with the extended key usage serverAuth')
+  }
   const visited = new Set<X509Certificate>()
   for (let current = leaf; current !== undefined && !visited.has(current);) {
     const last = current
@@ -173,44 +153,37 @@ function checkChain(
     const next = authority ?? chain.find(other => other !== last && hasSigned(other, last))
     const flaw = next && findSignatureFlaw(next, last)
     if (flaw !== undefined)
-      return [
-        createFinding('RB0215', at, flaw, 'have it issued again by a certificate authority, with SHA-256'),
-      ]
+      return chainProblem(flaw, 'have it issued again by a certificate authority, with SHA-256')
     if (authority !== undefined) return []
     if (next === undefined) {
-      const sameName = [...chain, ...authorities].some(
-        other => other !== last && other.subject === last.issuer,
-      )
-      return [
-        createFinding(
-          'RB0215',
-          at,
-          sameName
-            ? `${formatSubject(last)} was signed with another key than that of the ${formatCommonName(last.issuer)} given here`
-            : `${formatSubject(last)} was issued by ${formatCommonName(last.issuer)}, which neither follows it in the file nor is in 'ca'`,
-          sameName
-            ? "give the authority's certificate that was in use when this one was issued"
-            : "append the intermediate certificates to the file of 'cert', each behind the one that it signed",
-        ),
-      ]
+      const [subject, issuer] = [formatSubject(last), formatCommonName(last.issuer)]
+      return [...chain, ...authorities].some(other => other !== last && other.subject === last.issuer)
+        ? chainProblem(
+            `${subject} was signed with another key than that of the ${issuer} given here`,
+            "give the authority's certificate that was in use when this one was issued",
+          )
+        : chainProblem(
+            `${subject} was issued by ${issuer}, which neither follows it in the file nor is in 'ca'`,
+            "append the intermediate certificates to the file of 'cert', each behind the one that it signed",
+          )
     }
     current = next
   }
   return []
 }
 
-/** Object identifiers, in DER, of signatures with MD5 or SHA-1: RSA with each, and ECDSA with SHA-1. */
+/** The DER-encoded ids of the weak signature algorithms that Docker rejects: RSA with MD5, RSA with SHA-1, ECDSA with SHA-1. */
 const WEAK_SIGNATURES = ['06092a864886f70d010104', '06092a864886f70d010105', '06072a8648ce3d0401']
 /** The version field of an X.509 v3 certificate, in DER. */
-const VERSION_3 = Buffer.from('a003020102', 'hex')
+const X509_V3_MARKER = Buffer.from('a003020102', 'hex')
 
-/** Returns why Go refuses a signature that OpenSSL verifies; undefined if it does not. */
+/** Returns why Docker would reject a certificate's signature although OpenSSL accepts it, or undefined if it would not. */
 function findSignatureFlaw(issuer: X509Certificate, certificate: X509Certificate): string | undefined {
-  // Version, serial number and signature algorithm are a certificate's first fields.
+  // The first 56 bytes of a certificate hold its X.509 version and signature algorithm, which Node does not expose.
   const derHeader = ({ raw }: X509Certificate): Buffer => raw.subarray(0, 56)
   if (WEAK_SIGNATURES.some(oid => derHeader(certificate).includes(Buffer.from(oid, 'hex'))))
     return `${formatSubject(certificate)} is signed with SHA-1 or MD5, which Docker refuses`
-  if (!issuer.ca && derHeader(issuer).includes(VERSION_3))
+  if (!issuer.ca && derHeader(issuer).includes(X509_V3_MARKER))
     return `${formatSubject(certificate)} is signed by ${formatSubject(issuer)}, which is not marked as a certificate authority (CA:TRUE)`
   return undefined
 }
@@ -226,7 +199,7 @@ function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boole
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
 }
 
-/** Matches a name as Go does, and so every Docker client: never by the common name, and a wildcard only as the whole first label. */
+/** Matches a host name against a certificate as Docker does: the common name is ignored, and so are partial wildcards like `a*.example.com`. */
 function isIssuedFor(certificate: X509Certificate, name: string): boolean {
   const match = isIpAddress(name)
     ? certificate.checkIP(name)
@@ -237,16 +210,12 @@ function isIssuedFor(certificate: X509Certificate, name: string): boolean {
 function checkHostNames({ path, names }: SuppliedCertificate, leaf: X509Certificate): readonly Finding[] {
   const missing = names.filter(name => !isIssuedFor(leaf, name))
   if (missing.length === 0) return []
-  return [
-    createFinding(
-      'RB0216',
-      [...path, 'cert'],
-      leaf.subjectAltName === undefined
-        ? `the certificate is not for ${missing.join(', ')}: it has no subject alternative names, and Docker ignores its common name ${formatSubject(leaf)}`
-        : `the certificate is not for ${missing.join(', ')}, but for ${leaf.subjectAltName}`,
-      'get a certificate that lists these names as subject alternative names',
-    ),
-  ]
+  const message =
+    leaf.subjectAltName === undefined
+      ? `the certificate is not for ${missing.join(', ')}: it has no subject alternative names, and Docker ignores its common name ${formatSubject(leaf)}`
+      : `the certificate is not for ${missing.join(', ')}, but for ${leaf.subjectAltName}`
+  const help = 'get a certificate that lists these names as subject alternative names'
+  return [createFinding('RB0216', [...path, 'cert'], message, help)]
 }
 
 function checkValidityDates(
@@ -259,16 +228,13 @@ function checkValidityDates(
   )
   if (invalid === undefined) return []
   const isExpired = Date.parse(invalid.validTo) < nowMs
-  return [
-    createFinding(
-      'RB0217',
-      [...path, 'cert'],
-      `${formatSubject(invalid)} ${isExpired ? `has been invalid since ${invalid.validTo}` : `is not valid before ${invalid.validFrom}`}`,
-      isExpired
-        ? 'have a new one issued'
-        : 'check the clock of this machine, or wait until the certificate becomes valid',
-    ),
-  ]
+  const problem = isExpired
+    ? `has been invalid since ${invalid.validTo}`
+    : `is not valid before ${invalid.validFrom}`
+  const help = isExpired
+    ? 'have a new one issued'
+    : 'check the clock of this machine, or wait until the certificate becomes valid'
+  return [createFinding('RB0217', [...path, 'cert'], `${formatSubject(invalid)} ${problem}`, help)]
 }
 
 function formatSubject(certificate: X509Certificate): string {

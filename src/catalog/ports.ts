@@ -2,7 +2,7 @@ import { isVersionAtLeast } from '../plan/version.ts'
 
 type PortPurposes = { readonly [port: number]: string }
 
-/** Additional ports that UCP uses from version `from` on, on all nodes and on managers only. */
+/** Ports that a newer UCP version added, on all nodes and on managers only. */
 interface AddedPorts {
   readonly from: string
   readonly nodes: PortPurposes
@@ -38,7 +38,7 @@ const managerPorts: PortPurposes = {
   12390: 'later MKE',
 }
 
-/** Source: docs.mirantis.com/mke/3.3 and /3.7, install/predeployment/configure-networking/open-ports */
+/** Ports that later UCP versions added. Source: "Open ports" in the MKE 3.3 and 3.7 manuals at docs.mirantis.com. */
 const portsAddedByVersion: readonly AddedPorts[] = [
   {
     from: '3.3',
@@ -52,16 +52,15 @@ const portsAddedByVersion: readonly AddedPorts[] = [
   },
 ]
 
-/** Returns the TCP ports that a UCP version uses on a node. */
-export function listUcpPorts(version: string, node: 'manager' | 'worker'): PortPurposes {
+export function listUcpPorts(version: string, role: 'manager' | 'worker'): PortPurposes {
   const portGroups = [
     { nodes: nodePorts, managers: managerPorts },
     ...portsAddedByVersion.filter(({ from }) => isVersionAtLeast(version, from)),
   ]
-  return Object.assign(
-    {},
-    ...portGroups.flatMap(group => (node === 'manager' ? [group.nodes, group.managers] : [group.nodes])),
-  ) as PortPurposes
+  const forRole = portGroups.flatMap(({ nodes, managers }) =>
+    role === 'manager' ? [nodes, managers] : [nodes],
+  )
+  return Object.assign({}, ...forRole) as PortPurposes
 }
 
 /** Ports that the Interlock proxy, if enabled, publishes on every node through the routing mesh. */

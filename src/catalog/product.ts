@@ -5,24 +5,15 @@ import type { Check, FactRef, Follower, Json, Quorum, Step, StepId } from '../pl
 import type { Topology } from '../playbook/topology.ts'
 import type { CommandModel } from '../twin/estate.ts'
 
-/**
- * The input for building a product's steps.
- * Host facts may decide how a step works (which replica to join), never whether it exists.
- */
+/** The input for building a product's steps: the resolved playbook, and the facts read from the hosts. */
 export interface Context {
   readonly topology: Topology
   readonly facts: Facts
-  /**
-   * Ids of the steps of earlier products (such as Docker before UCP) that must finish before this product's steps
-   * start.
-   */
+  /** Steps of earlier products (such as Docker before UCP) that must finish before this product's steps start. */
   readonly after: readonly StepId[]
 }
 
-/**
- * A pure function that lists all steps of a procedure.
- * Steps that are already done are included, and skipped at run time.
- */
+/** A pure function that lists all steps of a procedure. Steps that are already done are included, and skipped at run time. */
 export type Play = (context: Context, args?: Json) => readonly Step[]
 
 export interface StatusRow {
@@ -41,7 +32,7 @@ export interface ProductHealth {
   readonly product: string
   /** 'lost' means that a member reports the loss of quorum. A state that could not be read is 'unknown'. */
   readonly state: 'healthy' | 'degraded' | 'lost' | 'absent' | 'unknown'
-  /** Any of 'healthy', 'degraded', 'lost majority', 'ghost', 'stray', 'even', 'not installed', 'could not tell'. */
+  /** Labels for `runbook status`: 'healthy', 'degraded', 'lost majority', 'ghost', 'stray', 'even', 'not installed' or 'could not tell'. */
   readonly verdict: readonly string[]
   /** All running versions, oldest first. */
   readonly versions: readonly string[]
@@ -61,28 +52,16 @@ export interface Product {
   /** Returns extra host queries that planning needs, beyond those in the steps' own checks. */
   asks(topology: Topology): readonly FactRef[]
   readonly plays: { readonly converge: Play; readonly [name: string]: Play }
-  /**
-   * Returns the groups that must keep a majority of their members, including members found on the hosts but not
-   * in the playbook.
-   */
+  /** Returns the groups that must keep a majority, such as swarm managers. Includes members that the playbook does not list. */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
-  /**
-   * Returns groups of interchangeable members that need no majority.
-   * Only failure drills check that all their members are up.
-   */
+  /** Returns groups of redundant members that need no majority, such as load balancers. Drills check that all of them are up. */
   readonly alike?: (topology: Topology) => readonly Quorum[]
   /** Checks that pass when the product is healthy. */
   healthy(topology: Topology): readonly Check[]
   status(topology: Topology, facts: Facts): readonly StatusRow[]
-  /**
-   * Returns the product's overall health for `runbook status`.
-   * If omitted, `status` shows only the product's detail rows.
-   */
+  /** Returns the product's overall health for `runbook status`. If omitted, only the product's detail rows are shown. */
   readonly health?: (topology: Topology, facts: Facts) => ProductHealth
-  /**
-   * Returns host queries that only `runbook status` runs.
-   * Their answers change over time (ages, expiry dates), so plans exclude them.
-   */
+  /** Returns extra host queries for `runbook status`. Plans exclude them, because answers such as ages change over time. */
   readonly reports?: (topology: Topology, facts: Facts) => readonly FactRef[]
   /** Validates the playbook without contacting any host (sizing, versions, names). */
   rules(topology: Topology): readonly Finding[]
@@ -92,12 +71,9 @@ export interface Product {
   /** A help page for each kind of step that the product creates. */
   readonly kinds: readonly KindPage[]
   readonly model: CommandModel
-  /**
-   * Inserts this product's steps between the steps of other products.
-   * Used only for the user-defined steps of a playbook.
-   */
+  /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
-  /** Lists the `onChange` steps that `--only` did not select but that a selected step could trigger. */
+  /** Lists the `onChange` handlers that `--only` did not select, but that a selected step could trigger. */
   readonly followers?: (topology: Topology, facts: Facts) => readonly Follower[]
 }
 

@@ -4,14 +4,14 @@ import { backupRequiredPages } from './backup/wanted.ts'
 import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { pages as backupRulePages, checkBackupSpec as backupRules } from './backup/rules.ts'
+import { pages as backupRulePages, checkBackupSpec } from './backup/rules.ts'
 import { dockerPreflightPages } from './docker/preflight.ts'
-import { dockerRulePages, checkDockerSpec as dockerRules } from './docker/rules.ts'
+import { dockerRulePages, checkDockerSpec } from './docker/rules.ts'
 import { dtrFindingPages } from './dtr/pages.ts'
-import { dtrRulePages, checkDtrSpec as dtrRules } from './dtr/rules.ts'
+import { dtrRulePages, checkDtrSpec } from './dtr/rules.ts'
 import { balancerFindingPages } from './loadBalancer/findings.ts'
 import { imageFindingPages } from './images/pages.ts'
-import { bundleRulePages as imagesRulePages, checkBundleHasReleases as imagesRules } from './images/rules.ts'
+import { bundleRulePages, checkBundleHasReleases } from './images/rules.ts'
 import { balancerRulePages, checkBalancerSpec } from './loadBalancer/rules.ts'
 import { certificateRulePages } from './ownCertificates.ts'
 import { recoverPages } from './recover/pages.ts'
@@ -25,10 +25,10 @@ import { storageFindingPages } from './storage/findings.ts'
 import { storageRulePages, listStorageRuleFindings } from './storage/rules.ts'
 import { swarmFindingPages } from './swarm/findings.ts'
 import { formerManagersPage } from './swarm/formerManagers.ts'
-import { swarmRulePages, checkSwarmSpec as swarmRules } from './swarm/rules.ts'
+import { swarmRulePages, checkSwarmSpec } from './swarm/rules.ts'
 import { ucpFindingPages } from './ucp/pages.ts'
 import { supportPages } from './support.ts'
-import { ucpRulePages, checkUcpSpec as ucpRules } from './ucp/rules.ts'
+import { ucpRulePages, checkUcpSpec } from './ucp/rules.ts'
 
 const acceptPages: readonly RulePage[] = [
   {
@@ -48,19 +48,19 @@ const acceptPages: readonly RulePage[] = [
 ]
 
 const productRules = [
-  dockerRules,
-  imagesRules,
-  ucpRules,
-  swarmRules,
-  dtrRules,
+  checkDockerSpec,
+  checkBundleHasReleases,
+  checkUcpSpec,
+  checkSwarmSpec,
+  checkDtrSpec,
   checkRegistrySpec,
   listStorageRuleFindings,
   checkBalancerSpec,
-  backupRules,
+  checkBackupSpec,
 ]
 const productPages = [
   dockerRulePages,
-  imagesRulePages,
+  bundleRulePages,
   ucpRulePages,
   swarmRulePages,
   dtrRulePages,
@@ -75,10 +75,7 @@ export const rulePages: readonly RulePage[] = [
   ...new Map([...productPages.flat(), ...acceptPages].map(page => [page.code, page])).values(),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
-/**
- * Help pages of the findings that depend on the hosts' state.
- * Offline validation cannot tell whether such a finding will occur.
- */
+/** Help pages of the findings that depend on the state of the hosts, and so cannot be predicted by offline validation. */
 const hostFindingPages = [
   certificateRulePages,
   osFindingPages,
@@ -102,12 +99,12 @@ const hostFindingPages = [
 
 const createFinding = createFindingFactory(acceptPages)
 
-/**
- * Validates a playbook against the rules of all products, without contacting any host.
- * @param more findings for custom steps, whose rules are loaded on demand
- */
-export function checkPlaybookRules(topology: Topology, more: readonly Finding[] = []): readonly Finding[] {
-  const findings = [...productRules.flatMap(rules => rules(topology)), ...more]
+/** Validates a playbook against the rules of all products, without contacting any host. */
+export function checkPlaybookRules(
+  topology: Topology,
+  customStepFindings: readonly Finding[] = [],
+): readonly Finding[] {
+  const findings = [...productRules.flatMap(rules => rules(topology)), ...customStepFindings]
   return [...findings, ...checkAcceptances(topology, findings)]
 }
 
@@ -118,26 +115,14 @@ function checkAcceptances({ accepts = [] }: Topology, findings: readonly Finding
     const page = [...rulePages, ...playbookStepPages, ...hostFindingPages].find(
       candidate => candidate.code === code,
     )
-    if (page?.acceptable !== true)
-      return [
-        createFinding(
-          'RB0209',
-          path,
-          page === undefined
-            ? `there is no rule ${code} that could be accepted`
-            : `${code} (${page.title.toLowerCase()}) cannot be accepted`,
-          'delete the entry',
-        ),
-      ]
-    return findings.some(finding => finding.code === code)
-      ? []
-      : [
-          createFinding(
-            'RB0210',
-            path,
-            `${code} is accepted in the playbook, but is no longer reported`,
-            'delete the entry',
-          ),
-        ]
+    if (page?.acceptable !== true) {
+      const message = page
+        ? `${code} (${page.title.toLowerCase()}) cannot be accepted`
+        : `there is no rule ${code} that could be accepted`
+      return [createFinding('RB0209', path, message, 'delete the entry')]
+    }
+    if (findings.some(finding => finding.code === code)) return []
+    const message = `${code} is accepted in the playbook, but is no longer reported`
+    return [createFinding('RB0210', path, message, 'delete the entry')]
   })
 }

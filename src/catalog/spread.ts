@@ -1,7 +1,7 @@
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-/** Finds a site whose outage would cost a group its majority. Needs at least two sites and three members. */
+/** Finds a data centre whose outage would cost a cluster its quorum. Only applies from two sites and three members on. */
 export function findSiteWhoseLossBreaksQuorum(
   topology: Topology,
   members: readonly HostName[],

@@ -1,10 +1,11 @@
 import type { RulePage } from '../plan/finding.ts'
-import { compareVersions, parseVersionNumbers, coversVersion } from '../plan/version.ts'
+import { compareVersions, coversVersion } from '../plan/version.ts'
 import type { SupportOverride, SupportedProduct } from '../playbook/topology.ts'
 import { engineReleaseLines } from './docker/support.ts'
 import { dtrSupportLines } from './dtr/support.ts'
 import type { SupportLine } from './supportLine.ts'
 import { ucpReleaseLines } from './ucp/support.ts'
+import { minorVersionOf } from './hops.ts'
 
 /** The known release lines of each product with their support dates, oldest first. */
 export const supportLines: { readonly [product in SupportedProduct]: readonly SupportLine[] } = {
@@ -14,10 +15,7 @@ export const supportLines: { readonly [product in SupportedProduct]: readonly Su
 }
 
 export interface SupportEnd extends SupportLine {
-  /**
-   * If no end-of-support date is published: the nearest later release line that has one.
-   * Its date serves as an upper bound.
-   */
+  /** If this release line has no published end of support: the next line that has one. Its date serves as an upper bound. */
   readonly later?: Required<SupportLine>
 }
 
@@ -29,14 +27,14 @@ export function findEndOfSupport(
 ): SupportEnd {
   const lines = listSupportLines(product, overrides)
   const releaseLine = lines.find(({ line }) => coversVersion(line, version)) ?? {
-    line: parseVersionNumbers(version).slice(0, 2).join('.'),
+    line: minorVersionOf(version),
   }
   if (releaseLine.ends !== undefined) return releaseLine
-  const later = lines.find(
+  const nextDatedLine = lines.find(
     (entry): entry is Required<SupportLine> =>
       entry.ends !== undefined && compareVersions(entry.line, version) > 0,
   )
-  return later === undefined ? releaseLine : { ...releaseLine, later }
+  return nextDatedLine ? { ...releaseLine, later: nextDatedLine } : releaseLine
 }
 
 /** Lists the later release lines that are still supported after `day` ('YYYY-MM-DD'), oldest first. */
@@ -50,7 +48,8 @@ export function listLinesSupportedAfter(
     .filter(({ line }) => compareVersions(line, version) > 0)
     .filter(({ line }) => {
       const { ends, later } = findEndOfSupport(product, line, overrides)
-      return (ends ?? later?.ends ?? '9999') > day
+      const lastSupportedDay = ends ?? later?.ends
+      return lastSupportedDay === undefined || lastSupportedDay > day
     })
     .map(({ line }) => line)
 }
@@ -59,14 +58,14 @@ function listSupportLines(
   product: SupportedProduct,
   overrides: readonly SupportOverride[],
 ): readonly SupportLine[] {
-  const overridden = overrides
+  const fromPlaybook = overrides
     .filter(entry => entry.product === product)
     .map(({ line, ends }) => ({ line, ends, source: '`support` of the playbook' }))
-  const others = supportLines[product].filter(
+  const builtIn = supportLines[product].filter(
     ({ line }) =>
-      !overridden.some(entry => coversVersion(entry.line, line) || coversVersion(line, entry.line)),
+      !fromPlaybook.some(entry => coversVersion(entry.line, line) || coversVersion(line, entry.line)),
   )
-  return [...overridden, ...others].sort((a, b) => compareVersions(a.line, b.line))
+  return [...fromPlaybook, ...builtIn].sort((a, b) => compareVersions(a.line, b.line))
 }
 
 export const supportPages: readonly RulePage[] = [

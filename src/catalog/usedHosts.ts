@@ -2,30 +2,29 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getClusterSpec } from './swarm/clusterSpec.ts'
 
-/** Returns the hosts to query and lock: no pure jump hosts and, without a swarm, only hosts that are used. */
+/** Returns the hosts to query and lock. Hosts without a role count only if there is a swarm and they are not SSH jump hosts. */
 export function usedHosts(topology: Topology): HostName[] {
-  const { jumpHosts, named, all } = groupHostsByUse(topology)
-  if (named.size === 0) return all
-  return all.filter(
-    host => named.has(host) || (getClusterSpec(topology) !== undefined && !jumpHosts.has(host)),
-  )
+  const { jumpHosts, hostsWithRole, allHosts } = groupHostsByUse(topology)
+  if (hostsWithRole.size === 0) return allHosts
+  const hasSwarm = getClusterSpec(topology) !== undefined
+  return allHosts.filter(host => hostsWithRole.has(host) || (hasSwarm && !jumpHosts.has(host)))
 }
 
-/** Returns all hosts that an earlier run may have locked: every host except pure jump hosts. */
+/** Returns all hosts that an earlier run may have locked: every host except those that only serve as SSH jump hosts. */
 export function lockableHosts(topology: Topology): HostName[] {
-  const { jumpHosts, named, all } = groupHostsByUse(topology)
-  return all.filter(host => named.has(host) || !jumpHosts.has(host))
+  const { jumpHosts, hostsWithRole, allHosts } = groupHostsByUse(topology)
+  return allHosts.filter(host => hostsWithRole.has(host) || !jumpHosts.has(host))
 }
 
-/** Returns the hosts of a swarm's playbook that nothing in it uses. */
+/** Returns the hosts that a swarm's playbook lists without giving them any role. */
 export function listSpareHosts(topology: Topology): HostName[] {
-  const { named } = groupHostsByUse(topology)
-  return getClusterSpec(topology) ? usedHosts(topology).filter(host => !named.has(host)) : []
+  const { hostsWithRole } = groupHostsByUse(topology)
+  return getClusterSpec(topology) ? usedHosts(topology).filter(host => !hostsWithRole.has(host)) : []
 }
 
 function groupHostsByUse(topology: Topology) {
   const { hosts, docker, registry, roles, steps = [], loadBalancer, backup, absent } = topology
-  const named = new Set([
+  const hostsWithRole = new Set([
     ...docker.hosts,
     ...(registry?.hosts ?? []),
     ...(roles['loadBalancer'] ?? []),
@@ -36,5 +35,5 @@ function groupHostsByUse(topology: Topology) {
     ...steps.flatMap(step => step.hosts),
   ])
   const jumpHosts = new Set(Object.values(hosts).flatMap(({ jump }) => jump ?? []))
-  return { named, jumpHosts, all: Object.keys(hosts) }
+  return { hostsWithRole, jumpHosts, allHosts: Object.keys(hosts) }
 }

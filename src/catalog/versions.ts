@@ -3,10 +3,11 @@ import type { Finding, RulePage } from '../plan/finding.ts'
 import { isVersionAtLeast, compareVersions, parseVersionNumbers } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { findViolatedCompatibilityRules, formatCompatibilityRule } from './upgrades/rules.ts'
+import { minorVersionOf } from './hops.ts'
 
 /**
- * Compatible versions according to the release notes; from 3.4 on partly inferred from Mirantis' pages. The vendor's
- * matrix is no longer public, so an unlisted combination is only a warning.
+ * Docker Engine and DTR versions that work with each UCP version, from the release notes (partly inferred from 3.4 on).
+ * The vendor's compatibility matrix is no longer public, so an unlisted combination is only a warning.
  */
 const compatibleVersions: {
   readonly [ucp: string]: { readonly engines: readonly string[]; readonly dtr: readonly string[] }
@@ -82,32 +83,23 @@ const createFinding = createFindingFactory(versionPages)
 export function checkUcpVersion({ ucp, docker }: Topology): readonly Finding[] {
   if (ucp === undefined) return []
   const path = ['ucp', 'version']
-  if (ucp.upgrade?.forceRecentBackup === true && !isVersionAtLeast(ucp.version, '3.3.0'))
-    return [
-      createFinding(
-        'RB0407',
-        ['ucp', 'upgrade', 'forceRecentBackup'],
-        `UCP ${ucp.version} has no --force-recent-backup`,
-        'delete the setting: UCP before 3.3 does not ask for a backup',
-      ),
-    ]
+  if (ucp.upgrade?.forceRecentBackup === true && !isVersionAtLeast(ucp.version, '3.3.0')) {
+    const message = `UCP ${ucp.version} has no --force-recent-backup`
+    const help = 'delete the setting: UCP before 3.3 does not ask for a backup'
+    return [createFinding('RB0407', ['ucp', 'upgrade', 'forceRecentBackup'], message, help)]
+  }
   const [major] = parseVersionNumbers(ucp.version)
   if (major !== 3)
     return [createFinding('RB0405', path, `UCP ${ucp.version} is not of the 3.x line`, 'use a 3.x version')]
-  const pair = compatibleVersions[majorMinorOf(ucp.version)]
-  if (pair === undefined)
-    return [
-      createFinding(
-        'RB0403',
-        path,
-        `there is no known UCP ${majorMinorOf(ucp.version)}`,
-        `known: ${Object.keys(compatibleVersions).join(', ')}`,
-      ),
-    ]
+  const compatible = compatibleVersions[minorVersionOf(ucp.version)]
+  if (compatible === undefined) {
+    const help = `known: ${Object.keys(compatibleVersions).join(', ')}`
+    return [createFinding('RB0403', path, `there is no known UCP ${minorVersionOf(ucp.version)}`, help)]
+  }
   const message = `engine ${docker.version} was not released for UCP ${ucp.version}`
-  if (!pair.engines.some(engine => versionsMatch(engine, docker.version)))
-    return [createFinding('RB0401', ['docker', 'version'], message, `use ${pair.engines.join(' or ')}`)]
-  // The minor versions are compatible, but some patch releases are not.
+  if (!compatible.engines.some(engine => versionsMatch(engine, docker.version)))
+    return [createFinding('RB0401', ['docker', 'version'], message, `use ${compatible.engines.join(' or ')}`)]
+  // UCP and Docker Engine match in their minor versions, but certain patch releases may still be incompatible.
   const [rule] = findViolatedCompatibilityRules({ engine: docker.version, ucp: ucp.version })
   return rule ? [createFinding('RB0401', ['docker', 'version'], message, formatCompatibilityRule(rule))] : []
 }
@@ -116,28 +108,17 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
   if (dtr === undefined) return []
   const path = ['dtr', 'version']
   if (!isVersionAtLeast(dtr.version, '2.5.0') || isVersionAtLeast(dtr.version, '3.0.0')) {
-    return [
-      createFinding(
-        'RB0405',
-        path,
-        `DTR ${dtr.version} is outside the supported versions 2.5 to 2.10`,
-        'use a version from 2.5 to 2.10',
-      ),
-    ]
+    const message = `DTR ${dtr.version} is outside the supported versions 2.5 to 2.10`
+    return [createFinding('RB0405', path, message, 'use a version from 2.5 to 2.10')]
   }
-  const known = [...new Set(Object.values(compatibleVersions).flatMap(pair => pair.dtr))]
-  if (!known.includes(majorMinorOf(dtr.version)))
-    return [
-      createFinding(
-        'RB0403',
-        path,
-        `there is no known DTR ${majorMinorOf(dtr.version)}`,
-        `known: ${known.sort(compareVersions).join(', ')}`,
-      ),
-    ]
-  const pair = ucp === undefined ? undefined : compatibleVersions[majorMinorOf(ucp.version)]
-  if (ucp === undefined || pair === undefined) return []
-  if (pair.dtr.includes(majorMinorOf(dtr.version))) {
+  const knownLines = [...new Set(Object.values(compatibleVersions).flatMap(compatible => compatible.dtr))]
+  if (!knownLines.includes(minorVersionOf(dtr.version))) {
+    const help = `known: ${knownLines.sort(compareVersions).join(', ')}`
+    return [createFinding('RB0403', path, `there is no known DTR ${minorVersionOf(dtr.version)}`, help)]
+  }
+  const compatible = ucp === undefined ? undefined : compatibleVersions[minorVersionOf(ucp.version)]
+  if (ucp === undefined || compatible === undefined) return []
+  if (compatible.dtr.includes(minorVersionOf(dtr.version))) {
     const rule = findViolatedCompatibilityRules({
       engine: docker.version,
       ucp: ucp.version,
@@ -147,18 +128,8 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
     const message = `DTR ${dtr.version} was not released for engine ${docker.version}`
     return [createFinding('RB0402', path, message, formatCompatibilityRule(rule))]
   }
-  return [
-    createFinding(
-      'RB0402',
-      path,
-      `DTR ${dtr.version} was not released for UCP ${ucp.version}`,
-      `use ${pair.dtr.map(dtrLine => `${dtrLine}.x`).join(' or ')}, or another UCP`,
-    ),
-  ]
-}
-
-function majorMinorOf(version: string): string {
-  return parseVersionNumbers(version).slice(0, 2).join('.')
+  const help = `use ${compatible.dtr.map(dtrLine => `${dtrLine}.x`).join(' or ')}, or another UCP`
+  return [createFinding('RB0402', path, `DTR ${dtr.version} was not released for UCP ${ucp.version}`, help)]
 }
 
 /** True if the versions are equal in all components that both have, such as '23' and '23.0.8'. */

@@ -37,7 +37,7 @@ describe('meaningOf', () => {
   })
 
   it('has no pattern that remembers where it stopped', () => {
-    for (const { said } of errorHints) expect(said.flags).not.toMatch(/[gy]/)
+    for (const { pattern } of errorHints) expect(pattern.flags).not.toMatch(/[gy]/)
   })
 })
 

@@ -1,6 +1,6 @@
 /**
- * Shell function `apt`, which runs apt-get and retries for two minutes while another process holds a lock. `DPkg::Lock::Timeout` alone covers
- * only dpkg's lock, not the list and archive locks that a fresh machine's timers hold. Older releases ignore that option.
+ * Defines the shell function `apt`, which runs apt-get and retries for two minutes while another process holds a lock.
+ * The option `DPkg::Lock::Timeout` is not enough: it misses the lock on the package lists, and old releases ignore it.
  */
 export const APT = `apt() {
   tries=0
@@ -14,6 +14,5 @@ export const APT = `apt() {
   done
 } 3>&1`
 
-/** Runs apt-get with the given arguments, retrying while it is locked. */
 export const aptScript = `${APT}
 apt "$@"`

@@ -11,21 +11,20 @@ export interface OsState {
   cpus: number
   memoryMb: number
   freeDiskMb: number
-  /** Offset of the host's clock from the simulation's. */
+  /** Milliseconds by which this host's clock is ahead of the simulation's clock. */
   skewMs: number
   curl: boolean
   root: boolean
-  /** Installed packages and their versions. */
   packages: { [name: string]: string }
-  /** systemd units by name. `written` marks a unit that comes from a written unit file rather than a package. */
+  /** systemd units by name. `written` is set if the unit file was written by a playbook step rather than installed by a package. */
   services: { [name: string]: { active: boolean; enabled: boolean; fixed?: string; written?: true } }
   /** Packages available for installation, with their version and systemd unit. */
   archive: { [name: string]: { version: string; unit?: string } }
-  /** Packages that cannot be installed. Any other package outside `archive` is assumed to be available, with a unit of the same name. */
+  /** Packages that the simulated host cannot install. Any other package name is assumed to exist. */
   lacks?: string[]
-  /** Output of the probe of `os.packaging`. By default the host takes every package manager. */
+  /** Simulated output of the script that detects package managers. If unset, every package manager is accepted. */
   packaging?: string
-  /** Output of the probe of `os.firewall`. By default the host has no rules. */
+  /** Simulated output of the script that lists the host's firewall rules. If unset, the host has no rules. */
   firewallRules?: string
 }
 
@@ -35,7 +34,6 @@ export type BareHostOptions = Partial<OsState> & {
   readonly engine?: string
 }
 
-/** Creates a simulated host with only an operating system. */
 export function createBareHost(hostname: string, address: string, options: BareHostOptions = {}): EstateHost {
   const { engine, ...overrides } = options
   const os: OsState = {
@@ -73,26 +71,25 @@ export function createBareHost(hostname: string, address: string, options: BareH
     },
     ...overrides,
   }
-  return {
-    up: true,
-    files: {},
-    jobs: {},
-    state: { os: structuredClone(os) as unknown as EstateHost['state'][string] },
-  }
+  const state = { os: structuredClone(os) as unknown as EstateHost['state'][string] }
+  return { up: true, files: {}, jobs: {}, state }
 }
 
 /**
  * Creates fresh simulated hosts for a playbook. Docker Engine is preinstalled if the playbook does not install it.
- * @param options overrides by host name; '*' applies to all hosts
+ * @param overridesByHost overrides by host name; '*' applies to all hosts
  */
 export function createBareEstate(
   topology: Topology,
-  options: { readonly [host: string]: BareHostOptions } = {},
+  overridesByHost: { readonly [host: string]: BareHostOptions } = {},
 ): Estate {
-  const present = topology.docker.install ? {} : { engine: padVersion(topology.docker.version) }
+  const preinstalledEngine = topology.docker.install ? {} : { engine: padVersion(topology.docker.version) }
   const hosts = Object.values(topology.hosts).map(({ name, address }) => {
-    const engine = topology.docker.hosts.includes(name) ? present : {}
-    return [name, createBareHost(name, address, { ...engine, ...options['*'], ...options[name] })] as const
+    const engine = topology.docker.hosts.includes(name) ? preinstalledEngine : {}
+    return [
+      name,
+      createBareHost(name, address, { ...engine, ...overridesByHost['*'], ...overridesByHost[name] }),
+    ] as const
   })
   return { clockMs: 0, hosts: Object.fromEntries(hosts), shared: {} }
 }
@@ -102,7 +99,6 @@ function padVersion(version: string): string {
   return [...parts, '0', '0'].slice(0, Math.max(3, parts.length)).join('.')
 }
 
-/** Returns the mutable operating system state of a simulated host. */
 export function getOsState(estate: Estate, host: string): OsState {
   const os = estate.hosts[host]?.state['os']
   if (os === undefined) throw new Error(`${host} has no state.os; make it with bareHost`)

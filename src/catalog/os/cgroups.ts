@@ -41,18 +41,14 @@ export function askCgroups(topology: Topology): readonly FactRef[] {
   return listHostsWithOldEngine(topology).map(host => factQuery(cgroupsFact, host))
 }
 
-/** Reports hosts with only cgroup v2 and too old an engine. Hosts whose engine is running are skipped, so that a cluster can still be repaired. */
+/** Reports hosts whose Docker Engine is too old for cgroup v2. Skips hosts where Docker already runs, so that repairs stay possible. */
 export function cgroupFindings(topology: Topology, facts: Facts): readonly Finding[] {
   return listHostsWithOldEngine(topology)
     .filter(host => lookUpAnswer(factQuery(cgroupsFact, host), facts)?.onlyV2 === true)
     .filter(host => lookUpAnswer(askEngine(topology, host), facts)?.running !== true)
-    .map(host => ({
-      ...createFinding(
-        'RB1144',
-        ['docker', 'version'],
-        `${host} has only cgroup v2, on which Docker Engine ${topology.docker.version} starts no container`,
-        `use engine 20.10 or later, or boot ${host} with systemd.unified_cgroup_hierarchy=0`,
-      ),
-      host,
-    }))
+    .map(host => {
+      const message = `${host} has only cgroup v2, on which Docker Engine ${topology.docker.version} starts no container`
+      const help = `use engine 20.10 or later, or boot ${host} with systemd.unified_cgroup_hierarchy=0`
+      return { ...createFinding('RB1144', ['docker', 'version'], message, help), host }
+    })
 }

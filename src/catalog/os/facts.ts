@@ -13,7 +13,7 @@ if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
 ( . /etc/os-release; echo "distribution=$ID"; echo "release=$VERSION_ID" ) 2>/dev/null
 echo end=1`
 
-/** Stable properties of a machine. Values that change on their own are reported by `os.clock` and `os.disk` instead. */
+/** A machine's stable properties, such as hostname and memory. Changing values are in the facts `os.clock` and `os.disk`. */
 export const machineFact: Fact<{
   readonly hostname: string
   readonly distribution: string
@@ -48,7 +48,7 @@ export const machineFact: Fact<{
   },
 }
 
-/** The host's time, and the controller's time when the query was sent and answered. */
+/** Reads a host's clock. Also records when the query was sent and answered, to allow for network delay. */
 export const clockFact: Fact<{
   readonly epochSeconds: number
   readonly askedMs?: number
@@ -96,11 +96,11 @@ export const fileFact: Fact<{
   probe: args => ({ argv: ['sh', '-c', FILE, 'runbook-os-file', textArg(args, 'path')] }),
   parse(exit) {
     if (exit.code !== 0) return /No such file or directory/.test(exit.stderr) ? null : undefined
-    const match = /^([^|\n]+)\|([0-7]{1,4})\n(?:([0-9a-f]{64})\b)?/.exec(exit.stdout)
-    if (!match?.[1] || !match[2]) return undefined
-    const kind = match[1].includes('regular') ? 'file' : match[1] === 'directory' ? 'directory' : 'other'
-    if (kind === 'file' && !match[3]) return undefined
-    return { kind, mode: match[2].padStart(4, '0'), sha256: match[3] ?? '' }
+    const [, type, mode, sha256 = ''] =
+      /^([^|\n]+)\|([0-7]{1,4})\n(?:([0-9a-f]{64})\b)?/.exec(exit.stdout) ?? []
+    if (!type || !mode) return undefined
+    const kind = type.includes('regular') ? 'file' : type === 'directory' ? 'directory' : 'other'
+    return kind === 'file' && !sha256 ? undefined : { kind, mode: mode.padStart(4, '0'), sha256 }
   },
 }
 
@@ -108,7 +108,7 @@ const TEXT = `if [ -f "$1" ]; then wc -c < "$1" && head -c 65536 < "$1"
 elif [ -e "$1" ] || [ -L "$1" ]; then exit 4
 else echo 'No such file or directory' >&2; exit 3; fi`
 
-/** A file's text, used only to show diffs. `os.file` decides whether the file needs changing. */
+/** Reads a file's text to show a diff in the plan. Whether the file needs changing is decided by its checksum instead. */
 export const fileTextFact: Fact<{ readonly text: string }> = {
   name: 'os.filetext',
   about:
@@ -118,10 +118,9 @@ export const fileTextFact: Fact<{ readonly text: string }> = {
   probe: args => ({ argv: ['sh', '-c', TEXT, 'runbook-os-filetext', textArg(args, 'path')] }),
   parse(exit) {
     if (exit.code === 3 && exit.stderr.includes('No such file or directory')) return null
-    const match = /^\s*(\d+)\n([^]*)$/.exec(exit.stdout)
-    const text = match?.[2]
+    const [, size, text] = /^\s*(\d+)\n([^]*)$/.exec(exit.stdout) ?? []
     if (exit.code !== 0 || text === undefined || text.includes('\0')) return undefined
-    return Buffer.byteLength(text) === Number(match?.[1]) ? { text } : undefined
+    return Buffer.byteLength(text) === Number(size) ? { text } : undefined
   },
 }
 
@@ -167,14 +166,14 @@ export const packageFact: Fact<{ readonly version: string }> = {
   probe: args => ({ argv: ['sh', '-c', PACKAGE, 'runbook-os-package', textArg(args, 'name')] }),
   parse(exit) {
     if (/no packages found matching|is not installed/.test(exit.stderr + exit.stdout)) return null
-    // The three letters are the desired action, the current status and the error flag (db:Status-Abbrev in dpkg-query(1)).
-    const match = /^([uihrp][ncHUFWti])[ R]?\|(.*)$/m.exec(exit.stdout)
-    if (exit.code !== 0 || !match) return undefined
-    return match[1]?.endsWith('i') && match[2] ? { version: match[2] } : null
+    // dpkg's status code holds the wanted action, the current state and an error flag. State 'i' means installed [dpkg-query(1)].
+    const [, status, version] = /^([uihrp][ncHUFWti])[ R]?\|(.*)$/m.exec(exit.stdout) ?? []
+    if (exit.code !== 0 || !status) return undefined
+    return status.endsWith('i') && version ? { version } : null
   },
 }
 
-/** Reads /proc/net/tcp, so the host needs neither ss nor netstat. */
+/** Tells whether a TCP port is in use. Reads /proc/net/tcp, so that the host needs neither ss nor netstat. */
 export const listeningFact: Fact<{ readonly listening: boolean }> = {
   name: 'os.listening',
   about: 'Whether something listens on the TCP port args {port}: {listening}.',
@@ -186,7 +185,7 @@ export const listeningFact: Fact<{ readonly listening: boolean }> = {
     if (exit.code !== 0 || !exit.stdout.includes('local_address')) return undefined
     const port = Number(textArg(args, 'port'))
     const ports = [...exit.stdout.matchAll(/^\s*\d+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} 0A /gm)]
-    return { listening: ports.some(found => parseInt(found[1] ?? '', 16) === port) }
+    return { listening: ports.some(([, hexPort = '']) => parseInt(hexPort, 16) === port) }
   },
 }
 

@@ -12,8 +12,8 @@ export type Listener = {
 }
 
 /**
- * Prints the process that listens on PORT. Exit 3: the port is free. Reads /proc, since hosts may have neither ss nor lsof. If processes share
- * the socket, the highest PID wins, so systemd is named only if it has not started the socket's service yet.
+ * Prints the process that listens on port $1, or exits with 3 if the port is free. Reads /proc, because hosts may lack
+ * ss and lsof. If several processes share the socket, prints the highest PID: the service rather than systemd.
  */
 export const listenerScript = `[ -r /proc/net/tcp ] || exit 1
 socket=$(awk -v port="$1" '$4 == "0A" && $2 ~ sprintf(":%04X$", port) { print "socket:[" $10 "]"; exit }' /proc/net/tcp /proc/net/tcp6 2>/dev/null)
@@ -56,9 +56,10 @@ export function occupyPort(estate: Estate, host: HostName, port: number, occupan
   if (state) state['listeners'] = { ...(state['listeners'] as Listeners | undefined), [port]: occupant }
 }
 
-/** Simulates the port query. Only listeners added by `occupyPort` are reported. */
+/** Simulates the script that finds the process on a port. Reports only programs that a test added with `occupyPort`. */
 export const listenerModel: CommandModel = ({ argv }, host, estate) => {
-  if (argv[3] !== 'runbook-os-listener') return undefined
-  const found = (estate.hosts[host]?.state['listeners'] as Listeners | undefined)?.[argv[4] ?? '']
-  return found ? exit(0, `program=${found.program}\nunit=${found.unit}\n`) : exit(3)
+  const [, , , scriptName, port = ''] = argv
+  if (scriptName !== 'runbook-os-listener') return undefined
+  const listener = (estate.hosts[host]?.state['listeners'] as Listeners | undefined)?.[port]
+  return listener ? exit(0, `program=${listener.program}\nunit=${listener.unit}\n`) : exit(3)
 }

@@ -4,9 +4,12 @@ import type { Estate, CommandModel } from '../../twin/estate.ts'
 import { simulateEngineStop } from '../docker/estate.ts'
 import { getOsState, type OsState } from './bareHost.ts'
 
-/** Builds the result of a simulated command. */
 export function exit(code: number, stdout = '', stderr = ''): Exit {
   return { code, stdout, stderr }
+}
+
+export function exitWithLines(lines: readonly string[]): Exit {
+  return exit(0, lines.map(line => `${line}\n`).join(''))
 }
 
 /** Simulated clocks start on 2024-01-01. */
@@ -21,24 +24,23 @@ export const osModel: CommandModel = (line, host, estate) => {
   if (scriptName === 'runbook-os-cgroups') return exit(0, 'v1\n')
   if (scriptName === 'runbook-os-packaging') return exit(0, `${os.packaging ?? ''}end\n`)
   if (scriptName === 'runbook-os-firewall') return exit(0, `${os.firewallRules ?? ''}end\n`)
-  if (scriptName === 'runbook-os-file') return simulateStat(estate, host, args[3] ?? '')
+  const scriptArg = args[3] ?? ''
+  if (scriptName === 'runbook-os-file') return simulateStat(estate, host, scriptArg)
   if (scriptName === 'runbook-os-audit') {
     const simulatedHost = estate.hosts[host]
-    if (simulatedHost)
-      (simulatedHost.custody ??= { leases: [], audit: [], kept: {} }).audit.push(args[3] ?? '')
+    if (simulatedHost) (simulatedHost.custody ??= { leases: [], audit: [], kept: {} }).audit.push(scriptArg)
     return exit(0)
   }
   if (scriptName === 'runbook-os-filetext') {
-    const content = estate.hosts[host]?.files[args[3] ?? '']?.content
+    const content = estate.hosts[host]?.files[scriptArg]?.content
     return content === undefined
       ? exit(3, '', 'No such file or directory\n')
       : exit(0, `${Buffer.byteLength(content)}\n${content}`)
   }
   if (scriptName === 'runbook-os-package') {
-    const name = args[3] ?? ''
-    const version = os.packages[name]
+    const version = os.packages[scriptArg]
     return version === undefined
-      ? exit(1, '', `dpkg-query: no packages found matching ${name}\n`)
+      ? exit(1, '', `dpkg-query: no packages found matching ${scriptArg}\n`)
       : exit(0, `ii |${version}\n`)
   }
   if (program === 'date' && args[0] === '+%s')
@@ -46,10 +48,8 @@ export const osModel: CommandModel = (line, host, estate) => {
   if (program === 'df') {
     const total = 209_715_200
     const free = os.freeDiskMb * 1024
-    return exit(
-      0,
-      `Filesystem     1024-blocks      Used Available Capacity Mounted on\n/dev/sda1        ${total} ${total - free} ${free}      40% /\n`,
-    )
+    const header = 'Filesystem     1024-blocks      Used Available Capacity Mounted on'
+    return exitWithLines([header, `/dev/sda1        ${total} ${total - free} ${free}      40% /`])
   }
   const onStop = (unit: string): void => {
     if (unit === 'docker' && os.services[unit]?.active === true) simulateEngineStop(estate, host)
@@ -108,22 +108,30 @@ const UNIT_FOLDERS = [
   '/lib/systemd/system',
 ]
 
-/** Returns the state of a unit that comes from a package or a unit file, or undefined if there is no such unit. */
-function findUnit(estate: Estate, host: string, name: string): OsState['services'][string] | undefined {
-  const known = getOsState(estate, host).services[name]
-  if (known !== undefined && !known.written) return known
-  const file = /\.[a-z]+$/.test(name) ? name : `${name}.service`
-  const files = estate.hosts[host]?.files ?? {}
-  const text = UNIT_FOLDERS.flatMap(folder =>
-    [file, file.replace(/@[^.]*/, '@')].map(fileName => `${folder}/${fileName}`),
-  )
-    .map(path => files[path]?.content)
-    .find(content => content !== undefined)
+function findSystemdUnit(
+  estate: Estate,
+  host: string,
+  name: string,
+): OsState['services'][string] | undefined {
+  const unit = getOsState(estate, host).services[name]
+  if (unit !== undefined && !unit.written) return unit
+  const unitFile = readUnitFile(estate, host, name)
   // systemd still reports a running unit after its file is deleted.
-  if (text === undefined) return known?.active ? known : undefined
-  const { active = false, enabled = false } = known ?? {}
-  return { active, enabled, written: true, ...(!/^\[Install\]/m.test(text) && { fixed: 'static' }) }
+  if (unitFile === undefined) return unit?.active ? unit : undefined
+  const { active = false, enabled = false } = unit ?? {}
+  const hasInstallSection = /^\[Install\]/m.test(unitFile)
+  return { active, enabled, written: true, ...(!hasInstallSection && { fixed: 'static' }) }
 }
+
+function readUnitFile(estate: Estate, host: string, unitName: string): string | undefined {
+  const fileName = /\.[a-z]+$/.test(unitName) ? unitName : `${unitName}.service`
+  const templateName = fileName.replace(/@[^.]*/, '@')
+  const paths = UNIT_FOLDERS.flatMap(folder => [`${folder}/${fileName}`, `${folder}/${templateName}`])
+  return paths.map(path => estate.hosts[host]?.files[path]?.content).find(content => content !== undefined)
+}
+
+const NO_INSTALL_SECTION =
+  'The unit files have no installation config (WantedBy=, RequiredBy=, Also=, Alias=\n'
 
 function simulateSystemctl(
   estate: Estate,
@@ -134,39 +142,30 @@ function simulateSystemctl(
   const os = getOsState(estate, host)
   const names = args
     .slice(1)
-    .filter(word => !word.startsWith('-'))
-    .map(word => word.replace(/\.service$/, ''))
+    .filter(arg => !arg.startsWith('-'))
+    .map(arg => arg.replace(/\.service$/, ''))
   const verb = args[0] ?? ''
   if (verb === 'is-system-running') return exit(0, 'running\n')
   if (verb === 'show') {
-    const unit = findUnit(estate, host, names[0] ?? '')
+    const unit = findSystemdUnit(estate, host, names[0] ?? '')
     if (!unit) return exit(0, 'LoadState=not-found\nActiveState=inactive\nUnitFileState=\n')
-    return exit(
-      0,
-      `LoadState=loaded\nActiveState=${unit.active ? 'active' : 'inactive'}\nUnitFileState=${unit.fixed ?? (unit.enabled ? 'enabled' : 'disabled')}\n`,
-    )
+    const activeState = unit.active ? 'active' : 'inactive'
+    const fileState = unit.fixed ?? (unit.enabled ? 'enabled' : 'disabled')
+    return exit(0, `LoadState=loaded\nActiveState=${activeState}\nUnitFileState=${fileState}\n`)
   }
   for (const name of names) {
-    const unit = findUnit(estate, host, name)
-    // Leave unknown units unsimulated, since a real machine might have them.
+    const unit = findSystemdUnit(estate, host, name)
+    // Report an unknown systemd unit as "not simulated" instead of failing, because a real machine might have that unit.
     if (!unit && !Object.values(os.archive).some(offered => offered.unit === name)) return undefined
     if (!unit) return exit(5, '', `Failed to ${verb} ${name}.service: Unit ${name}.service not found.\n`)
     if (verb === 'is-active') return unit.active ? exit(0, 'active\n') : exit(3, 'inactive\n')
     os.services[name] = unit
-    if (verb === 'enable' && unit.fixed !== undefined)
-      return exit(
-        0,
-        '',
-        'The unit files have no installation config (WantedBy=, RequiredBy=, Also=, Alias=\n',
-      )
+    if (verb === 'enable' && unit.fixed !== undefined) return exit(0, '', NO_INSTALL_SECTION)
     if (['stop', 'restart', 'reload-or-restart'].includes(verb)) onStop(name)
     if (verb === 'enable') unit.enabled = true
     if (verb === 'disable') unit.enabled = false
-    if (
-      ['start', 'restart', 'reload-or-restart'].includes(verb) ||
-      (verb === 'enable' && args.includes('--now'))
-    )
-      unit.active = true
+    if (['start', 'restart', 'reload-or-restart'].includes(verb)) unit.active = true
+    if (verb === 'enable' && args.includes('--now')) unit.active = true
     if (verb === 'stop' || (verb === 'disable' && args.includes('--now'))) unit.active = false
     if (verb === 'reload' && !unit.active)
       return exit(1, '', `${name}.service is not active, cannot reload.\n`)
@@ -183,7 +182,7 @@ function simulatePackageManager(
   if (args.includes('update')) return exit(0, 'Reading package lists...\n')
   const installIndex = args.indexOf('install')
   if (installIndex < 0) return exit(100, '', `E: Invalid operation ${args[0] ?? ''}\n`)
-  const wanted = args.slice(installIndex + 1).map(word => word.split('='))
+  const wanted = args.slice(installIndex + 1).map(arg => arg.split('='))
   const unknown = wanted.find(([name = '']) => !os.archive[name])
   if (unknown) return exit(100, '', `E: Unable to locate package ${unknown[0] ?? ''}\n`)
   for (const [name = '', version] of wanted) {
@@ -197,13 +196,10 @@ function simulatePackageManager(
       os.services[offered.unit] ??= { active: program === 'apt-get', enabled: program === 'apt-get' }
     if (name === 'curl') os.curl = true
   }
-  return exit(
-    0,
-    wanted.map(([name = '']) => `Setting up ${name} (${os.packages[name] ?? ''}) ...\n`).join(''),
-  )
+  return exitWithLines(wanted.map(([name = '']) => `Setting up ${name} (${os.packages[name] ?? ''}) ...`))
 }
 
 function parseModeOption(args: readonly string[]): string {
-  const index = args.findIndex(word => word === '-m' || word === '--mode')
+  const index = args.findIndex(arg => arg === '-m' || arg === '--mode')
   return index < 0 ? '0755' : (args[index + 1] ?? '0755')
 }

@@ -2,7 +2,7 @@ import type { Op } from '../../plan/step.ts'
 import { APT } from './apt.ts'
 import { HAS_APT, RPM_INSTALL } from './rpm.ts'
 
-/** Arguments: the package names on Debian, on Red Hat and on SUSE, each as one list with spaces. */
+/** Installs packages on any distribution. $1, $2 and $3 are the space-separated package names for Debian, Red Hat and SUSE. */
 const INSTALL_SCRIPT = `${APT}
 ${RPM_INSTALL}
 if ${HAS_APT}; then

@@ -7,7 +7,7 @@ import { askEngine } from '../docker/preflight.ts'
 import { askBalancer } from '../loadBalancer/facts.ts'
 import { HAS_APT } from './rpm.ts'
 
-/** zypper itself takes a read-only root with transactional-update for a transactional system. ostree systems have the file. */
+/** Prints the host's package managers, and whether its system is read-only (ostree or SUSE's transactional-update). */
 const PROBE = `if ${HAS_APT}; then echo apt; fi
 for tool in dnf yum zypper; do if command -v $tool >/dev/null; then echo $tool; fi; done
 if [ -e /run/ostree-booted ]; then echo readOnly=rpm-ostree; fi
@@ -62,78 +62,60 @@ export const packagingPages: readonly RulePage[] = [
   },
 ]
 
-const find = createFindingFactory(packagingPages)
+const createFinding = createFindingFactory(packagingPages)
 
 function listBalancerHosts({ loadBalancer }: Topology): readonly HostName[] {
   return loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts
 }
 
-function listPackagedMembers({ registry }: Topology): readonly HostName[] {
+function listPackagedRegistryHosts({ registry }: Topology): readonly HostName[] {
   return registry !== undefined && registry.image === undefined ? registry.hosts : []
 }
 
-/** Asks the hosts on which a product may install packages. */
 export function askPackaging(topology: Topology): readonly FactRef[] {
   const { install, hosts } = topology.docker
-  const all = new Set([
-    ...(install ? hosts : []),
-    ...listPackagedMembers(topology),
+  const engineHosts = install ? hosts : []
+  const installHosts = new Set([
+    ...engineHosts,
+    ...listPackagedRegistryHosts(topology),
     ...listBalancerHosts(topology),
   ])
-  return [...all].map(host => factQuery(packagingFact, host))
+  return [...installHosts].map(host => factQuery(packagingFact, host))
 }
 
 export function findPackagingProblems(topology: Topology, facts: Facts): readonly Finding[] {
   const { docker, loadBalancer } = topology
-  const [members, balancers] = [new Set(listPackagedMembers(topology)), new Set(listBalancerHosts(topology))]
+  const [members, balancers] = [
+    new Set(listPackagedRegistryHosts(topology)),
+    new Set(listBalancerHosts(topology)),
+  ]
   return askPackaging(topology).flatMap(({ host }) => {
     const { managers = [], readOnly } = lookUpAnswer(factQuery(packagingFact, host), facts) ?? {}
     const lacks = (manager: PackageManager): boolean => managers.length > 0 && !managers.includes(manager)
     const install = lookUpAnswer(askEngine(topology, host), facts) === null ? docker.install : undefined
+    const balancer = balancers.has(host) && loadBalancer?.kind !== 'external' ? loadBalancer?.kind : undefined
     const newBalancer =
-      loadBalancer &&
-      loadBalancer.kind !== 'external' &&
-      balancers.has(host) &&
-      lookUpAnswer(askBalancer(loadBalancer.kind, host), facts) === null
-        ? loadBalancer.kind
-        : undefined
-    const found: Finding[] = []
-    if (readOnly && (install ?? newBalancer))
-      found.push(
-        find(
-          'RB1232',
-          ['hosts', host],
-          `${host} has a read-only system, where runbook cannot install ${install ? 'Docker Engine' : newBalancer}`,
-          `install it with ${readOnly}, and reboot ${host}`,
-        ),
+      balancer && lookUpAnswer(askBalancer(balancer, host), facts) === null ? balancer : undefined
+    const findings: Finding[] = []
+    if (readOnly && (install ?? newBalancer)) {
+      const message = `${host} has a read-only system, where runbook cannot install ${install ? 'Docker Engine' : newBalancer}`
+      findings.push(
+        createFinding('RB1232', ['hosts', host], message, `install it with ${readOnly}, and reboot ${host}`),
       )
-    else if (install && lacks(install.manager))
-      found.push(
-        find(
-          'RB1231',
-          ['docker', 'install', 'manager'],
-          `${host} has ${managers.join(' and ')}, but Docker Engine is to be installed with ${install.manager}`,
-          `write 'manager: ${managers[0] ?? ''}', and name the packages as that system does`,
-        ),
-      )
-    if (members.has(host) && lacks('apt'))
-      found.push(
-        find(
-          'RB1233',
-          ['registry'],
-          `${host} has no apt, and only Debian and Ubuntu have the package docker-registry`,
-          "set 'registry.image' to run the registry in a container",
-        ),
-      )
-    if (newBalancer === 'nginx' && managers.includes('zypper'))
-      found.push(
-        find(
-          'RB1233',
-          ['loadBalancer', 'kind'],
-          `${host} is of SUSE's family, where runbook cannot set up NGINX as a balancer`,
-          "write 'kind: haproxy'",
-        ),
-      )
-    return found.map(finding => ({ ...finding, host }))
+    } else if (install && lacks(install.manager)) {
+      const message = `${host} has ${managers.join(' and ')}, but Docker Engine is to be installed with ${install.manager}`
+      const help = `write 'manager: ${managers[0] ?? ''}', and name the packages as that system does`
+      findings.push(createFinding('RB1231', ['docker', 'install', 'manager'], message, help))
+    }
+    if (members.has(host) && lacks('apt')) {
+      const message = `${host} has no apt, and only Debian and Ubuntu have the package docker-registry`
+      const help = "set 'registry.image' to run the registry in a container"
+      findings.push(createFinding('RB1233', ['registry'], message, help))
+    }
+    if (newBalancer === 'nginx' && managers.includes('zypper')) {
+      const message = `${host} is of SUSE's family, where runbook cannot set up NGINX as a balancer`
+      findings.push(createFinding('RB1233', ['loadBalancer', 'kind'], message, "write 'kind: haproxy'"))
+    }
+    return findings.map(finding => ({ ...finding, host }))
   })
 }

@@ -13,35 +13,32 @@ import { askPackaging, findPackagingProblems, packagingPages } from './packaging
 const MAX_CLOCK_SKEW_SECONDS = 1
 const ENGINE_DATA_PATH = '/var'
 
-/** Lists the facts read before planning: each host's machine, its clock in a swarm, and its free disk space if it runs Docker Engine. */
-export function osQuestions(topology: Topology): readonly FactRef[] {
+export function listOsPreflightQueries(topology: Topology): readonly FactRef[] {
   const hosts = usedHosts(topology)
+  const comparesClocks = hosts.length > 1 && getClusterSpec(topology) !== undefined
   const engineHosts = new Set(topology.docker.hosts)
   const perHost = hosts.flatMap(host => [
     askMachine(host),
-    ...(hosts.length > 1 && getClusterSpec(topology) !== undefined ? [factQuery(clockFact, host)] : []),
+    ...(comparesClocks ? [factQuery(clockFact, host)] : []),
     ...(engineHosts.has(host) ? [factQuery(diskFact, host, { path: ENGINE_DATA_PATH })] : []),
   ])
   return [...perHost, ...askCgroups(topology), ...askPackaging(topology), ...askFirewalls(topology)]
 }
 
-/** Returns the free megabytes on the file system with Docker's data, or undefined if unknown. */
 export function freeDataMb(facts: Facts, host: HostName): number | undefined {
   return lookUpAnswer(factQuery(diskFact, host, { path: ENGINE_DATA_PATH }), facts)?.freeMb
 }
 
 export function osFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = usedHosts(topology)
+  const hasSwarm = getClusterSpec(topology) !== undefined
   return applyAcceptances(topology, osFindingPages, [
     ...findMissingCurl(topology, facts),
     ...findNonRootLogins(topology, facts),
     ...cgroupFindings(topology, facts),
     ...findPackagingProblems(topology, facts),
     ...findClosedPorts(topology, facts),
-    // Hostnames and clocks matter only in a swarm.
-    ...(getClusterSpec(topology) === undefined
-      ? []
-      : [...findHostnameProblems(hosts, topology, facts), ...clockSkewFindings(hosts, facts)]),
+    ...(hasSwarm ? [...findHostnameProblems(hosts, topology, facts), ...checkClockSkew(hosts, facts)] : []),
   ])
 }
 
@@ -77,65 +74,61 @@ function findHostnameProblems(
   facts: Facts,
 ): readonly Finding[] {
   const problems: Finding[] = []
-  const owners = new Map<string, HostName>()
+  const hostByHostname = new Map<string, HostName>()
   for (const host of hosts) {
     const hostname = lookUpAnswer(askMachine(host), facts)?.hostname
     if (hostname === undefined) continue
-    const other = owners.get(hostname)
-    if (other !== undefined) {
-      problems.push({
-        code: 'RB0802',
-        severity: 'error',
-        message: `${host} and ${other} have the same hostname, '${hostname}'`,
-        path: ['hosts', host],
-        host,
-        help: 'give each machine a unique hostname with hostnamectl set-hostname, and check that the playbook does not list one machine twice',
-      })
-    }
-    owners.set(hostname, host)
-    if (hostname !== host && topology.docker.hosts.includes(host)) {
-      problems.push({
-        code: 'RB0803',
-        severity: 'error',
-        message: `host '${host}' of the playbook has the hostname '${hostname}', so 'docker node ls' will list it under that name`,
-        path: ['hosts', host],
-        host,
-        help: `rename the host to '${hostname}' in the playbook. If the host has not joined a swarm yet, you can instead run on it: hostnamectl set-hostname ${host}`,
-      })
-    }
+    const report = (code: string, message: string, help: string) =>
+      problems.push({ code, severity: 'error', message, path: ['hosts', host], host, help })
+    const other = hostByHostname.get(hostname)
+    if (other !== undefined)
+      report(
+        'RB0802',
+        `${host} and ${other} have the same hostname, '${hostname}'`,
+        'give each machine a unique hostname with hostnamectl set-hostname, and check that the playbook does not list one machine twice',
+      )
+    hostByHostname.set(hostname, host)
+    if (hostname !== host && topology.docker.hosts.includes(host))
+      report(
+        'RB0803',
+        `host '${host}' of the playbook has the hostname '${hostname}', so 'docker node ls' will list it under that name`,
+        `rename the host to '${hostname}' in the playbook. If the host has not joined a swarm yet, you can instead run on it: hostnamectl set-hostname ${host}`,
+      )
   }
   return problems
 }
 
-/** Range of seconds by which a host's clock is ahead of the controller's. The range is as wide as the query's round trip. */
+/** How far a host's clock is ahead of runbook's own. This is a range, because the query's round trip takes time. */
 interface ClockOffset {
   readonly host: HostName
-  readonly least: number
-  readonly most: number
+  readonly minSeconds: number
+  readonly maxSeconds: number
 }
 
 function readClockOffset(host: HostName, facts: Facts): readonly ClockOffset[] {
   const reading = lookUpAnswer(factQuery(clockFact, host), facts)
   if (!reading) return []
-  // Snapshots from earlier versions lack the query times.
+  // Facts saved by older versions of runbook do not record when the query was sent and answered.
   const { epochSeconds, askedMs = 0, answeredMs = 0 } = reading
-  return [{ host, least: epochSeconds - answeredMs / 1000, most: epochSeconds - askedMs / 1000 }]
+  return [{ host, minSeconds: epochSeconds - answeredMs / 1000, maxSeconds: epochSeconds - askedMs / 1000 }]
 }
 
-/** Returns the hosts whose clock differs from the median by more than `maxSeconds`, allowing for round trips. A negative result means behind. */
+/** Returns the hosts whose clock is too far from the median of all hosts. Negative `seconds` mean that the clock is behind. */
 export function findSkewedClocks(
   hosts: readonly HostName[],
   facts: Facts,
-  maxSeconds: number,
+  toleranceSeconds: number,
 ): readonly { readonly host: HostName; readonly seconds: number }[] {
-  const midpoint = ({ least, most }: ClockOffset): number => (least + most) / 2
+  const midpoint = ({ minSeconds, maxSeconds }: ClockOffset): number => (minSeconds + maxSeconds) / 2
   const offsets = hosts
     .flatMap(host => readClockOffset(host, facts))
     .sort((a, b) => midpoint(a) - midpoint(b))
   const median = offsets[Math.floor(offsets.length / 2)]
   if (!median) return []
+  const gapToMedian = ({ minSeconds, maxSeconds }: ClockOffset): number =>
+    Math.max(minSeconds - median.maxSeconds, median.minSeconds - maxSeconds)
   return offsets
-    .filter(offset => Math.max(offset.least - median.most, median.least - offset.most) > maxSeconds)
+    .filter(offset => gapToMedian(offset) > toleranceSeconds)
     .map(offset => ({ host: offset.host, seconds: Math.round(midpoint(offset) - midpoint(median)) }))
 }
 
@@ -143,7 +136,7 @@ export function formatClockSkew(seconds: number): string {
   return `${Math.abs(seconds)} s ${seconds > 0 ? 'ahead of' : 'behind'} the others`
 }
 
-function clockSkewFindings(hosts: readonly HostName[], facts: Facts): readonly Finding[] {
+function checkClockSkew(hosts: readonly HostName[], facts: Facts): readonly Finding[] {
   return findSkewedClocks(hosts, facts, MAX_CLOCK_SKEW_SECONDS).map(({ host, seconds }) => ({
     code: 'RB0804',
     severity: 'warning',

@@ -1,10 +1,9 @@
-/** Shell test for Debian's family. SUSE has a wrapper of zypper named apt-get (package zypper-aptitude), but no apt-cache. */
+/** Shell test for Debian-based systems. Looks for apt-cache rather than apt-get, because SUSE ships a zypper wrapper named apt-get. */
 export const HAS_APT = 'command -v apt-cache >/dev/null'
 
 /**
- * Shell function `rpm_tool`, which runs zypper, dnf or yum without questions, and sets `$tool` to its name. zypper's exit codes
- * 102 and 103 (reboot or restart needed) and 106 (a repository was skipped) mean success. With -q only code 6 tells that there is no
- * repository [zypper(8)].
+ * Defines the shell function `rpm_tool`, which runs zypper, dnf or yum non-interactively. zypper's exit codes 102, 103
+ * (restart needed) and 106 (repository skipped) count as success. Code 6 means that no repository is defined [zypper(8)].
  */
 export const RPM_TOOL = `for tool in zypper dnf yum ''; do ! command -v "$tool" >/dev/null || break; done
 rpm_tool() {
@@ -24,7 +23,6 @@ rpm_install() {
   rpm_tool install "$@" || { rpm_refresh && rpm_tool install "$@"; }
 }`
 
-/** Folder of the repository definitions, by package manager. */
 export const repositoryFolders = {
   yum: '/etc/yum.repos.d',
   dnf: '/etc/yum.repos.d',

@@ -1,10 +1,9 @@
 import { createHash } from 'node:crypto'
-import type { Check, Command, HostName, Step, StepId, Value } from '../../plan/step.ts'
+import type { Check, Command, HostName, Step, StepId, Op } from '../../plan/step.ts'
 import type { PackageManager } from '../../playbook/topology.ts'
 import { aptScript } from './apt.ts'
 import { RPM_INSTALL } from './rpm.ts'
 
-/** The host, section and dependencies of a step. */
 export interface StepPlacement {
   readonly host: HostName
   readonly section: string
@@ -18,11 +17,15 @@ export const stepDefaults = {
   inDoubt: 'repeat',
 } as const satisfies Partial<Step>
 
+export function execOp(argv: Command['argv'], timeoutSeconds: number, on?: HostName): Op {
+  return { exec: { argv }, ...(on !== undefined && { on }), timeoutSeconds }
+}
+
 export function fileDigestCheck(host: HostName, path: string, sha256: string, mode: string): Check {
   return { fact: 'os.file', host, args: { path }, is: { kind: 'file', mode, sha256 } }
 }
 
-/** Builds a step that writes a file from a string or a pinned local file. Not for secrets, whose digest is unknown when planning. */
+/** Builds a step that writes a file. Not for secrets, because the file's checksum must be known at planning time. */
 export function writeFileStep(
   place: StepPlacement,
   options: {
@@ -35,7 +38,6 @@ export function writeFileStep(
   const { content, mode, path } = options
   const sha256 =
     typeof content === 'string' ? createHash('sha256').update(content).digest('hex') : content.sha256
-  const value: Value = content
   return {
     ...stepDefaults,
     ...place,
@@ -43,13 +45,12 @@ export function writeFileStep(
     kind: 'os.file',
     title: options.title,
     goal: [fileDigestCheck(place.host, path, sha256, mode)],
-    run: [{ write: path, content: value, mode }],
+    run: [{ write: path, content, mode }],
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 3 },
   }
 }
 
-/** Builds a check that a systemd unit is running and enabled at boot. */
 export function serviceRunningCheck(host: HostName, name: string): Check {
   return { fact: 'os.service', host, args: { name }, is: { active: true, enabled: true } }
 }
@@ -79,43 +80,38 @@ export function startServiceStep(
   }
 }
 
-/** Uses two commands, since before systemd 233 (Ubuntu 16.04) `enable --now` does not start an already enabled unit [systemd/systemd#302]. */
-export function enableAndStartOps(unit: string, timeoutSeconds: number): readonly Step['run'][number][] {
+/** Avoids `systemctl enable --now`, which before systemd 233 does not start a unit that is already enabled [systemd/systemd#302]. */
+export function enableAndStartOps(unit: string, startTimeoutSeconds: number): readonly Op[] {
   return [
-    { exec: { argv: ['systemctl', 'enable', unit] }, timeoutSeconds: 120 },
-    { exec: { argv: ['systemctl', 'start', unit] }, timeoutSeconds },
+    execOp(['systemctl', 'enable', unit], 120),
+    execOp(['systemctl', 'start', unit], startTimeoutSeconds),
   ]
 }
 
 /**
- * Returns operations that install packages non-interactively from the configured repositories.
- * @param replaces lets apt remove conflicting packages. Off by default, since apt would otherwise remove the containerd of an existing
- *   Kubernetes to install Docker Engine's
+ * Installs packages non-interactively from the configured repositories.
+ * @param mayRemoveConflicts off by default, because installing Docker could remove the containerd that Kubernetes uses
  */
 export function installPackagesOps(
   manager: PackageManager,
   packages: readonly string[],
-  replaces = false,
-): readonly Step['run'][number][] {
+  mayRemoveConflicts = false,
+): readonly Op[] {
   if (manager !== 'apt') {
     const install =
       manager === 'zypper'
         ? ['sh', '-c', `${RPM_INSTALL}\nrpm_install "$@"`, 'runbook-zypper-install']
         : [manager, '--assumeyes', '--quiet', 'install']
-    return [{ exec: { argv: [...install, ...packages] }, timeoutSeconds: 1200 }]
+    return [execOp([...install, ...packages], 1200)]
   }
   const apt = (...args: readonly string[]): Command => ({
     argv: ['sh', '-c', aptScript, 'runbook-apt', '--quiet', ...args],
     env: { DEBIAN_FRONTEND: 'noninteractive' },
   })
+  const flags = ['--yes', '-o', 'Dpkg::Options::=--force-confold', '--no-install-recommends']
+  if (!mayRemoveConflicts) flags.push('--no-remove')
   return [
     { exec: apt('update'), timeoutSeconds: 600 },
-    {
-      exec: apt(
-        ...['--yes', '-o', 'Dpkg::Options::=--force-confold', '--no-install-recommends'],
-        ...[...(replaces ? [] : ['--no-remove']), 'install', ...packages],
-      ),
-      timeoutSeconds: 1200,
-    },
+    { exec: apt(...flags, 'install', ...packages), timeoutSeconds: 1200 },
   ]
 }

@@ -1,6 +1,9 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 
+export const CURL_CANNOT_CONNECT = 7
+const COMMAND_NOT_FOUND = 127
+
 /** Parses `key=value` lines and ignores other lines. If a key repeats, the last value wins. */
 export function parseKeyValueLines(text: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>()
@@ -11,30 +14,28 @@ export function parseKeyValueLines(text: string): ReadonlyMap<string, string> {
   return fields
 }
 
-/** The default masking function, for output without secrets. */
 export const noMasking = (text: string): string => text
 
-/** Returns a required argument of a fact query as a string. A missing argument is a programming error and throws. */
-export function textArg(args: Json | undefined, name: string): string {
-  const value = isObject(args) ? args[name] : undefined
+/** Returns a required argument of a host query as a string. A missing argument is a bug in runbook, so this throws. */
+export function textArg(queryArgs: Json | undefined, name: string): string {
+  const value = isObject(queryArgs) ? queryArgs[name] : undefined
   if (typeof value === 'string' || typeof value === 'number') return String(value)
   throw new Error(`a question needs the argument '${name}'`)
 }
 
-/** Returns the secret reference in a fact query's `password` argument. Throws for a literal password, which must never appear in a query. */
-export function secretArg(args: Json | undefined): { readonly secret: string } {
-  const secret = getProperty(getProperty(args, 'password'), 'secret')
+/** Returns the reference to the secret in a query's `password` argument. Throws for a plain-text password, which would leak into plans. */
+export function secretArg(queryArgs: Json | undefined): { readonly secret: string } {
+  const secret = getProperty(getProperty(queryArgs, 'password'), 'secret')
   if (typeof secret !== 'string') throw new Error("a question needs the argument 'password' as {secret}")
   return { secret }
 }
 
-/** Parses curl's response from a `/ca` endpoint. Returns null if the connection failed, and undefined if the response is no PEM certificate. */
+/** Parses the CA certificate downloaded from UCP or DTR. Returns null if nothing listens, and undefined for any other failure. */
 export function parseCaResponse(exit: Exit): { readonly pem: string } | null | undefined {
-  if (exit.code === 7) return null
+  if (exit.code === CURL_CANNOT_CONNECT) return null
   const pem = exit.stdout.trim()
-  return exit.code === 0 && /^-----BEGIN CERTIFICATE-----[\s\S]+-----END CERTIFICATE-----$/.test(pem)
-    ? { pem: `${pem}\n` }
-    : undefined
+  const isCertificate = /^-----BEGIN CERTIFICATE-----[\s\S]+-----END CERTIFICATE-----$/.test(pem)
+  return exit.code === 0 && isCertificate ? { pem: `${pem}\n` } : undefined
 }
 
 /** An API's answer, or only the HTTP status code if the request was refused. */
@@ -66,19 +67,15 @@ export function parseJson(text: string): Json | undefined {
   }
 }
 
-/** True if the command failed because the program is not installed. */
 export function isProgramMissing(exit: Exit, program: string): boolean {
-  if (exit.code === 127) return true
-  return (
-    exit.code !== 0 && new RegExp(`(^|[\\s:'"/])${program}['"]?: (command )?not found`, 'm').test(exit.stderr)
-  )
+  const notFoundMessage = new RegExp(`(^|[\\s:'"/])${program}['"]?: (command )?not found`, 'm')
+  return exit.code === COMMAND_NOT_FOUND || (exit.code !== 0 && notFoundMessage.test(exit.stderr))
 }
 
 /** True if a docker command failed because the host is not a swarm manager or has no Docker. */
 export function isNotSwarmManager(exit: Exit): boolean {
-  return (
-    isProgramMissing(exit, 'docker') || /This node is not (a swarm manager|part of a swarm)/.test(exit.stderr)
-  )
+  if (isProgramMissing(exit, 'docker')) return true
+  return /This node is not (a swarm manager|part of a swarm)/.test(exit.stderr)
 }
 
 export function formatJsonValue(value: Json | undefined): string {

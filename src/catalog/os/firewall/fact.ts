@@ -1,12 +1,12 @@
 import type { Fact } from '../../../plan/fact.ts'
 import { parseIpv4 } from '../../cidr.ts'
-import { readIptables } from './iptables.ts'
-import { readNftTable } from './nftables.ts'
+import { parseIptablesDropTest } from './iptables.ts'
+import { parseNftTable } from './nftables.ts'
 import type { Packet } from './rules.ts'
 
 /**
- * Prints the host's addresses, its default route, the filter table of iptables, and the tables of nftables, without those that
- * iptables uses for NAT, which can be very large. Argument: `iptables` or `ip6tables`.
+ * Prints the host's IP addresses, default route and firewall rules. Skips the NAT tables, which can be very large.
+ * Argument: `iptables` or `ip6tables`.
  */
 const PROBE = `PATH=$PATH:/usr/sbin:/sbin
 ip -o address 2>/dev/null; ip route show default 2>/dev/null
@@ -21,7 +21,7 @@ echo end`
 
 export type FirewallArgs = {
   readonly address: string
-  /** Ports as `443/tcp`, or `vrrp`, by the address that they must be open for. `any` stands for clients. */
+  /** The ports that must be open, such as `443/tcp` or `vrrp`, keyed by source address. The key `any` stands for all clients. */
   readonly from: { readonly [source: string]: readonly string[] }
 }
 
@@ -37,46 +37,35 @@ export const firewallFact: Fact<{ readonly closed: readonly ClosedPort[] }> = {
     "The ports of args {from} that the host's nftables or iptables rules certainly close: {closed: [{port, from, by}]}. Sends no packet. Used only for findings.",
   scope: 'host',
   volatile: true,
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      PROBE,
-      'runbook-os-firewall',
-      (args as FirewallArgs).address.includes(':') ? 'ip6tables' : 'iptables',
-    ],
-  }),
+  probe(args) {
+    const program = (args as FirewallArgs).address.includes(':') ? 'ip6tables' : 'iptables'
+    return { argv: ['sh', '-c', PROBE, 'runbook-os-firewall', program] }
+  },
   parse({ code, stdout }, args) {
     if (code !== 0 || !/(^|\n)end\n$/.test(stdout)) return undefined
     try {
-      return { closed: testPorts(stdout, args as FirewallArgs) }
+      return { closed: findDroppedPorts(stdout, args as FirewallArgs) }
     } catch {
-      // A table was cut short, or has a shape that nft does not print.
+      // nft's JSON output was truncated or malformed, so the state of the firewall is unknown.
       return undefined
     }
   },
 }
 
-function testPorts(output: string, { address, from }: FirewallArgs): readonly ClosedPort[] {
+function findDroppedPorts(output: string, { address, from }: FirewallArgs): readonly ClosedPort[] {
   const lines = output.split('\n')
-  const filters = [
-    { by: nameIptablesOwner(output), drops: readIptables(output) },
-    ...lines
-      .filter(line => line.startsWith('{'))
-      .map(readNftTable)
-      .map(({ name, drops }) => ({
-        by: name === 'firewalld' ? ('firewalld' as const) : ('nftables' as const),
-        drops,
-      })),
-  ]
-  // Behind NAT, or with a DNS name, the playbook's address is on no interface.
-  const own = lines
-    .map(line => line.split(/[\s/@]+/))
-    .find(words => words[3] === address && words[2]?.startsWith('inet'))
+  const filters = [{ by: detectIptablesFrontend(output), drops: parseIptablesDropTest(output) }]
+  for (const { name, drops } of lines.filter(line => line.startsWith('{')).map(parseNftTable))
+    filters.push({ by: name === 'firewalld' ? 'firewalld' : 'nftables', drops })
+  // Find the network interface that has the playbook's address. There is none if the address is behind NAT or is a DNS name.
+  const [, ownInterface] =
+    lines
+      .map(line => line.split(/[\s/@]+/))
+      .find(([, , family, ip]) => ip === address && family?.startsWith('inet')) ?? []
   const target = {
     isIpv6: address.includes(':'),
-    destination: own && address,
-    interface: own?.[1] ?? /^default .*\bdev (\S+)/m.exec(output)?.[1],
+    destination: ownInterface === undefined ? undefined : address,
+    interface: ownInterface ?? /^default .*\bdev (\S+)/m.exec(output)?.[1],
   }
   return Object.entries(from).flatMap(([source, ports]) =>
     ports.flatMap(port => {
@@ -93,7 +82,7 @@ function testPorts(output: string, { address, from }: FirewallArgs): readonly Cl
   )
 }
 
-function nameIptablesOwner(saved: string): ClosedPort['by'] {
-  if (/^-A INPUT -j INPUT_ZONES$/m.test(saved)) return 'firewalld'
-  return /^-A INPUT -j ufw6?-/m.test(saved) ? 'ufw' : 'iptables'
+function detectIptablesFrontend(iptablesSave: string): ClosedPort['by'] {
+  if (/^-A INPUT -j INPUT_ZONES$/m.test(iptablesSave)) return 'firewalld'
+  return /^-A INPUT -j ufw6?-/m.test(iptablesSave) ? 'ufw' : 'iptables'
 }

@@ -1,10 +1,11 @@
-import { factQuery, lookUpAnswer, type Facts, type Question } from '../../../plan/fact.ts'
+import { factQuery, lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { listStepEntries } from '../../../steps/entries.ts'
 import { type ClosedPort, firewallFact } from './fact.ts'
 import { listNeededPorts } from './neededPorts.ts'
+import { getOrCompute } from '../../../plan/cached.ts'
 
 export const closedPortPage: RulePage = {
   code: 'RB1230',
@@ -19,16 +20,13 @@ export const closedPortPage: RulePage = {
   ],
 }
 
-/** Returns one question for each host that needs open ports. */
-export function askFirewalls(
-  topology: Topology,
-): readonly Question<{ readonly closed: readonly ClosedPort[] }>[] {
+export function askFirewalls(topology: Topology) {
   const addressOf = (host: HostName): string => topology.hosts[host]?.address ?? host
   const portsByHost = new Map<HostName, Record<string, readonly string[]>>()
   for (const { host, from, ports } of listNeededPorts(topology)) {
     const source = from === undefined ? 'any' : addressOf(from)
-    const known = portsByHost.get(host) ?? {}
-    portsByHost.set(host, { ...known, [source]: [...new Set([...(known[source] ?? []), ...ports])] })
+    const portsBySource = getOrCompute(portsByHost, host, () => ({}))
+    portsBySource[source] = [...new Set([...(portsBySource[source] ?? []), ...ports])]
   }
   return [...portsByHost].map(([host, from]) =>
     factQuery(firewallFact, host, { address: addressOf(host), from }),
@@ -38,22 +36,17 @@ export function askFirewalls(
 /** Reports closed ports that no `firewall` step of the playbook opens. Hosts with the same ports share a finding. */
 export function findClosedPorts(topology: Topology, facts: Facts): readonly Finding[] {
   const groups = new Map<string, { by: ClosedPort['by']; ports: readonly string[]; hosts: HostName[] }>()
-  for (const question of askFirewalls(topology)) {
-    const { host } = question
-    const closed = (lookUpAnswer(question, facts)?.closed ?? []).filter(
-      ({ port }) => !isOpenedByStep(topology, host, port),
+  for (const query of askFirewalls(topology)) {
+    const { host } = query
+    const closed = (lookUpAnswer(query, facts)?.closed ?? []).filter(
+      ({ port }) => !isPortOpenedByPlaybook(topology, host, port),
     )
-    for (const part of [
-      closed.filter(({ port }) => port !== 'vrrp'),
-      closed.filter(({ port }) => port === 'vrrp'),
-    ]) {
+    const closedPorts = closed.filter(({ port }) => port !== 'vrrp')
+    for (const part of [closedPorts, closed.filter(({ port }) => port === 'vrrp')]) {
       const by = part[0]?.by
       if (by === undefined) continue
-      const ports = joinRanges(part.map(({ port }) => port))
-      const key = `${by} ${ports.join()}`
-      const group = groups.get(key) ?? { by, ports, hosts: [] }
-      groups.set(key, group)
-      group.hosts.push(host)
+      const ports = mergePortRanges(part.map(({ port }) => port))
+      getOrCompute(groups, `${by} ${ports.join()}`, () => ({ by, ports, hosts: [] })).hosts.push(host)
     }
   }
   return [...groups.values()].map(({ by, ports, hosts }) => {
@@ -89,23 +82,24 @@ function findFirstProduct({ docker, registry }: Topology): string {
   return docker.hosts.length > 0 ? 'docker' : registry ? 'registry' : 'loadBalancer'
 }
 
-function isOpenedByStep({ steps = [] }: Topology, host: HostName, port: string): boolean {
+function isPortOpenedByPlaybook({ steps = [] }: Topology, host: HostName, port: string): boolean {
   const [number, protocol] = port.split('/')
-  const covers = (range: string | number): boolean => {
-    const [, first, last = first, kind = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(\w+))?$/.exec(String(range)) ?? []
-    return kind === protocol && Number(first) <= Number(number) && Number(number) <= Number(last)
+  const includesPort = (range: string | number): boolean => {
+    const [, first, last = first, rangeProtocol = 'tcp'] =
+      /^(\d+)(?:-(\d+))?(?:\/(\w+))?$/.exec(String(range)) ?? []
+    return rangeProtocol === protocol && Number(first) <= Number(number) && Number(number) <= Number(last)
   }
   return listStepEntries(steps).some(
-    ({ spec: { hosts, actions } }) =>
-      hosts.includes(host) &&
-      actions.some(
-        action => action.kind === 'firewall' && action.state === 'open' && action.ports.some(covers),
+    ({ spec }) =>
+      spec.hosts.includes(host) &&
+      spec.actions.some(
+        action => action.kind === 'firewall' && action.state === 'open' && action.ports.some(includesPort),
       ),
   )
 }
 
-/** Sorts ports and joins neighbours, as in `12379-12388/tcp`. */
-function joinRanges(ports: readonly string[]): readonly string[] {
+/** Merges consecutive ports into ranges, such as `12379-12388/tcp`. */
+function mergePortRanges(ports: readonly string[]): readonly string[] {
   if (ports.includes('vrrp')) return ['vrrp']
   return ['tcp', 'udp'].flatMap(protocol => {
     const numbers = new Set(ports.filter(port => port.endsWith(protocol)).map(port => parseInt(port, 10)))

@@ -11,14 +11,17 @@ import {
   type Rule,
 } from './rules.ts'
 
-/** Returns a test for the INPUT chain in the output of `iptables-save` for the table `filter`. */
-export function readIptables(text: string): (packet: Packet) => boolean {
-  const chains = new Map<string, string[]>()
-  for (const [, name = ''] of text.matchAll(/^:(\S+)/gm)) chains.set(name, [])
-  for (const [, name = '', rule = ''] of text.matchAll(/^-A (\S+)(.*)$/gm)) chains.get(name)?.push(rule)
-  const policy = /^:INPUT DROP/m.test(text) ? 'drop' : 'accept'
-  return packet =>
-    isAlwaysDropped(name => chains.get(name)?.flatMap(rule => testRule(rule, packet)), 'INPUT', policy)
+/** Parses the output of `iptables-save` into a function that tells whether the INPUT chain always drops a packet. */
+export function parseIptablesDropTest(iptablesSave: string): (packet: Packet) => boolean {
+  const rulesByChain = new Map<string, string[]>()
+  for (const [, chain = ''] of iptablesSave.matchAll(/^:(\S+)/gm)) rulesByChain.set(chain, [])
+  for (const [, chain = '', rule = ''] of iptablesSave.matchAll(/^-A (\S+)(.*)$/gm))
+    rulesByChain.get(chain)?.push(rule)
+  const policy = /^:INPUT DROP/m.test(iptablesSave) ? 'drop' : 'accept'
+  return packet => {
+    const readChain = (chain: string) => rulesByChain.get(chain)?.flatMap(rule => evaluateRule(rule, packet))
+    return isAlwaysDropped(readChain, 'INPUT', policy)
+  }
 }
 
 /** Targets after which the packet goes on to the next rule [iptables-extensions(8)]. */
@@ -30,25 +33,25 @@ const TARGETS: ReadonlyMap<string, Action> = new Map([
   ['RETURN', 'return'],
 ])
 
-function testRule(rule: string, packet: Packet): readonly Rule[] {
-  // Quoted texts are comments and log prefixes, which may look like options.
-  const [, tests = '', how, target] =
-    /^(.*) -([jg]) (\S+)/.exec(rule.replaceAll(/"(\\.|[^"\\])*"/g, 'text')) ?? []
+const OPTION_WITH_VALUE = / (! )?(--?[a-z][\w-]*)((?: [^-! ]\S*)*)/g
+
+function evaluateRule(iptablesRule: string, packet: Packet): readonly Rule[] {
+  // Blank out quoted text first, because an iptables comment or log prefix may look like an option.
+  const withoutQuotes = iptablesRule.replaceAll(/"(\\.|[^"\\])*"/g, 'text')
+  const [, conditions = '', jumpFlag, target] = /^(.*) (-[jg]) (\S+)/.exec(withoutQuotes) ?? []
   if (target === undefined || CONTINUING_TARGETS.test(target)) return []
-  const options = [...tests.matchAll(/ (! )?(--?[a-z][\w-]*)((?: [^-! ]\S*)*)/g)]
-  const matches = options.map(([, not, option = '', value = '']) =>
-    negateIf(not !== undefined, testOption(option, value.trim(), packet)),
+  const matches = [...conditions.matchAll(OPTION_WITH_VALUE)].map(([, negation, option = '', value = '']) =>
+    negateIf(negation !== undefined, testOption(option, value.trim(), packet)),
   )
-  return [
-    { matches: allMatch(matches), action: TARGETS.get(target) ?? { chain: target, isGoto: how === 'g' } },
-  ]
+  const action = TARGETS.get(target) ?? { chain: target, isGoto: jumpFlag === '-g' }
+  return [{ matches: allMatch(matches), action }]
 }
 
 function testOption(option: string, value: string, packet: Packet): Match {
   const values = value.split(',')
   switch (option) {
     case '-m':
-      // These modules test nothing without an option. Others, such as `socket`, do.
+      // Loading one of these iptables modules does not by itself restrict the rule. Other modules, such as `socket`, may.
       return /^(tcp|udp|multiport|comment|state|conntrack|addrtype)$/.test(value) ? true : undefined
     case '--comment':
       return true

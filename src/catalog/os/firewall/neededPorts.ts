@@ -4,7 +4,7 @@ import { listPools } from '../../loadBalancer/pools.ts'
 import { listUcpPorts } from '../../ports.ts'
 import { getClusterSpec } from '../../swarm/clusterSpec.ts'
 
-/** Ports as `443/tcp`, or `vrrp`, that must be open on a host. */
+/** Ports that a host's firewall must leave open, written like `443/tcp`, or `vrrp` for keepalived. */
 export interface NeededPorts {
   readonly host: HostName
   /** A host that connects to the ports, or undefined if outside clients do. */
@@ -12,11 +12,13 @@ export interface NeededPorts {
   readonly ports: readonly string[]
 }
 
-/** Source: https://docs.docker.com/engine/swarm/swarm-tutorial/#open-protocols-and-ports-between-the-hosts */
+/** Ports that swarm nodes use among each other [docs.docker.com/engine/swarm/swarm-tutorial]. */
 const SWARM_NODE_PORTS = ['7946/tcp', '7946/udp', '4789/udp']
 
 /** UCP's ports that only the node itself connects to. */
 const UCP_LOCAL_PORTS = [6444, 9099, 10248, 12378]
+
+const SWARM_MANAGER_PORT = 2377
 
 const tcp = (port: number): string => `${port}/tcp`
 
@@ -28,19 +30,19 @@ function listClusterPorts(topology: Topology): readonly NeededPorts[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const nodes = [...managers, ...workers]
   return nodes.flatMap((host, i) => {
-    const from = nodes[i === 0 ? 1 : 0]
+    const peer = nodes[i === 0 ? 1 : 0]
     const role = i < managers.length ? 'manager' : 'worker'
     const ucpPorts = topology.ucp ? Object.keys(listUcpPorts(topology.ucp.version, role)).map(Number) : []
     const ports = [
-      ...(role === 'manager' ? [tcp(2377)] : []),
+      ...(role === 'manager' ? [tcp(SWARM_MANAGER_PORT)] : []),
       ...SWARM_NODE_PORTS,
       ...ucpPorts.filter(port => !UCP_LOCAL_PORTS.includes(port)).map(tcp),
     ]
-    return from === undefined ? [] : [{ host, from, ports }]
+    return peer === undefined ? [] : [{ host, from: peer, ports }]
   })
 }
 
-/** Lists the ports at which UCP, DTR and the open registry serve their balancer, or their clients. */
+/** Lists the ports on which UCP, DTR and the open registry receive requests from the load balancer or from clients. */
 function listServerPorts({ ucp, dtr, registry, loadBalancer }: Topology): readonly NeededPorts[] {
   const balancers = loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts
   const servers = [
@@ -61,7 +63,8 @@ function listBalancerPorts(topology: Topology): readonly NeededPorts[] {
   const ports = listPools(topology).map(({ port }) => tcp(port))
   return loadBalancer.hosts.flatMap(host => {
     const peer = loadBalancer.hosts.find(other => other !== host)
-    const sharing = loadBalancer.address && peer !== undefined ? [{ host, from: peer, ports: ['vrrp'] }] : []
-    return [{ host, from: undefined, ports }, ...sharing]
+    const vrrpFromPeer =
+      loadBalancer.address && peer !== undefined ? [{ host, from: peer, ports: ['vrrp'] }] : []
+    return [{ host, from: undefined, ports }, ...vrrpFromPeer]
   })
 }

@@ -11,7 +11,7 @@ import {
   type Rule,
 } from './rules.ts'
 
-/** The parts of libnftables-json(5) that are read here. Each object has one of its members. */
+/** The subset of nftables' JSON format that runbook understands [libnftables-json(5)]. */
 type Value = string | number | readonly Value[] | Expression
 interface Expression {
   readonly meta?: { readonly key: string }
@@ -47,52 +47,52 @@ export interface Table {
   readonly drops: (packet: Packet) => boolean
 }
 
-/** Reads the output of `nft -j list table`. @throws SyntaxError */
-export function readNftTable(json: string): Table {
+/** Parses the output of `nft -j list table`. Throws a SyntaxError for invalid JSON. */
+export function parseNftTable(json: string): Table {
   const entries = (JSON.parse(json) as { readonly nftables: readonly Entry[] }).nftables
   const { family = '', name = '', flags = [] } = entries.find(entry => entry.table)?.table ?? {}
-  const chains = new Map(
-    entries.flatMap(({ chain }) => (chain ? [[chain.name, [] as (readonly Statement[])[]]] : [])),
-  )
-  for (const { rule } of entries) if (rule) chains.get(rule.chain)?.push(rule.expr)
+  const rulesByChain = new Map<string, (readonly Statement[])[]>()
+  for (const { chain } of entries) if (chain) rulesByChain.set(chain.name, [])
+  for (const { rule } of entries) if (rule) rulesByChain.get(rule.chain)?.push(rule.expr)
   const sets = new Map(entries.flatMap(({ set }) => (set ? [[`@${set.name}`, set.elem ?? []]] : [])))
-  const inputs = entries.flatMap(({ chain }) => (chain?.hook === 'input' ? [chain] : []))
+  const inputChains = entries.flatMap(({ chain }) => (chain?.hook === 'input' ? [chain] : []))
   const drops = (packet: Packet): boolean => {
     if (flags.includes('dormant') || !['inet', packet.isIpv6 ? 'ip6' : 'ip'].includes(family)) return false
-    const readChain = (chain: string) => chains.get(chain)?.flatMap(rule => testRule(rule, { packet, sets }))
+    const readChain = (chain: string) =>
+      rulesByChain.get(chain)?.flatMap(rule => evaluateRule(rule, { packet, sets }))
     // A packet has to pass every base chain: one chain's accept does not overrule another's drop.
-    return inputs.some(chain => isAlwaysDropped(readChain, chain.name, chain.policy ?? 'accept'))
+    return inputChains.some(chain => isAlwaysDropped(readChain, chain.name, chain.policy ?? 'accept'))
   }
   return { name, drops }
 }
 
-interface Context {
+interface MatchContext {
   readonly packet: Packet
   readonly sets: ReadonlyMap<string, readonly Value[]>
 }
 
-function testRule(statements: readonly Statement[], context: Context): readonly Rule[] {
+function evaluateRule(statements: readonly Statement[], context: MatchContext): readonly Rule[] {
   const tests: Match[] = []
   const rules: Rule[] = []
   for (const statement of statements) {
     const { match, vmap } = statement
-    const action = readAction(statement)
+    const action = readVerdict(statement)
     if (action !== undefined) return [...rules, { matches: allMatch(tests), action }]
-    if (match) tests.push(testMatch(match, context))
+    if (match) tests.push(evaluateMatch(match, context))
     else if (typeof vmap?.data === 'object')
       for (const [right, verdict] of vmap.data.set) {
-        const matches = allMatch([...tests, testMatch({ op: '==', left: vmap.key, right }, context)])
-        if (!('continue' in verdict)) rules.push({ matches, action: readAction(verdict) ?? 'unknown' })
+        const matches = allMatch([...tests, evaluateMatch({ op: '==', left: vmap.key, right }, context)])
+        if (!('continue' in verdict)) rules.push({ matches, action: readVerdict(verdict) ?? 'unknown' })
       }
     else if ('limit' in statement || 'quota' in statement || 'meter' in statement) tests.push(undefined)
-    // Any other statement, such as an extension of iptables, may be a test or a verdict.
+    // An unknown nftables statement could match or accept the packet, so treat the result as unknown.
     else if (!('counter' in statement || 'log' in statement || 'mangle' in statement))
       return [...rules, { matches: allMatch([...tests, undefined]), action: 'unknown' }]
   }
   return rules
 }
 
-function readAction(statement: Statement): Action | undefined {
+function readVerdict(statement: Statement): Action | undefined {
   if ('accept' in statement) return 'accept'
   if ('drop' in statement || 'reject' in statement) return 'drop'
   if ('return' in statement) return 'return'
@@ -100,25 +100,23 @@ function readAction(statement: Statement): Action | undefined {
   return target && { chain: target.target, isGoto: statement.goto !== undefined }
 }
 
-function testMatch({ op, left, right }: NonNullable<Statement['match']>, context: Context): Match {
+function evaluateMatch({ op, left, right }: NonNullable<Statement['match']>, context: MatchContext): Match {
   const { packet } = context
   const { protocol, field } = left.payload ?? {}
-  // A test of a header also tests that the packet has this header, whatever the operator.
-  const headers = [packet.protocol, packet.isIpv6 ? 'ip6' : 'ip', 'th', 'ether', undefined]
-  if (!headers.includes(protocol)) return false
+  // A match on a header field, such as `tcp dport`, only applies to packets of that protocol, even if the match is negated.
+  const packetHeaders = [packet.protocol, packet.isIpv6 ? 'ip6' : 'ip', 'th', 'ether', undefined]
+  if (!packetHeaders.includes(protocol)) return false
   if (!['==', '!=', 'in'].includes(op)) return undefined
-  const key = left.ct ? `ct ${left.ct.key}` : (left.meta?.key ?? field)
-  const elements = listElements(right, context)
-  return negateIf(
-    op === '!=',
-    elements && anyMatches(elements.map(element => testElement(key, element, packet))),
-  )
+  const testedField = left.ct ? `ct ${left.ct.key}` : (left.meta?.key ?? field)
+  const elements = expandSetElements(right, context)
+  const isInSet = elements && anyMatches(elements.map(element => testElement(testedField, element, packet)))
+  return negateIf(op === '!=', isInSet)
 }
 
-function listElements(value: Value, { sets }: Context): readonly Value[] | undefined {
-  if (typeof value === 'string' && value.startsWith('@')) return sets.get(value)
-  if (Array.isArray(value)) return value as readonly Value[]
-  return (typeof value === 'object' && (value as Expression).set) || [value]
+function expandSetElements(operand: Value, { sets: namedSets }: MatchContext): readonly Value[] | undefined {
+  if (typeof operand === 'string' && operand.startsWith('@')) return namedSets.get(operand)
+  if (Array.isArray(operand)) return operand as readonly Value[]
+  return (typeof operand === 'object' && (operand as Expression).set) || [operand]
 }
 
 const PROTOCOL_NUMBERS = { tcp: 6, udp: 17, vrrp: 112 }
@@ -136,7 +134,7 @@ function testElement(key: string | undefined, element: Value, packet: Packet): M
     case 'l4proto':
     case 'protocol':
     case 'nexthdr':
-      // `meta protocol` names the network protocol, `ip protocol` the transport protocol.
+      // In nftables, `protocol` can mean the network protocol (ip) or the transport protocol (tcp), so accept either.
       return [packet.protocol, PROTOCOL_NUMBERS[packet.protocol], packet.isIpv6 ? 'ip6' : 'ip'].some(
         name => name === element,
       )

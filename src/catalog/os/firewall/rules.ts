@@ -1,6 +1,6 @@
 import { parseCidr, parseIpv4, rangeContains } from '../../cidr.ts'
 
-/** The first packet of a connection to a host. A missing member may have any value. */
+/** The first packet of an incoming connection, to be tested against firewall rules. An undefined field may have any value. */
 export interface Packet {
   readonly protocol: 'tcp' | 'udp' | 'vrrp'
   readonly port: number | undefined
@@ -10,10 +10,10 @@ export interface Packet {
   readonly interface: string | undefined
 }
 
-/** The result of a test on a packet, or undefined if it depends on something unknown, such as a rate limit. */
+/** Whether a firewall rule matches a packet. Undefined if that cannot be predicted, as with a rate limit. */
 export type Match = boolean | undefined
 
-/** `unknown` stands for an action that may accept the packet, such as a queue to a program. */
+/** What a firewall rule does with a matching packet. 'unknown' covers actions that might accept it, such as NFQUEUE. */
 export type Action =
   | 'accept'
   | 'drop'
@@ -21,13 +21,12 @@ export type Action =
   | 'unknown'
   | { readonly chain: string; readonly isGoto: boolean }
 
-/** A rule, already tested against one packet. */
+/** A firewall rule after it was evaluated for one packet: whether it matches, and what it would do. */
 export interface Rule {
   readonly matches: Match
   readonly action: Action
 }
 
-/** Returns the rules of a chain, or undefined if there is no such chain. */
 export type ChainReader = (name: string) => readonly Rule[] | undefined
 
 export function allMatch(matches: readonly Match[]): Match {
@@ -44,7 +43,8 @@ export function negateIf(isNegated: boolean, match: Match): Match {
 
 /** Tests an address against `a.b.c.d` or `a.b.c.d/n`. IPv6 addresses are not compared. */
 export function matchNetwork(address: string | undefined, network: string): Match {
-  const [ip, range] = [parseIpv4(address ?? ''), parseCidr(network.includes('/') ? network : `${network}/32`)]
+  const ip = parseIpv4(address ?? '')
+  const range = parseCidr(network.includes('/') ? network : `${network}/32`)
   if (range?.bits === 0) return true
   return ip === undefined || range === undefined ? undefined : rangeContains(range, ip)
 }
@@ -57,16 +57,16 @@ export function matchInterface({ interface: name }: Packet, pattern: string): Ma
 
 type Outcome = 'accept' | 'drop' | 'return'
 
-/** True if the packet is dropped on every way through the chain. Rules that may or may not match are followed both ways. */
+/** True if the firewall certainly drops the packet. Where a rule may or may not match, both outcomes are followed. */
 export function isAlwaysDropped(readChain: ChainReader, start: string, policy: 'accept' | 'drop'): boolean {
-  const known = new Map<string, readonly Outcome[]>()
+  const outcomesByChain = new Map<string, readonly Outcome[]>()
   const followChain = (name: string): readonly Outcome[] => {
-    const cached = known.get(name)
+    const cached = outcomesByChain.get(name)
     if (cached !== undefined) return cached
-    // The kernel refuses loops between chains. Should a host print one, it ends here.
-    known.set(name, ['accept'])
+    // Guard against endless recursion if chains jump to each other, although the kernel normally rejects such loops.
+    outcomesByChain.set(name, ['accept'])
     const outcomes = followRules(readChain(name) ?? [{ matches: true, action: 'unknown' }])
-    known.set(name, outcomes)
+    outcomesByChain.set(name, outcomes)
     return outcomes
   }
   const followRules = (rules: readonly Rule[]): readonly Outcome[] => {
