@@ -1,11 +1,11 @@
 import type { Op, Value } from '../../plan/step.ts'
 
-/** Matches a fatal installer log line (key-value, terminal or JSON format), whatever the exit code. */
+/** Matches a fatal error in the log of the UCP or DTR installer, in key-value, terminal or JSON format. */
 export const FATAL_LINE = String.raw`level=fatal|FATA(\x1b\[0m)?\[|"level":\s*"fatal"`
 
 /**
- * Sends a POST to the local Docker socket. The body goes on stdin, which keeps secrets out of process arguments. Errors
- * arrive as {"message": …} with any HTTP status, so `failsOn` matches the output.
+ * Sends a POST to the Docker Engine API, with the body on stdin to keep secrets out of process arguments.
+ * The request counts as failed if the response contains an error message, whatever the HTTP status.
  */
 export function postToEngineApi(
   path: string,

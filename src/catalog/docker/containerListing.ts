@@ -2,17 +2,12 @@ import type { Json } from '../../plan/step.ts'
 import { getProperty, stringOrEmpty } from '../os/text.ts'
 import { filterParameter, itemsOf, numberAt, textAt } from './engineApi.ts'
 
-/**
- * Engine API paths and formatters that reproduce the output of `docker ps --no-trunc` without starting the docker
- * client [docker/cli: formatter/container.go].
- */
-
-/** Returns the path for `docker ps --all --filter name=NAME`. */
+/** Returns the Engine API path that is equivalent to `docker ps --all --filter name=NAME`. */
 export function containersPath(name: string): string {
   return `/containers/json?all=1&${filterParameter({ name: [name] })}`
 }
 
-/** Returns the path for `docker volume ls --filter name=NAME`. */
+/** Returns the Engine API path that is equivalent to `docker volume ls --filter name=NAME`. */
 export function volumesPath(name: string): string {
   return `/volumes?${filterParameter({ name: [name] })}`
 }
@@ -37,25 +32,25 @@ export function formatCreatedAt(container: Json): string {
   return `${created.slice(0, 10)} ${created.slice(11, 19)} +0000 UTC`
 }
 
-/**
- * Formats published ports in the order of `docker ps`.
- * Unlike `docker ps`, writes no ranges and omits unpublished ports.
- */
+/** Formats a container's published ports in the order of `docker ps`, without merging ranges [docker/cli: formatter/container.go]. */
 export function formatPorts(container: Json): string {
   return itemsOf(getProperty(container, 'Ports') ?? null)
     .filter(port => textAt(port, 'IP', '') !== '')
     .map(port => ({
       address: textAt(port, 'IP'),
-      outer: numberAt(port, 'PublicPort'),
-      inner: numberAt(port, 'PrivatePort'),
+      hostPort: numberAt(port, 'PublicPort'),
+      containerPort: numberAt(port, 'PrivatePort'),
       protocol: textAt(port, 'Type'),
     }))
     .sort(
       (a, b) =>
-        Number(a.outer !== a.inner) - Number(b.outer !== b.inner) ||
+        Number(a.hostPort !== a.containerPort) - Number(b.hostPort !== b.containerPort) ||
         Number(a.address > b.address) - Number(a.address < b.address) ||
-        a.outer - b.outer,
+        a.hostPort - b.hostPort,
     )
-    .map(({ address, outer, inner, protocol }) => `${address}:${outer}->${inner}/${protocol}`)
+    .map(
+      ({ address, hostPort, containerPort, protocol }) =>
+        `${address}:${hostPort}->${containerPort}/${protocol}`,
+    )
     .join(', ')
 }

@@ -16,36 +16,40 @@ const SECTION = 'Docker Engine'
 const UNIT = 'docker'
 
 /**
- * Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. If engine, UCP and DTR
- * must be upgraded alternately, that whole sequence runs first.
+ * Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. If Docker, UCP and DTR
+ * must be upgraded in turns to stay compatible, that whole sequence runs first.
  */
 export const convergeEngines: Play = initial => {
-  const climb = planInterleavedUpgrade(initial.topology, initial.facts)
-  const combinedUpgradeSteps = climb
-    ? buildInterleavedUpgradeSteps(initial.topology, climb, initial.facts, initial.after)
+  const interleavedUpgrade = planInterleavedUpgrade(initial.topology, initial.facts)
+  const combinedUpgradeSteps = interleavedUpgrade
+    ? buildInterleavedUpgradeSteps(initial.topology, interleavedUpgrade, initial.facts, initial.after)
     : []
-  const context = climb
-    ? { ...initial, facts: climb.facts, after: combinedUpgradeSteps.slice(-1).map(step => step.id) }
+  const context = interleavedUpgrade
+    ? {
+        ...initial,
+        facts: interleavedUpgrade.facts,
+        after: combinedUpgradeSteps.slice(-1).map(step => step.id),
+      }
     : initial
   const { topology, facts, after } = context
   const upgrades = new Map<HostName, Step>()
   const outdatedHosts = findOutdatedEngineHosts(topology, facts)
   // If an earlier run upgraded an engine and left it stopped, start that engine before upgrading the next one.
-  const stopped = topology.docker.hosts.filter(host => {
+  const stoppedHosts = topology.docker.hosts.filter(host => {
     const engine = lookUpAnswer(askEngine(topology, host), facts)
     return engine?.running === false && engine.asWanted
   })
-  let last = [...after, ...stopped.map(host => `docker.engine@${host}`)]
+  let upgradeNeeds = [...after, ...stoppedHosts.map(host => `docker.engine@${host}`)]
   // Skip hosts whose swarm is locked, failed or pending: a restart would hide the cause from the operator.
-  const halted = outdatedHosts.filter(host => getSwarmOutage(facts, host))
-  for (const host of outdatedHosts.filter(candidate => !halted.includes(candidate))) {
-    const step = buildUpgradeEngineStep(topology, facts, host, last)
+  const haltedHosts = outdatedHosts.filter(host => getSwarmOutage(facts, host))
+  for (const host of outdatedHosts.filter(candidate => !haltedHosts.includes(candidate))) {
+    const step = buildUpgradeEngineStep(topology, facts, host, upgradeNeeds)
     if (!step) continue
     upgrades.set(host, step)
-    last = [step.id]
+    upgradeNeeds = [step.id]
   }
   const engines = ensureEnginesRunning(context)
-    .filter(({ host }) => !halted.includes(host))
+    .filter(({ host }) => !haltedHosts.includes(host))
     .map(step => upgrades.get(step.host) ?? step)
   return [...combinedUpgradeSteps, ...engines]
 }
@@ -57,21 +61,15 @@ export const ensureEnginesRunning: Play = ({ topology, facts, after }) => {
     const engineState = lookUpAnswer(askEngine(topology, host), facts)
     // A plan made offline knows nothing about the hosts, and assumes that no engine is installed.
     const isMissing = engineState === null || facts.size === 0
-    return docker.install && isMissing
-      ? buildInstallEngineStep(host, topology, docker.install, after)
-      : buildStartEngineStep(
-          host,
-          docker,
-          after,
-          createUnlockWrapper(topology, facts, host),
-          engineState?.running === false,
-        )
+    if (docker.install && isMissing) return buildInstallEngineStep(host, topology, docker.install, after)
+    const withUnlock = createUnlockWrapper(topology, facts, host)
+    return buildStartEngineStep(host, docker, after, withUnlock, engineState?.running === false)
   })
 }
 
 /**
- * Start timeout. On a node removed from its swarm, the engine waits 20 s for each overlay network container before it
- * responds: 180 s were measured with a DTR replica [moby/moby#32607].
+ * Docker can take minutes to start on a node that was removed from its swarm, because it waits 20 s for each container
+ * on an overlay network. We measured 180 s with a DTR replica [moby/moby#32607].
  */
 const START_TIMEOUT_SECONDS = 600
 
@@ -79,19 +77,24 @@ function buildStartEngineStep(
   host: HostName,
   docker: DockerSpec,
   needs: readonly StepId[],
-  unlocked: ReturnType<typeof createUnlockWrapper>,
+  withUnlock: ReturnType<typeof createUnlockWrapper>,
   isEngineStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...askEngine({ docker }, host), is: { asWanted: true } }
-  // This check always passes. It exists so that planning reads the data folder of the stopped engine.
-  const diskIsRead: readonly Check[] = isEngineStopped ? [{ ...askStoppedEngine(host), is: {} }] : []
+  // This check always passes. Its only purpose is to make the planner read the stopped Docker Engine's data folder.
+  const dataFolderProbe: readonly Check[] = isEngineStopped ? [{ ...askStoppedEngine(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = startServiceStep(
     { host, section: SECTION, needs },
-    { name: UNIT, title, requires: [isInstalled, ...diskIsRead], also: [engineRunningCheck(docker, host)] },
+    {
+      name: UNIT,
+      title,
+      requires: [isInstalled, ...dataFolderProbe],
+      also: [engineRunningCheck(docker, host)],
+    },
   )
   const [enable, ...start] = enableAndStartOps(UNIT, START_TIMEOUT_SECONDS)
-  const run = [...(enable ? [enable] : []), ...unlocked(start)]
+  const run = [...(enable ? [enable] : []), ...withUnlock(start)]
   return { ...step, id: `docker.engine@${host}`, kind: 'docker.start', run }
 }
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { getOsState } from '../os/bareHost.ts'
 import type { Estate } from '../../twin/estate.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 
-/** A container on a simulated host. */
 export interface TwinContainer {
   image: string
   /** Simulated start time. Before this time `docker ps` shows "Created". */
@@ -16,15 +16,14 @@ export interface TwinContainer {
 
 /** State of a simulated Docker Engine, stored in the host's `state.docker`. */
 export interface EngineState {
-  /** Id of the engine's swarm (a key of `estate.shared.swarms`); null outside a swarm. */
+  /** Id of the swarm that this Docker Engine belongs to, or null if it is in no swarm. */
   swarm: string | null
-  /** The host's node id in the swarm. */
   node?: string
   /** Set while the swarm member is locked, failed or pending. `said` is the engine's error message. */
   halted?: { state: 'locked' | 'error' | 'pending'; said: string }
-  /** True for a manager started without its peers. Such a manager is pending until a leader is elected. */
+  /** True if this swarm manager was started while the other managers were down. It stays pending until a leader is elected. */
   startedAlone?: true
-  /** Manager address ('ADDRESS:2377') of a join attempt that has not completed. */
+  /** While an attempt to join a swarm hangs: the address (ADDRESS:2377) of the manager that this engine tries to reach. */
   asks?: string
   containers: { [name: string]: TwinContainer }
   /** Pulled images, grouped by the installer image that lists them. */
@@ -41,11 +40,10 @@ export interface TwinNode {
   addr: string
   availability: 'active' | 'pause' | 'drain'
   labels: { [name: string]: string }
-  /** Names of the service tasks running on the node. */
   tasks?: string[]
-  /** Simulated time of the drain. The node's tasks end TASKS_END_AFTER_MS later. */
+  /** When the node was drained. Its tasks stop TASKS_END_AFTER_MS later. */
   drainedMs?: number
-  /** Simulated time of the demotion. Manager containers disappear RECONCILED_AFTER_MS later. */
+  /** When the node was demoted. UCP's manager containers disappear RECONCILED_AFTER_MS later. */
   demotedMs?: number
   /** Simulated time at which the engine stopped responding. The node stays "Ready" for MISSED_AFTER_MS. */
   silentMs?: number
@@ -61,13 +59,12 @@ export interface TwinAgent {
   image: string
   afterMs: number
   healthyAfterMs: number | null
-  /** Simulated time at which the service was created. */
   sinceMs: number
-  /** Restricts the container to nodes with (`is: true`) or without (`is: false`) the label. */
+  /** Placement constraint: the container runs only on nodes that have (`is: true`) or lack (`is: false`) this label. */
   labelled?: { name: string; is: boolean }
 }
 
-/** A simulated swarm, stored in `estate.shared.swarms[clusterId]`. */
+/** A simulated Docker swarm, stored by cluster id in the state that all simulated hosts share. */
 export interface TwinSwarm {
   tokens: { manager: string; worker: string }
   /** Key that unlocks a restarted manager. Set only when autolock is on. */
@@ -79,7 +76,6 @@ export interface TwinSwarm {
   subnetSize?: number
   dataPathPort?: number
   agents: TwinAgent[]
-  /** Names of user-created overlay networks. */
   networks?: string[]
   /** Names of the services that do not belong to UCP. */
   services?: string[]
@@ -96,7 +92,7 @@ export const MISSED_AFTER_MS = 15_000
 /** Delay between a node joining and being listed as ready. */
 export const READY_AFTER_MS = 3_000
 
-/** Returns the host's mutable engine state, creating it if missing. Read-only code uses `peekEngine`. */
+/** Returns a simulated host's Docker state for modification, creating it if missing. */
 export function ensureEngineState(estate: Estate, host: string): EngineState {
   const state = estate.hosts[host]?.state
   if (!state) throw new Error(`no host ${host}`)
@@ -104,33 +100,28 @@ export function ensureEngineState(estate: Estate, host: string): EngineState {
   return state['docker'] as unknown as EngineState
 }
 
-/** Returns the host's engine state without modifying the simulation. */
 export function peekEngine(estate: Estate, host: string): EngineState {
-  return (
-    (estate.hosts[host]?.state['docker'] as unknown as EngineState | undefined) ?? {
-      swarm: null,
-      containers: {},
-      volumes: {},
-    }
-  )
+  const engine = estate.hosts[host]?.state['docker'] as unknown as EngineState | undefined
+  return engine ?? { swarm: null, containers: {}, volumes: {} }
 }
 
-/** Returns the installed Docker Engine version, or undefined if no engine is installed. */
+export function getSwarms(estate: Estate): { [id: string]: TwinSwarm } {
+  return (estate.shared['swarms'] ?? {}) as unknown as { [id: string]: TwinSwarm }
+}
+
+const ENGINE_PACKAGES = ['docker-ee', 'docker-ce', 'docker.io', 'docker-engine']
+const VERSION_AFTER_EPOCH = /(?:^|:)(\d+(?:\.\d+)+(?:m\d+)?)/
+
 export function getEngineVersion(estate: Estate, host: string): string | undefined {
   const { packages } = getOsState(estate, host)
-  const installed = Object.entries(packages).find(([name]) =>
-    ['docker-ee', 'docker-ce', 'docker.io', 'docker-engine'].includes(name),
-  )
-  return installed === undefined ? undefined : /(?:^|:)(\d+(?:\.\d+)+(?:m\d+)?)/.exec(installed[1])?.[1]
+  const [, packageVersion = ''] =
+    Object.entries(packages).find(([name]) => ENGINE_PACKAGES.includes(name)) ?? []
+  return VERSION_AFTER_EPOCH.exec(packageVersion)?.[1]
 }
 
 export function isEngineUp(estate: Estate, host: string): boolean {
-  const isPoweredOn = estate.hosts[host]?.up === true
-  return (
-    isPoweredOn &&
-    getEngineVersion(estate, host) !== undefined &&
-    getOsState(estate, host).services['docker']?.active === true
-  )
+  if (estate.hosts[host]?.up !== true || getEngineVersion(estate, host) === undefined) return false
+  return getOsState(estate, host).services['docker']?.active === true
 }
 
 export function findSwarmOfHost(
@@ -138,10 +129,12 @@ export function findSwarmOfHost(
   host: string,
 ): { readonly id: string; readonly swarm: TwinSwarm } | undefined {
   const id = peekEngine(estate, host).swarm
-  const swarms = estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm } | undefined
-  const swarm = id === null ? undefined : swarms?.[id]
-  return id === null || !swarm ? undefined : { id, swarm }
+  if (id === null) return undefined
+  const swarm = getSwarms(estate)[id]
+  return swarm && { id, swarm }
 }
+
+const FAILED_TO_START = 128
 
 /** Docker's error message for a locked swarm [moby: daemon/cluster/errors.go]. */
 const SWARM_LOCKED_MESSAGE =
@@ -159,7 +152,7 @@ export function simulateEngineStop(estate: Estate, host: string): void {
     engine.halted ??= { state: 'locked', said: SWARM_LOCKED_MESSAGE }
   if (ownNode?.availability !== 'drain') return
   for (const container of Object.values(engine.containers))
-    if ('com.docker.dtr.replica' in container.labels) container.exitCode ??= 128
+    if ('com.docker.dtr.replica' in container.labels) container.exitCode ??= FAILED_TO_START
 }
 
 export function findNodeOfHost(
@@ -185,7 +178,6 @@ export function isNodeUp(estate: Estate, node: TwinNode): boolean {
   return isEngineInSwarm && findNodeOfHost(estate, host)?.node === node
 }
 
-/** True if more than half of the swarm's managers are up. */
 export function hasQuorum(estate: Estate, swarm: TwinSwarm): boolean {
   const managers = Object.values(swarm.nodes).filter(node => node.role === 'manager')
   return managers.filter(node => isNodeUp(estate, node)).length > managers.length / 2
@@ -201,8 +193,8 @@ export function startSwarm(estate: Estate, host: string, addr: string): string {
     configs: {},
     agents: [],
   }
-  const swarms = (estate.shared['swarms'] ??= {}) as unknown as { [id: string]: TwinSwarm }
-  swarms[id] = swarm
+  estate.shared['swarms'] ??= {}
+  getSwarms(estate)[id] = swarm
   addNode(estate, host, id, 'manager', addr)
   const firstNode = swarm.nodes[deriveNodeId(id, hostname)]
   if (firstNode) firstNode.readyMs = estate.clockMs
@@ -217,7 +209,7 @@ export function addNode(
   addr: string,
 ): void {
   const { hostname } = getOsState(estate, host)
-  const swarm = (estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm })[swarmId]
+  const swarm = getSwarms(estate)[swarmId]
   if (!swarm) throw new Error(`no swarm ${swarmId}`)
   // Node ids are never reused: a host that rejoins under its old name becomes a new node.
   let id = deriveNodeId(swarmId, hostname)
@@ -244,28 +236,21 @@ export function listContainersOnHost(
   host: string,
 ): { readonly [name: string]: TwinContainer } {
   const directContainers = peekEngine(estate, host).containers
-  const member = findNodeOfHost(estate, host)
+  const node = findNodeOfHost(estate, host)?.node
   const swarm = findSwarmOfHost(estate, host)?.swarm
-  if (!member || !swarm) return directContainers
-  const agentContainers = swarm.agents
-    .filter(({ labelled }) => labelled === undefined || labelled.name in member.node.labels === labelled.is)
-    .filter(
-      agent =>
-        agent.role === member.node.role ||
-        (agent.role === 'manager' &&
-          member.node.demotedMs !== undefined &&
-          estate.clockMs < member.node.demotedMs + RECONCILED_AFTER_MS),
-    )
-    .map((agent): readonly [string, TwinContainer] => {
-      const began = Math.max(agent.sinceMs, member.node.joinedMs)
-      const healthyMs = agent.healthyAfterMs === null ? null : began + agent.healthyAfterMs
-      return [
-        agent.name,
-        { image: agent.image, startsMs: began + agent.afterMs, healthyMs, exitCode: null, labels: {} },
-      ]
-    })
-    .filter(([, container]) => container.startsMs <= estate.clockMs)
-  return { ...Object.fromEntries(agentContainers), ...directContainers }
+  if (!node || !swarm) return directContainers
+  const isJustDemoted = node.demotedMs !== undefined && estate.clockMs < node.demotedMs + RECONCILED_AFTER_MS
+  const agentContainers: { [name: string]: TwinContainer } = {}
+  for (const { name, image, role, labelled, sinceMs, afterMs, healthyAfterMs } of swarm.agents) {
+    const matchesLabel = labelled === undefined || labelled.name in node.labels === labelled.is
+    const matchesRole = role === node.role || (role === 'manager' && isJustDemoted)
+    const scheduledMs = Math.max(sinceMs, node.joinedMs)
+    const startsMs = scheduledMs + afterMs
+    const healthyMs = healthyAfterMs === null ? null : scheduledMs + healthyAfterMs
+    if (matchesLabel && matchesRole && startsMs <= estate.clockMs)
+      agentContainers[name] = { image, startsMs, healthyMs, exitCode: null, labels: {} }
+  }
+  return { ...agentContainers, ...directContainers }
 }
 
 export function findContainerOnHost(estate: Estate, host: string, name: string): TwinContainer | undefined {
@@ -282,12 +267,7 @@ function deriveJoinToken(clusterId: string, role: string): string {
 
 const hashCache = new Map<string, string>()
 
-/** Derives an id from a seed. Hashes are cached because the same few seeds recur. */
 function hashToBase36(seed: string, length: number): string {
-  let hash = hashCache.get(seed)
-  if (hash === undefined) {
-    hash = BigInt(`0x${createHash('sha512').update(seed).digest('hex')}`).toString(36)
-    hashCache.set(seed, hash)
-  }
-  return hash.slice(0, length)
+  const computeHash = () => BigInt(`0x${createHash('sha512').update(seed).digest('hex')}`).toString(36)
+  return getOrCompute(hashCache, seed, computeHash).slice(0, length)
 }

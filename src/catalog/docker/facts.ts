@@ -3,16 +3,20 @@ import type { HostName, Json } from '../../plan/step.ts'
 import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import { isProgramMissing, getProperty, objectOrEmpty, parseJson, textArg } from '../os/text.ts'
 import { wakeOnContainerEvent } from './engineApi.ts'
-import { containerShortcut, containersShortcut, versionShortcut, volumeShortcut } from './shortcuts.ts'
+import {
+  inspectContainerViaApi,
+  listContainersViaApi,
+  versionShortcut,
+  inspectVolumeViaApi,
+} from './shortcuts.ts'
 import { swarmFacts } from './swarmFacts.ts'
 
-/** True if the docker client could not connect to the daemon. */
 function isDaemonUnreachable(exit: Exit): boolean {
   return /Cannot connect to the Docker daemon|[Ff]ailed to connect to the docker API/.test(exit.stderr)
 }
 
 export type Engine = {
-  /** Server version, or the client version while the engine is stopped. */
+  /** Version of the Docker daemon, or of the docker CLI while the daemon is stopped. */
   readonly version: string
   readonly running: boolean
   /** True if the version matches the wanted version, or if no version was specified. */
@@ -44,10 +48,7 @@ export const engineFact: Fact<Engine> = {
   },
 }
 
-/**
- * Reports whether the engine has at least a given version, so that an intermediate upgrade step stays done after
- * later upgrades.
- */
+/** Checks for a minimum Docker Engine version, so that an intermediate upgrade still counts as done after later upgrades. */
 export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly running: boolean }> = {
   name: 'docker.reached',
   subject: (_, host) => `the new Docker Engine on ${host}`,
@@ -63,10 +64,7 @@ export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly ru
   },
 }
 
-/**
- * Detects an installed engine of another version.
- * Shares its command with `docker.engine`, so it costs no extra round trip.
- */
+/** Detects an installed Docker Engine whose version differs from the playbook's. */
 export const otherEngineVersionFact: Fact<{ readonly version: string }> = {
   name: 'docker.otherengine',
   about: 'An engine of another version than args {wanted}: null if there is none, else {version}.',
@@ -98,7 +96,7 @@ export const containersFact: Fact<{ readonly [name: string]: Container }> = {
       ...['docker', 'ps', '--all', '--no-trunc', '--filter', `name=${textArg(args, 'prefix')}`],
       ...['--format', '{{.Names}}|{{.Image}}|{{.Status}}'],
     ],
-    shortcut: containersShortcut(textArg(args, 'prefix')),
+    shortcut: listContainersViaApi(textArg(args, 'prefix')),
     wake: wakeOnContainerEvent(textArg(args, 'prefix')),
   }),
   parse(exit, args) {
@@ -106,9 +104,9 @@ export const containersFact: Fact<{ readonly [name: string]: Container }> = {
     if (exit.code !== 0) return undefined
     const byName: Record<string, Container> = {}
     for (const line of exit.stdout.split('\n').filter(text => text !== '')) {
-      const [names, image, status, more] = line.split('|')
-      if (!names || image === undefined || status === undefined || more !== undefined) return undefined
-      // Legacy container links add further comma-separated names.
+      const [names, image, status, extraColumn] = line.split('|')
+      if (!names || image === undefined || status === undefined || extraColumn !== undefined) return undefined
+      // `docker ps` lists extra comma-separated names for containers with legacy links.
       const name = names.split(',')[0] ?? ''
       if (name.startsWith(textArg(args, 'prefix'))) byName[name] = { ...parseContainerStatus(status), image }
     }
@@ -143,7 +141,7 @@ export const containerFact: Fact<{
       '{"state":{{json .State.Status}},"image":{{json .Config.Image}},"labels":{{json .Config.Labels}}}',
       textArg(args, 'name'),
     ],
-    shortcut: containerShortcut(textArg(args, 'name')),
+    shortcut: inspectContainerViaApi(textArg(args, 'name')),
     wake: wakeOnContainerEvent(textArg(args, 'name')),
   }),
   parse(exit) {
@@ -167,7 +165,7 @@ export const volumeFact: Fact<{
   scope: 'cluster',
   probe: args => ({
     argv: ['docker', 'volume', 'inspect', '--format', '{{json .}}', textArg(args, 'name')],
-    shortcut: volumeShortcut(textArg(args, 'name')),
+    shortcut: inspectVolumeViaApi(textArg(args, 'name')),
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
@@ -175,10 +173,8 @@ export const volumeFact: Fact<{
     const driver = getProperty(inspected, 'Driver')
     const mountpoint = getProperty(inspected, 'Mountpoint')
     if (exit.code !== 0 || typeof driver !== 'string' || typeof mountpoint !== 'string') return undefined
-    const [options, labels] = [
-      objectOrEmpty(getProperty(inspected, 'Options')),
-      objectOrEmpty(getProperty(inspected, 'Labels')),
-    ]
+    const options = objectOrEmpty(getProperty(inspected, 'Options'))
+    const labels = objectOrEmpty(getProperty(inspected, 'Labels'))
     return { driver, mountpoint, options, labels }
   },
 }

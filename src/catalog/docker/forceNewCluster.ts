@@ -1,7 +1,9 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
-import { getProperty, parseJson, textArg } from '../os/text.ts'
+import { parseJson, textArg } from '../os/text.ts'
 import { nodeListFact, swarmStateFact } from './swarmFacts.ts'
+import { execOp } from '../os/steps.ts'
+import { memberAt } from './engineApi.ts'
 
 /** Docker commands used to recover from quorum loss, with sources. A test compares the scripts with this list. */
 export const quorumRecoveryCommands = [
@@ -27,8 +29,8 @@ export const quorumRecoveryCommands = [
 ] as const
 
 /**
- * Runs `--force-new-cluster` on address $1 if no leader appears within 15 s. The output contains a join token and is
- * discarded. Then forces a Raft snapshot, so that a restart does not replay the old manager list.
+ * Runs `docker swarm init --force-new-cluster` on address $1 if no leader appears within 15 s, and discards the join
+ * token that it prints. Then forces a Raft snapshot, so that a restart does not bring back the old list of managers.
  */
 export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
 leads() { docker node ls >/dev/null 2>&1; }
@@ -51,7 +53,7 @@ docker swarm update --snapshot-interval "$old" >/dev/null && exit "$made"`
 export const STOP_ENGINE_SCRIPT = `systemctl stop docker.socket 2>/dev/null
 exec systemctl stop docker`
 
-/** Leaves a stale swarm, unless the swarm still has a leader after 60 s (a lost quorum is noticed late). */
+/** Makes a host leave its old swarm, unless that swarm still has a leader. Waits up to 60 s, because Docker notices a lost quorum late. */
 export const LEAVE_STALE_SWARM_SCRIPT = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 i=0
 while docker node ls >/dev/null 2>&1; do
@@ -69,7 +71,7 @@ printf '%s\\n' "$list" | while read -r id name state; do
   docker node rm --force "$id" || exit
 done`
 
-/** Detects a snapshot interval of 1, which an interrupted quorum recovery can leave behind. */
+/** Detects that the swarm's Raft snapshot interval is still set to 1, which happens if a quorum recovery was interrupted. */
 export const raftSnapshotFact: Fact<{ readonly eager: boolean }> = {
   name: 'docker.raft',
   about:
@@ -77,11 +79,10 @@ export const raftSnapshotFact: Fact<{ readonly eager: boolean }> = {
   scope: 'cluster',
   probe: () => swarmStateFact.probe(undefined),
   parse(exit) {
-    const parsed = swarmStateFact.parse(exit, undefined)
-    if (parsed === undefined) return undefined
-    if (!parsed?.manager || !parsed.quorum) return null
-    const cluster = getProperty(parseJson(exit.stdout), 'Cluster')
-    const interval = getProperty(getProperty(getProperty(cluster, 'Spec'), 'Raft'), 'SnapshotInterval')
+    const swarm = swarmStateFact.parse(exit, undefined)
+    if (swarm === undefined) return undefined
+    if (!swarm?.manager || !swarm.quorum) return null
+    const interval = memberAt(parseJson(exit.stdout), 'Cluster.Spec.Raft.SnapshotInterval')
     return typeof interval === 'number' ? { eager: interval <= 1 } : undefined
   },
 }
@@ -93,13 +94,12 @@ export const nodeCountFact: Fact<{ readonly count: number }> = {
   scope: 'cluster',
   probe: () => nodeListFact.probe(undefined),
   parse(exit, args) {
-    const parsed = nodeListFact.parse(exit, undefined)
-    const wanted = new RegExp(textArg(args, 'pattern'))
-    return parsed && { count: parsed.filter(node => wanted.test(node.hostname)).length }
+    const nodes = nodeListFact.parse(exit, undefined)
+    const hostnamePattern = new RegExp(textArg(args, 'pattern'))
+    return nodes && { count: nodes.filter(node => hostnamePattern.test(node.hostname)).length }
   },
 }
 
-/** Checks with a single query that the manager lists none of the given hostnames. */
 export function buildNodesRemovedCheck(manager: HostName, names: readonly HostName[]): Check {
   const pattern = `^(${names.map(name => name.replaceAll('.', String.raw`\.`)).join('|')})$`
   return { fact: nodeCountFact.name, host: manager, args: { pattern }, is: { count: 0 } }
@@ -114,18 +114,9 @@ export function buildLeaveStaleSwarmCommand(): Command {
 }
 
 export function buildStopEngineOp(host: HostName): Op {
-  return {
-    exec: { argv: ['sh', '-c', STOP_ENGINE_SCRIPT, 'runbook-docker-halt'] },
-    on: host,
-    timeoutSeconds: 180,
-  }
+  return execOp(['sh', '-c', STOP_ENGINE_SCRIPT, 'runbook-docker-halt'], 180, host)
 }
 
-/** Removes the nodes with this hostname that are not ready from the swarm's node list. */
-export function buildRemoveDeadNodesOp(manager: HostName, name: HostName): Op {
-  return {
-    exec: { argv: ['sh', '-c', REMOVE_DEAD_NODES_SCRIPT, 'runbook-docker-forget', name] },
-    on: manager,
-    timeoutSeconds: 120,
-  }
+export function buildRemoveDeadNodesOp(manager: HostName, hostname: HostName): Op {
+  return execOp(['sh', '-c', REMOVE_DEAD_NODES_SCRIPT, 'runbook-docker-forget', hostname], 120, manager)
 }

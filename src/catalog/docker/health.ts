@@ -15,7 +15,6 @@ import { askNodes } from './swarmFacts.ts'
 
 type Verdict = Pick<ProductHealth, 'state' | 'verdict' | 'recipe'>
 
-/** Returns the installed engine versions and the version that the playbook specifies. */
 export function collectEngineVersions(
   topology: Topology,
   facts: Facts,
@@ -25,7 +24,7 @@ export function collectEngineVersions(
   return { versions: versions.sort(compareVersions), wanted: topology.docker.version }
 }
 
-/** Reports the health of the engines. With UCP, the report also covers the swarm. */
+/** Reports the health of the Docker Engines. With UCP, the report also covers the swarm. */
 export function assessDockerHealth(topology: Topology, facts: Facts): ProductHealth {
   const verdict = topology.swarm ? assessEngines(topology, facts) : assessSwarm(topology, facts)
   return { product: 'Docker Engine', ...collectEngineVersions(topology, facts), ...verdict }
@@ -43,24 +42,23 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const section = getClusterSectionName(topology)
   const engines = topology.docker.hosts.map(host => lookUpAnswer(askEngine(topology, host), facts))
   const responding = managers.filter(host => getSwarmField(facts, host, 'state') !== undefined)
-  const members = responding.filter(host => getSwarmField(facts, host, 'manager') === true)
-  const halted = managers.filter(host => getSwarmOutage(facts, host))
-  if (members.length === 0 && halted.length === 0)
+  const activeManagers = responding.filter(host => getSwarmField(facts, host, 'manager') === true)
+  const haltedManagers = managers.filter(host => getSwarmOutage(facts, host))
+  if (activeManagers.length === 0 && haltedManagers.length === 0)
     return responding.length === managers.length ? NOT_INSTALLED : UNKNOWN_HEALTH
-  const [primary] = findManagersWithQuorum(members, facts)
-  if (primary === undefined && halted.length > 0) {
+  const [primary] = findManagersWithQuorum(activeManagers, facts)
+  if (primary === undefined && haltedManagers.length > 0) {
     // A locked manager cannot see the leader, so locked managers alone do not prove that quorum is lost.
-    const isLost = members.length > 0 || managers.length - halted.length <= managers.length / 2
+    const isLost = activeManagers.length > 0 || managers.length - haltedManagers.length <= managers.length / 2
     const recipe = `do not remove nodes or create a new swarm: ${describeSwarmRecovery(facts, managers, section).join('; ')}`
-    return { ...(isLost ? { state: 'lost', verdict: ['lost majority'] } : UNKNOWN_HEALTH), recipe }
+    return { ...(isLost ? QUORUM_LOST : UNKNOWN_HEALTH), recipe }
   }
   if (primary === undefined)
     return {
-      state: 'lost',
-      verdict: ['lost majority'],
-      recipe: `the managers have no leader: bring engines of managers back; when they are gone for good, back up /var/lib/docker/swarm of ${members[0] ?? ''} and \`runbook recover ${section}-quorum-loss\`: the swarm${section === 'ucp' ? " and UCP's databases" : ''} anew from one manager, then the others`,
+      ...QUORUM_LOST,
+      recipe: `the managers have no leader: bring engines of managers back; when they are gone for good, back up /var/lib/docker/swarm of ${activeManagers[0] ?? ''} and \`runbook recover ${section}-quorum-loss\`: the swarm${section === 'ucp' ? " and UCP's databases" : ''} anew from one manager, then the others`,
     }
-  // A join that Docker retries leaves nodes that never connected, and so have only their id as name. RB0846 lists them.
+  // Ignore nodes named after their id: they are leftovers of retried joins that never connected. Finding RB0846 reports them.
   const nodes = (lookUpAnswer(askNodes(primary), facts) ?? []).filter(node => node.hostname !== node.id)
   const recoveryAdvice = describeSwarmRecovery(facts, [...managers, ...workers], section)
   const downNodes = nodes.filter(
@@ -68,12 +66,8 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   )
   const areStatesKnown = nodes.length > 0 && !nodes.some(node => classifyNodeState(node) === 'unknown')
   const isEvenCount = nodes.filter(node => node.role === 'manager').length % 2 === 0 && nodes.length > 0
-  if (
-    downNodes.length === 0 &&
-    recoveryAdvice.length === 0 &&
-    !isEvenCount &&
-    !engines.some(engine => engine === null || engine?.running === false)
-  )
+  const isEngineDown = engines.some(engine => engine === null || engine?.running === false)
+  if (downNodes.length === 0 && recoveryAdvice.length === 0 && !isEvenCount && !isEngineDown)
     return areStatesKnown ? HEALTHY : UNKNOWN_HEALTH
   const downNames = downNodes.map(node => node.hostname).join(', ')
   const isDegraded = downNodes.length > 0 || recoveryAdvice.length > 0 || !isEvenCount
@@ -85,7 +79,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
         : 'run apply to start Docker Engine where it is stopped'
   return {
     state: 'degraded',
-    verdict: [...(isDegraded ? ['degraded'] : ['healthy']), ...(isEvenCount ? ['even'] : [])],
+    verdict: [isDegraded ? 'degraded' : 'healthy', ...(isEvenCount ? ['even'] : [])],
     recipe: [
       ...recoveryAdvice,
       ...(recoveryAdvice.length > 0 && downNodes.length === 0 ? [] : [generalAdvice]),
@@ -94,5 +88,6 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
 }
 
 const HEALTHY = { state: 'healthy', verdict: ['healthy'] } as const
+const QUORUM_LOST = { state: 'lost', verdict: ['lost majority'] } as const
 const NOT_INSTALLED = { state: 'absent', verdict: ['not installed'] } as const
 const UNKNOWN_HEALTH = { state: 'unknown', verdict: ['could not tell'] } as const

@@ -17,17 +17,15 @@ export function findServedProducts(
 ): readonly BalancedProduct[] {
   const { ucp, dtr } = topology
   const replica = dtr?.replicas.find(replica => replica.host === host)
-  const isPooled = (front: BalancedProduct): boolean =>
+  const isPooled = (product: BalancedProduct): boolean =>
     listPools(topology).some(
-      pool => pool.product === front && pool.servers.some(server => server.host === host),
+      pool => pool.product === product && pool.servers.some(server => server.host === host),
     )
-  const fronts: readonly BalancedProduct[] = [
-    ...(ucp?.managers.includes(host) && checkHolds(buildUcpHealthyCheck(ucp, host), facts)
-      ? (['ucp'] as const)
-      : []),
-    ...(replica && lookUpAnswer(askPing(replica), facts)?.code === 200 ? (['dtr'] as const) : []),
-  ]
-  return fronts.filter(isPooled)
+  const healthyProducts: BalancedProduct[] = []
+  if (ucp?.managers.includes(host) && checkHolds(buildUcpHealthyCheck(ucp, host), facts))
+    healthyProducts.push('ucp')
+  if (replica && lookUpAnswer(askPing(replica), facts)?.code === 200) healthyProducts.push('dtr')
+  return healthyProducts.filter(isPooled)
 }
 
 /** Returns checks that the load balancer sends traffic to the host again after a drain. */
@@ -51,22 +49,17 @@ export function waitForPeers(
   topology: Topology,
   facts: Facts,
   host: HostName,
-  fronts: readonly BalancedProduct[],
+  products: readonly BalancedProduct[],
 ): readonly Op[] {
-  const peers = topology.docker.hosts
-    .filter(peer => peer !== host)
-    .map(peer => ({
-      peer,
-      of: findServedProducts(topology, facts, peer).filter(candidate => fronts.includes(candidate)),
-    }))
-  const peerChecks = ({ peer, of }: (typeof peers)[number]) => buildInServiceChecks(topology, facts, peer, of)
-  const enableOps = peers
-    .filter(candidate => !peerChecks(candidate).every(check => checkHolds(check, facts)))
-    .flatMap(({ peer, of }) =>
-      topology.loadBalancer?.kind === 'external'
-        ? enableHostOps(topology, peer)
-        : putBackIntoBalancers(topology, facts, peer, of),
-    )
-  const checks = peers.flatMap(peerChecks)
+  const enableOps: Op[] = []
+  const checks: Check[] = []
+  for (const peer of topology.docker.hosts.filter(other => other !== host)) {
+    const served = findServedProducts(topology, facts, peer).filter(product => products.includes(product))
+    const inServiceChecks = buildInServiceChecks(topology, facts, peer, served)
+    checks.push(...inServiceChecks)
+    if (inServiceChecks.every(check => checkHolds(check, facts))) continue
+    if (topology.loadBalancer?.kind === 'external') enableOps.push(...enableHostOps(topology, peer))
+    else enableOps.push(...putBackIntoBalancers(topology, facts, peer, served))
+  }
   return checks.length === 0 ? [] : [...enableOps, { await: checks, withinSeconds: 120 }]
 }

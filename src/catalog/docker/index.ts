@@ -1,4 +1,6 @@
-import { lookUpAnswer } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import type { Product, StatusRow } from '../product.ts'
 import { checkStoppedEngines, stoppedEnginePages } from '../recover/stoppedEngines.ts'
 import { checkFormerManagers, formerManagersPage, listFormerManagerQueries } from '../swarm/formerManagers.ts'
@@ -12,7 +14,7 @@ import { dockerModel } from './model.ts'
 import { getSwarmQuorums } from './quorums.ts'
 import { nodeCountFact, raftSnapshotFact } from './forceNewCluster.ts'
 import { askEngine, listDockerPreflightQueries, checkEngines, dockerPreflightPages } from './preflight.ts'
-import { dockerRulePages as rulePages, checkDockerSpec } from './rules.ts'
+import { dockerRulePages, checkDockerSpec } from './rules.ts'
 import { checkUpgradeKeepsQuorum, upgradeQuorumPage } from './upgradeQuorum.ts'
 import { unlockKeyFact } from './unlock.ts'
 
@@ -24,27 +26,17 @@ export const docker: Product = {
   plays: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
-  status: (topology, seen) =>
-    topology.docker.hosts.map((host): StatusRow => {
-      const engine = lookUpAnswer(askEngine(topology, host), seen)
-      if (engine === undefined)
-        return { item: 'Docker Engine', host, state: 'unknown', detail: 'could not be told' }
-      if (engine === null) return { item: 'Docker Engine', host, state: 'absent', detail: 'not installed' }
-      const { version, running, asWanted } = engine
-      if (running && asWanted) return { item: 'Docker Engine', host, state: 'ok', detail: version }
-      const not = running ? `wanted ${topology.docker.version}` : 'not running'
-      return { item: 'Docker Engine', host, state: 'degraded', detail: `${version}, ${not}` }
-    }),
+  status: (topology, facts) => topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
   health: assessDockerHealth,
   rules: checkDockerSpec,
-  findings: (topology, seen) => [
-    ...checkEngines(topology, seen),
-    ...checkUpgradeKeepsQuorum(topology, seen),
-    ...checkStoppedEngines(topology, seen),
-    ...checkFormerManagers(topology, seen),
+  findings: (topology, facts) => [
+    ...checkEngines(topology, facts),
+    ...checkUpgradeKeepsQuorum(topology, facts),
+    ...checkStoppedEngines(topology, facts),
+    ...checkFormerManagers(topology, facts),
   ],
   pages: [
-    ...rulePages,
+    ...dockerRulePages,
     ...dockerPreflightPages,
     upgradeQuorumPage,
     ...stoppedEnginePages,
@@ -52,4 +44,14 @@ export const docker: Product = {
   ],
   kinds: dockerStepKinds,
   model: dockerModel,
+}
+
+function buildEngineStatusRow(topology: Topology, facts: Facts, host: HostName): StatusRow {
+  const row = { item: 'Docker Engine', host }
+  const engine = lookUpAnswer(askEngine(topology, host), facts)
+  if (engine === undefined) return { ...row, state: 'unknown', detail: 'could not be told' }
+  if (engine === null) return { ...row, state: 'absent', detail: 'not installed' }
+  if (engine.running && engine.asWanted) return { ...row, state: 'ok', detail: engine.version }
+  const problem = engine.running ? `wanted ${topology.docker.version}` : 'not running'
+  return { ...row, state: 'degraded', detail: `${engine.version}, ${problem}` }
 }

@@ -1,6 +1,6 @@
 import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
 import type { Exit } from '../../plan/fact.ts'
-import { exit } from '../os/model.ts'
+import { exit, exitWithLines } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
 import {
   listContainersOnHost,
@@ -11,7 +11,7 @@ import {
   peekEngine,
   type TwinContainer,
 } from './estate.ts'
-import { simulateStopScript, simulateRecoveryScript } from './forceNewClusterModel.ts'
+import { simulateStopDockerScript, simulateRecoveryScript } from './forceNewClusterModel.ts'
 import { INSTALL_SCRIPT_NAME } from './packages.ts'
 import {
   simulateCancelJoin,
@@ -19,58 +19,39 @@ import {
   simulateSwarmCommand,
   simulateSwarmInfo,
   simulateSwarmUnlock,
+  EMPTY_SWARM_INFO,
 } from './swarmModel.ts'
+import { daemonError, daemonUnreachable } from './modelErrors.ts'
 
 export function commandNotFound(program: string): Exit {
   return exit(127, '', `sh: 1: ${program}: not found\n`)
 }
 
-const NO_DAEMON =
-  'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
+const UCP_OR_DTR_CONTAINER = /^(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})$/
+const CHECKSUM_COLUMN_WIDTH = 66
+const CURL_CONNECT_ERROR =
+  "curl: (7) Failed to connect to localhost port 80 after 0 ms: Couldn't connect to server\n"
 
 /** Simulates the docker CLI and socket API. `docker run` is left to the UCP and DTR simulations. */
 export const dockerModel: CommandModel = (line, host, estate, within) => {
   const [program, ...args] = line.argv
-  if (program === 'sh' && args[2] === 'runbook-docker-unlocked') {
-    const result = within?.({ argv: args.slice(3), env: line.env })
-    return result && unlockAfterCommand(result, line.stdin ?? '', host, estate)
-  }
-  if (program === 'sh' && args[2] === 'runbook-docker-asleep') return simulateDataFolderListing(estate, host)
-  if (program === 'sh' && args[2] === INSTALL_SCRIPT_NAME)
-    return simulatePackageInstall(args.slice(3), host, estate, within)
+  if (program === 'sh' && args[0] === '-c') return simulateDockerScript(line, host, estate, within)
   if (program === 'curl' && args.includes('--unix-socket')) {
     if (!getOsState(estate, host).curl) return commandNotFound('curl')
-    if (!isEngineUp(estate, host))
-      return exit(
-        7,
-        '',
-        "curl: (7) Failed to connect to localhost port 80 after 0 ms: Couldn't connect to server\n",
-      )
+    if (!isEngineUp(estate, host)) return exit(7, '', CURL_CONNECT_ERROR)
     return simulateSwarmCommand(['api', new URL(args.at(-1) ?? '').pathname], line.stdin, host, estate)
-  }
-  if (program === 'sh' && args[0] === '-c' && args[2] === 'runbook-docker-members') {
-    if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
-    return isEngineUp(estate, host) ? simulateMemberListing(host, estate) : exit(1, '', NO_DAEMON)
-  }
-  if (program === 'sh' && args[0] === '-c' && (args[2] ?? '').startsWith('runbook-docker-')) {
-    if (args[2] === 'runbook-docker-halt') return simulateStopScript(host, estate)
-    if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
-    if (args[2] === 'runbook-docker-give-up-join') return simulateCancelJoin(host, estate)
-    return isEngineUp(estate, host)
-      ? simulateRecoveryScript(args[2] ?? '', args.slice(3), host, estate)
-      : exit(1, '', NO_DAEMON)
   }
   if (program !== 'docker') return undefined
   const version = getEngineVersion(estate, host)
   if (version === undefined) return commandNotFound('docker')
-  const up = isEngineUp(estate, host)
+  const isUp = isEngineUp(estate, host)
   const command = args[0] === 'container' && args[1] !== 'run' ? args.slice(1) : args
-  if (command[0] === 'version') return simulateDockerVersion(version, up)
+  if (command[0] === 'version') return simulateDockerVersion(version, isUp)
   if (command[0] === 'info')
-    return up
+    return isUp
       ? exit(0, `${JSON.stringify(simulateSwarmInfo(estate, host))}\n`)
-      : exit(1, `${JSON.stringify(EMPTY_INFO)}\n`, NO_DAEMON)
-  if (!up) return exit(1, command[0] === 'inspect' ? '[]\n' : '', NO_DAEMON)
+      : daemonUnreachable(`${JSON.stringify(EMPTY_SWARM_INFO)}\n`)
+  if (!isUp) return daemonUnreachable(command[0] === 'inspect' ? '[]\n' : '')
   if (command[0] === 'ps') return simulateDockerPs(estate, host, command)
   if (command[0] === 'inspect') return simulateDockerInspect(estate, host, command)
   if (command[0] === 'rm') return simulateDockerRm(estate, host, command)
@@ -78,66 +59,76 @@ export const dockerModel: CommandModel = (line, host, estate, within) => {
   return simulateSwarmCommand(command, line.stdin, host, estate)
 }
 
+const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, estate, runNested) => {
+  const [, , , scriptName = '', ...args] = argv
+  if (!scriptName.startsWith('runbook-docker-')) return undefined
+  if (scriptName === 'runbook-docker-unlocked') {
+    const result = runNested?.({ argv: args, env })
+    return result && unlockSwarmAfterCommand(result, stdin ?? '', host, estate)
+  }
+  if (scriptName === 'runbook-docker-asleep') return simulateDataFolderListing(estate, host)
+  if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, estate, runNested)
+  if (scriptName === 'runbook-docker-halt') return simulateStopDockerScript(host, estate)
+  if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
+  if (scriptName === 'runbook-docker-give-up-join') return simulateCancelJoin(host, estate)
+  if (!isEngineUp(estate, host)) return daemonUnreachable()
+  if (scriptName === 'runbook-docker-members') return simulateMemberListing(host, estate)
+  return simulateRecoveryScript(scriptName, args, host, estate)
+}
+
 /** Simulates the script that reads the data folder of a stopped engine. */
 function simulateDataFolderListing(estate: Estate, host: string): Exit {
-  const role = findNodeOfHost(estate, host)?.node.role
-  const containers = Object.entries(listContainersOnHost(estate, host))
-    .filter(([name]) => /^(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})$/.test(name))
-    .map(([name, { image, labels }]) => {
-      const version = labels['com.docker.dtr.version']
-      return `container ${name} ${version === undefined ? image : image.replace(/[^:]*$/, version)} `
-    })
-  const swarm =
-    peekEngine(estate, host).swarm === null ? [] : ['member', ...(role === 'manager' ? [role] : [])]
-  return exit(0, [...swarm, ...containers, 'end\n'].join('\n'))
+  const lines = peekEngine(estate, host).swarm === null ? [] : ['member']
+  if (findNodeOfHost(estate, host)?.node.role === 'manager') lines.push('manager')
+  for (const [name, { image, labels }] of Object.entries(listContainersOnHost(estate, host))) {
+    if (!UCP_OR_DTR_CONTAINER.test(name)) continue
+    const dtrVersion = labels['com.docker.dtr.version']
+    const taggedImage = dtrVersion === undefined ? image : image.replace(/[^:]*$/, dtrVersion)
+    lines.push(`container ${name} ${taggedImage} `)
+  }
+  return exitWithLines([...lines, 'end'])
 }
 
 /** Simulates installing uploaded package files. Dependencies are assumed to be present. */
 function simulatePackageInstall(
-  [manager = '', folder = '', , ...sums]: readonly string[],
+  [packageManager = '', folder = '', , ...checksumLines]: readonly string[],
   host: string,
   estate: Estate,
-  within: Parameters<CommandModel>[3],
+  runNested: Parameters<CommandModel>[3],
 ): Exit | PendingCommand | undefined {
   const files = estate.hosts[host]?.files ?? {}
-  const paths = sums.map(line => `${folder}/${line.slice(66)}`)
+  const paths = checksumLines.map(line => `${folder}/${line.slice(CHECKSUM_COLUMN_WIDTH)}`)
   const missing = paths.find(path => !files[path])
   if (missing !== undefined) return exit(1, '', `sha256sum: ${missing}: No such file or directory\n`)
   for (const path of paths) Reflect.deleteProperty(files, path)
-  const known = Object.keys(getOsState(estate, host).archive)
-  const names = known.filter(name => paths.some(path => path.slice(folder.length + 1).startsWith(name)))
+  const availablePackages = Object.keys(getOsState(estate, host).archive)
+  const names = availablePackages.filter(name =>
+    paths.some(path => path.slice(folder.length + 1).startsWith(name)),
+  )
   const argv =
-    manager !== 'apt' ? ['yum', 'install', ...names] : ['sh', '-c', '', 'runbook-apt', 'install', ...names]
-  return within?.({ argv, env: {} })
+    packageManager !== 'apt'
+      ? ['yum', 'install', ...names]
+      : ['sh', '-c', '', 'runbook-apt', 'install', ...names]
+  return runNested?.({ argv, env: {} })
 }
 
-/** Unlocks the swarm once the wrapped command has finished, if the command left the swarm locked. */
-function unlockAfterCommand(
-  result: Exit | PendingCommand,
-  key: string,
+function unlockSwarmAfterCommand(
+  command: Exit | PendingCommand,
+  unlockKey: string,
   host: string,
   estate: Estate,
 ): Exit | PendingCommand {
-  const unlockIfLocked = (now: Estate, exit: Exit): Exit => {
-    const isLocked = isEngineUp(now, host) && peekEngine(now, host).halted?.state === 'locked'
-    const opened = isLocked && key.trim() !== '' ? simulateSwarmUnlock(key, host, now) : exit
-    return opened.code === 0 ? exit : opened
+  const unlockIfLocked = (current: Estate, commandExit: Exit): Exit => {
+    const isLocked = isEngineUp(current, host) && peekEngine(current, host).halted?.state === 'locked'
+    if (!isLocked || unlockKey.trim() === '') return commandExit
+    const unlockExit = simulateSwarmUnlock(unlockKey, host, current)
+    return unlockExit.code === 0 ? commandExit : unlockExit
   }
-  return 'finish' in result
-    ? { ...result, finish: now => unlockIfLocked(now, result.finish(now)) }
-    : unlockIfLocked(estate, result)
+  if (!('finish' in command)) return unlockIfLocked(estate, command)
+  return { ...command, finish: later => unlockIfLocked(later, command.finish(later)) }
 }
 
-const EMPTY_INFO = {
-  NodeID: '',
-  NodeAddr: '',
-  LocalNodeState: '',
-  ControlAvailable: false,
-  Error: '',
-  RemoteManagers: null,
-}
-
-function simulateDockerVersion(version: string, up: boolean): Exit {
+function simulateDockerVersion(version: string, isUp: boolean): Exit {
   const client = {
     Version: version,
     ApiVersion: '1.40',
@@ -149,7 +140,7 @@ function simulateDockerVersion(version: string, up: boolean): Exit {
     BuildTime: 'Sat Jan 30 03:17:17 2021',
     Experimental: false,
   }
-  if (!up) return exit(1, `${JSON.stringify({ Client: client, Server: null })}\n`, NO_DAEMON)
+  if (!isUp) return daemonUnreachable(`${JSON.stringify({ Client: client, Server: null })}\n`)
   const server = {
     Platform: { Name: 'Docker Engine - Enterprise' },
     Version: version,
@@ -161,22 +152,21 @@ function simulateDockerVersion(version: string, up: boolean): Exit {
   return exit(0, `${JSON.stringify({ Client: client, Server: server })}\n`)
 }
 
-/** Formats the STATUS column of `docker ps`. */
 export function formatContainerStatus(container: TwinContainer, clockMs: number): string {
   if (container.exitCode !== null) return `Exited (${container.exitCode}) 2 minutes ago`
   if (container.startsMs > clockMs) return 'Created'
   const minutes = Math.floor((clockMs - container.startsMs) / 60_000)
-  const since = minutes < 1 ? 'Up 30 seconds' : minutes === 1 ? 'Up About a minute' : `Up ${minutes} minutes`
-  if (container.healthyMs === null) return since
-  return `${since} (${container.healthyMs <= clockMs ? 'healthy' : 'health: starting'})`
+  const uptime = minutes < 1 ? 'Up 30 seconds' : minutes === 1 ? 'Up About a minute' : `Up ${minutes} minutes`
+  if (container.healthyMs === null) return uptime
+  return `${uptime} (${container.healthyMs <= clockMs ? 'healthy' : 'health: starting'})`
 }
 
 function simulateDockerPs(estate: Estate, host: string, args: readonly string[]): Exit {
-  const all = args.includes('--all') || args.includes('-a')
-  const filters = args.flatMap((word, i) => (word === '--filter' || word === '-f' ? [args[i + 1] ?? ''] : []))
+  const includesStopped = args.includes('--all') || args.includes('-a')
+  const filters = args.flatMap((arg, i) => (arg === '--filter' || arg === '-f' ? [args[i + 1] ?? ''] : []))
   const format = args[args.indexOf('--format') + 1] ?? '{{.Names}}'
   const lines = Object.entries(listContainersOnHost(estate, host))
-    .filter(([, container]) => all || container.exitCode === null)
+    .filter(([, container]) => includesStopped || container.exitCode === null)
     .filter(([name, container]) =>
       filters.every(filter => matchesPsFilter(filter, name, container, estate.clockMs)),
     )
@@ -186,12 +176,12 @@ function simulateDockerPs(estate: Estate, host: string, args: readonly string[])
         .replaceAll('{{.Image}}', container.image)
         .replaceAll('{{.Status}}', formatContainerStatus(container, estate.clockMs)),
     )
-  return exit(0, lines.map(text => `${text}\n`).join(''))
+  return exitWithLines(lines)
 }
 
 function matchesPsFilter(filter: string, name: string, container: TwinContainer, clockMs: number): boolean {
   const [key, value] = [filter.slice(0, filter.indexOf('=')), filter.slice(filter.indexOf('=') + 1)]
-  // Docker matches the pattern against the name both with and without its leading slash.
+  // `docker ps --filter name=` matches a container's name both with and without its leading slash.
   if (key === 'name') return new RegExp(value).test(name) || new RegExp(value).test(`/${name}`)
   if (key === 'health') return formatContainerStatus(container, clockMs).includes(`(${value})`)
   if (key === 'label')
@@ -219,14 +209,12 @@ function simulateDockerInspect(estate: Estate, host: string, args: readonly stri
 function simulateDockerRm(estate: Estate, host: string, args: readonly string[]): Exit {
   const name = args.at(-1) ?? ''
   const { containers } = ensureEngineState(estate, host)
-  const existing = containers[name]
-  if (!existing) return exit(1, '', `Error: No such container: ${name}\n`)
-  const forced = args.some(word => /^(--force|-[a-z]*f[a-z]*)$/.test(word))
-  if (existing.exitCode === null && !forced)
-    return exit(
-      1,
-      '',
-      `Error response from daemon: You cannot remove a running container ${name}. Stop the container before attempting removal or force remove\n`,
+  const container = containers[name]
+  if (!container) return exit(1, '', `Error: No such container: ${name}\n`)
+  const isForced = args.some(arg => /^(--force|-[a-z]*f[a-z]*)$/.test(arg))
+  if (container.exitCode === null && !isForced)
+    return daemonError(
+      `You cannot remove a running container ${name}. Stop the container before attempting removal or force remove`,
     )
   Reflect.deleteProperty(containers, name)
   return exit(0, `${name}\n`)
@@ -234,26 +222,26 @@ function simulateDockerRm(estate: Estate, host: string, args: readonly string[])
 
 function simulateDockerVolume(estate: Estate, host: string, args: readonly string[]): Exit | undefined {
   const name = args.at(-1) ?? ''
-  const existing = peekEngine(estate, host).volumes[name]
+  const volume = peekEngine(estate, host).volumes[name]
   if (args[0] === 'create') {
     ensureEngineState(estate, host).volumes[name] ??= { driver: 'local', options: {}, files: {} }
     return exit(0, `${name}\n`)
   }
   if (args[0] === 'inspect') {
-    if (!existing) return exit(1, '\n', `Error: No such volume: ${name}\n`)
+    if (!volume) return exit(1, '\n', `Error: No such volume: ${name}\n`)
     const inspected = {
       CreatedAt: '2024-01-01T00:00:00Z',
-      Driver: existing.driver,
+      Driver: volume.driver,
       Labels: null,
       Mountpoint: `/var/lib/docker/volumes/${name}/_data`,
       Name: name,
-      Options: existing.options,
+      Options: volume.options,
       Scope: 'local',
     }
     return exit(0, `${JSON.stringify(inspected)}\n`)
   }
   if (args[0] === 'rm') {
-    if (!existing) return exit(1, '', `Error: No such volume: ${name}\n`)
+    if (!volume) return exit(1, '', `Error: No such volume: ${name}\n`)
     Reflect.deleteProperty(ensureEngineState(estate, host).volumes, name)
     return exit(0, `${name}\n`)
   }

@@ -11,10 +11,7 @@ export type Node = {
   readonly leader: boolean
 }
 
-/**
- * Classifies a node as up, down or unknown (e.g. just after a leader change). A dead manager is listed as unreachable
- * at once but as ready for another 15 s, so either field can mark the node as down.
- */
+/** Checks both fields, because `docker node ls` shows a dead manager as unreachable at once, but as ready for another 15 s. */
 export function classifyNodeState({
   state,
   reachability,

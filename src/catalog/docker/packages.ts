@@ -1,12 +1,12 @@
 import type { Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { APT } from '../os/apt.ts'
-import { installPackagesOps } from '../os/steps.ts'
+import { installPackagesOps, execOp } from '../os/steps.ts'
 import { addPackageRepositoryOps } from './engine.ts'
 
 /**
- * Verifies and installs the packages in FOLDER, then deletes FOLDER. KEEP=yes forbids removing other packages.
- * zypper looks for repositories in FOLDER, which has none: `--disable-repositories` would hide these packages too.
+ * Verifies and installs the package files in FOLDER, then deletes FOLDER. KEEP=yes forbids removing other packages.
+ * zypper gets FOLDER as an empty repository directory, because `--disable-repositories` would also hide the package files.
  * Arguments: MANAGER FOLDER KEEP, then one sha256sum line per package.
  */
 const INSTALL_SCRIPT = `${APT}
@@ -23,7 +23,6 @@ cd / && rm -rf -- "$folder"`
 
 export const INSTALL_SCRIPT_NAME = 'runbook-docker-packages'
 
-/** Operations that install Docker Engine, grouped by phase. */
 export interface EnginePackages {
   /** Uploads the package files. Uploading is slow but harmless, so it runs before the host is drained. */
   readonly send: readonly Op[]
@@ -32,25 +31,24 @@ export interface EnginePackages {
   readonly install: readonly Op[]
 }
 
-/**
- * Installs from the offline bundle if it has this version, otherwise from the package repository. `replaces` allows the
- * package manager to remove conflicting packages.
- */
+/** Installs Docker Engine from the offline bundle if the bundle has this version, otherwise from the package repository. */
 export function buildEnginePackageOps(
   { bundle }: Pick<Topology, 'bundle'>,
   install: NonNullable<Topology['docker']['install']>,
   version: string,
-  replaces = false,
+  mayRemoveConflicts = false,
 ): EnginePackages {
   const bundled = bundle?.packages.filter(({ engine }) => engine === version) ?? []
   if (bundled.length === 0)
     return {
       send: [],
       source: addPackageRepositoryOps(install),
-      install: installPackagesOps(install.manager, install.packages, replaces),
+      install: installPackagesOps(install.manager, install.packages, mayRemoveConflicts),
     }
   const folder = `/var/lib/runbook/packages/engine-${version}`
   const baseName = (file: string): string => file.slice(file.lastIndexOf('/') + 1)
+  const scriptArgs = [install.manager, folder, mayRemoveConflicts ? 'no' : 'yes']
+  const checksumLines = bundled.map(({ file, sha256 }) => `${sha256}  ${baseName(file)}`)
   return {
     source: [],
     send: bundled.map(({ file, sha256, bytes }) => ({
@@ -58,23 +56,7 @@ export function buildEnginePackageOps(
       timeoutSeconds: 60 + Math.ceil(bytes / 500_000),
     })),
     install: [
-      {
-        exec: {
-          argv: [
-            ...[
-              'sh',
-              '-c',
-              INSTALL_SCRIPT,
-              INSTALL_SCRIPT_NAME,
-              install.manager,
-              folder,
-              replaces ? 'no' : 'yes',
-            ],
-            ...bundled.map(({ file, sha256 }) => `${sha256}  ${baseName(file)}`),
-          ],
-        },
-        timeoutSeconds: 1200,
-      },
+      execOp(['sh', '-c', INSTALL_SCRIPT, INSTALL_SCRIPT_NAME, ...scriptArgs, ...checksumLines], 1200),
     ],
   }
 }

@@ -9,7 +9,8 @@ import { askNodes, askSwarm, type Swarm } from './swarmFacts.ts'
 import type { Node } from './nodeState.ts'
 import { engineFact } from './facts.ts'
 
-/** Returns the facts to collect before planning: engine and swarm state of every host. */
+const VERSION_PATH = ['docker', 'version']
+
 export function listDockerPreflightQueries(topology: Topology): readonly FactRef[] {
   return topology.docker.hosts.flatMap(host => [askEngine(topology, host), askSwarm(host)])
 }
@@ -20,80 +21,67 @@ export function askEngine({ docker }: Pick<Topology, 'docker'>, host: HostName) 
 
 /** Reports missing engines, wrong or mixed versions, and overlay networks at risk from an upgrade. */
 export function checkEngines(topology: Topology, facts: Facts): readonly Finding[] {
-  const collected: Finding[] = []
-  const versions = new Map<string, HostName>()
+  const findings: Finding[] = []
+  const firstHostByVersion = new Map<string, HostName>()
   for (const host of topology.docker.hosts) {
-    const installed = lookUpAnswer(askEngine(topology, host), facts)
-    if (installed === null && !topology.docker.install) collected.push(reportMissingEngine(host))
-    if (!installed) continue
-    const { version } = installed
-    // Engines that differ from the playbook's version are left out of the mixed-version check.
-    if (!installed.asWanted) {
-      collected.push(...checkEngineVersionChange(topology, host, version))
+    const engine = lookUpAnswer(askEngine(topology, host), facts)
+    if (engine === null && !topology.docker.install) findings.push(reportMissingEngine(host))
+    if (!engine) continue
+    const { version } = engine
+    if (!engine.asWanted) {
+      findings.push(...checkEngineVersionChange(topology, host, version))
       continue
     }
-    const [other] = [...versions].find(([installed]) => installed !== version) ?? []
-    if (other !== undefined)
-      collected.push(reportMixedEngineVersions(host, version, other, versions.get(other) ?? ''))
-    if (!versions.has(version)) versions.set(version, host)
+    const [otherVersion, otherHost] = [...firstHostByVersion].find(([earlier]) => earlier !== version) ?? []
+    if (otherVersion !== undefined) {
+      const message = `the Docker Engine versions differ: ${host} has Docker Engine ${version}, ${otherHost} has ${otherVersion}`
+      const help = 'install the same Docker Engine version on all hosts before installing UCP'
+      findings.push({ code: 'RB0823', severity: 'warning', message, path: VERSION_PATH, host, help })
+    }
+    if (!firstHostByVersion.has(version)) firstHostByVersion.set(version, host)
   }
   return applyAcceptances(topology, dockerPreflightPages, [
-    ...collected,
-    ...checkPackageVersion(topology, versions),
+    ...findings,
+    ...checkPackageVersion(topology, firstHostByVersion),
     ...checkOverlayAddressSpace(topology, facts),
   ])
 }
 
-/** Warns if new hosts would get another patch version than existing hosts, although both match `docker.version`. */
+/** Warns if new hosts would get a different patch release of Docker Engine than the existing hosts run. */
 function checkPackageVersion(
   { docker }: Topology,
-  versions: ReadonlyMap<string, HostName>,
+  hostByVersion: ReadonlyMap<string, HostName>,
 ): readonly Finding[] {
   const enginePattern = /^docker(?:-ee|-ce|\.io|-engine)?[=-](?:\d+:)?(\d+\.\d+\.\d+)/
-  const packageVersion = docker.install?.packages.flatMap(
-    packageName => enginePattern.exec(packageName)?.[1] ?? [],
-  )[0]
-  const [version = '', host = ''] = [...versions][0] ?? []
-  // Mixed engine versions on existing hosts are reported by another check, so do not report them here.
-  if (
-    packageVersion === undefined ||
-    versions.size !== 1 ||
-    /^\d+\.\d+\.\d+/.exec(version)?.[0] === packageVersion
-  )
-    return []
-  return [
-    {
-      code: 'RB0823',
-      severity: 'warning',
-      message: `${host} runs Docker Engine ${version}, but docker.install.packages would install version ${packageVersion} on new hosts`,
-      path: ['docker', 'version'],
-      host,
-      help: `set docker.version: '${packageVersion}' to upgrade all hosts to that version, or list the packages of version ${version} in docker.install.packages`,
-    },
-  ]
+  const packageVersion = docker.install?.packages.flatMap(name => enginePattern.exec(name)?.[1] ?? [])[0]
+  if (packageVersion === undefined || hostByVersion.size !== 1) return []
+  const [version = '', host = ''] = [...hostByVersion][0] ?? []
+  if (/^\d+\.\d+\.\d+/.exec(version)?.[0] === packageVersion) return []
+  const message = `${host} runs Docker Engine ${version}, but docker.install.packages would install version ${packageVersion} on new hosts`
+  const help = `set docker.version: '${packageVersion}' to upgrade all hosts to that version, or list the packages of version ${version} in docker.install.packages`
+  return [{ code: 'RB0823', severity: 'warning', message, path: VERSION_PATH, host, help }]
 }
 
-/** Warns about upgrades to 18.09 or later, where each node uses an address in every overlay network. */
+/** Warns that overlay networks may fill up: from Docker Engine 18.09 on, each node takes one IP address in every network. */
 function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Finding[] {
   const { docker } = topology
-  const older = docker.hosts.filter(host => {
+  const oldEngineHosts = docker.hosts.filter(host => {
     const version = lookUpAnswer(askEngine(topology, host), facts)?.version
     const isMember = getSwarmField(facts, host, 'state') === 'active'
     return isMember && version !== undefined && !isVersionAtLeast(version, '18.09')
   })
-  if (older.length === 0 || !docker.install || !isVersionAtLeast(docker.version, '18.09')) return []
+  if (oldEngineHosts.length === 0 || !docker.install || !isVersionAtLeast(docker.version, '18.09')) return []
   return [
     {
       code: 'RB0825',
       severity: 'warning',
-      message: `Docker Engine on ${older.join(', ')} will be upgraded to 18.09 or later, which uses one more IP address per node in every overlay network. A nearly full network may run out of addresses and start no more tasks`,
-      path: ['docker', 'version'],
+      message: `Docker Engine on ${oldEngineHosts.join(', ')} will be upgraded to 18.09 or later, which uses one more IP address per node in every overlay network. A nearly full network may run out of addresses and start no more tasks`,
+      path: VERSION_PATH,
       help: 'before upgrading, check for free addresses on a manager: docker run --rm -v /var/run/docker.sock:/var/run/docker.sock docker/ip-util-check',
     },
   ]
 }
 
-/** Returns one field of the swarm state that the host reported; undefined if the state is unknown. */
 export function getSwarmField<Name extends keyof Swarm>(
   facts: Facts,
   host: HostName,
@@ -102,23 +90,22 @@ export function getSwarmField<Name extends keyof Swarm>(
   return lookUpAnswer(askSwarm(host), facts)?.[name]
 }
 
-/**
- * Returns why a swarm member is not participating, if that is the case. Such a host may report neither node id nor
- * role, but is still a member.
- */
+/** Returns why a swarm member is out of service (locked, failed or still reconnecting), or undefined if it is not. */
 export function getSwarmOutage(facts: Facts, host: HostName): 'locked' | 'error' | 'pending' | undefined {
   const state = getSwarmField(facts, host, 'state')
   if (state === 'locked' || state === 'error') return state
-  return state === 'pending' && collectNodeLists(facts).some(nodes => isHostInNodeList(nodes, facts, host))
-    ? 'pending'
-    : undefined
+  if (state !== 'pending') return undefined
+  const isKnownMember = collectNodeListsFromManagers(facts).some(nodes =>
+    isHostInNodeList(nodes, facts, host),
+  )
+  return isKnownMember ? 'pending' : undefined
 }
 
-/** True if the host's join timed out and the engine is still retrying. The engine refuses new joins meanwhile. */
+/** True if the host's attempt to join the swarm timed out and Docker is still retrying. Docker refuses new joins meanwhile. */
 export function hasStuckJoin(facts: Facts, host: HostName): boolean {
   if (getSwarmField(facts, host, 'state') !== 'pending' || getSwarmField(facts, host, 'nodeId') !== null)
     return false
-  const nodeLists = collectNodeLists(facts)
+  const nodeLists = collectNodeListsFromManagers(facts)
   return nodeLists.length > 0 && !nodeLists.some(nodes => isHostInNodeList(nodes, facts, host))
 }
 
@@ -127,12 +114,11 @@ function isHostInNodeList(nodes: readonly Node[], facts: Facts, host: HostName):
   return nodes.some(node => (id ? node.id === id : node.hostname === host))
 }
 
-/** Returns the node list of every manager that sees a leader. */
-function collectNodeLists(facts: Facts): readonly (readonly Node[])[] {
-  return [...facts.keys()].flatMap(key => {
-    const [, host] = /^docker\.swarm@(\S+)$/.exec(key) ?? []
-    const nodes =
-      host !== undefined && getSwarmField(facts, host, 'quorum') && lookUpAnswer(askNodes(host), facts)
+function collectNodeListsFromManagers(facts: Facts): readonly (readonly Node[])[] {
+  return [...facts.keys()].flatMap(factKey => {
+    const [, host] = /^docker\.swarm@(\S+)$/.exec(factKey) ?? []
+    if (host === undefined || !getSwarmField(facts, host, 'quorum')) return []
+    const nodes = lookUpAnswer(askNodes(host), facts)
     return nodes ? [nodes] : []
   })
 }
@@ -146,31 +132,28 @@ export function describeSwarmRecovery(
   const locked = hosts.filter(host => getSwarmOutage(facts, host) === 'locked')
   const broken = hosts.filter(host => getSwarmOutage(facts, host) === 'error')
   const pending = hosts.filter(host => getSwarmOutage(facts, host) === 'pending')
+  const unlockAdvice = `the swarm is locked on ${locked.join(', ')}: \`runbook recover ${section}-locked FILE\`, or type \`docker swarm unlock\` there`
   return [
-    ...(locked.length > 0
-      ? [
-          `the swarm is locked on ${locked.join(', ')}: \`runbook recover ${section}-locked FILE\`, or type \`docker swarm unlock\` there`,
-        ]
-      : []),
+    ...(locked.length > 0 ? [unlockAdvice] : []),
     ...broken.map(host => `the swarm on ${host} is in error: \`journalctl -u docker\` there says why`),
     ...pending.map(host => `${host} is on its way back into the swarm: see again in half a minute`),
   ]
 }
 
 /**
- * Returns the managers that see a leader. After `--force-new-cluster`, abandoned managers can elect a leader of their
- * own; such managers are excluded because the new cluster no longer lists them.
+ * Returns the swarm managers that see a leader. Skips managers that `--force-new-cluster` removed from the swarm,
+ * because those can elect a second leader among themselves.
  */
 export function findManagersWithQuorum(managers: readonly HostName[], facts: Facts): readonly HostName[] {
   const withQuorum = managers.filter(host => getSwarmField(facts, host, 'quorum') === true)
-  const listsAsManager = (host: HostName, other: HostName): boolean | undefined => {
-    const nodes = lookUpAnswer(askNodes(host), facts)
-    const id = getSwarmField(facts, other, 'nodeId')
-    return nodes && id ? nodes.some(node => node.id === id && node.role === 'manager') : undefined
+  const listsAsManager = (observer: HostName, peer: HostName): boolean | undefined => {
+    const nodes = lookUpAnswer(askNodes(observer), facts)
+    const peerId = getSwarmField(facts, peer, 'nodeId')
+    return nodes && peerId ? nodes.some(node => node.id === peerId && node.role === 'manager') : undefined
   }
-  const wasRemovedBy = (other: HostName, host: HostName): boolean =>
-    listsAsManager(other, host) === false && listsAsManager(host, other) === true
-  return withQuorum.filter(host => !withQuorum.some(other => wasRemovedBy(other, host)))
+  const wasEvicted = (host: HostName): boolean =>
+    withQuorum.some(peer => listsAsManager(peer, host) === false && listsAsManager(host, peer) === true)
+  return withQuorum.filter(host => !wasEvicted(host))
 }
 
 function reportMissingEngine(host: HostName): Finding {
@@ -192,23 +175,7 @@ function checkEngineVersionChange({ docker }: Topology, host: HostName, version:
       ? 'add a package source for the newer version under docker.install, or set docker.version to the installed version'
       : 'set docker.version to the installed version: Docker Engine cannot be downgraded'
   const message = `${host} has Docker Engine ${version}, the playbook wants ${docker.version}`
-  return [{ code: 'RB0822', severity: 'error', message, path: ['docker', 'version'], host, help }]
-}
-
-function reportMixedEngineVersions(
-  host: HostName,
-  version: string,
-  other: string,
-  otherHost: HostName,
-): Finding {
-  return {
-    code: 'RB0823',
-    severity: 'warning',
-    message: `the Docker Engine versions differ: ${host} has Docker Engine ${version}, ${otherHost} has ${other}`,
-    path: ['docker', 'version'],
-    host,
-    help: 'install the same Docker Engine version on all hosts before installing UCP',
-  }
+  return [{ code: 'RB0822', severity: 'error', message, path: VERSION_PATH, host, help }]
 }
 
 export const dockerPreflightPages: readonly RulePage[] = [

@@ -1,5 +1,5 @@
 import type { Facts } from '../../plan/fact.ts'
-import type { Quorum } from '../../plan/step.ts'
+import type { Quorum, Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { findUnlistedVoters } from '../ucp/leavers.ts'
@@ -9,23 +9,12 @@ import { getSwarmOutage } from './preflight.ts'
 export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
   const managers = getClusterSpec(topology)?.managers ?? []
   if (managers.length === 0) return []
-  return [
-    {
-      name: 'swarm raft',
-      voters: [
-        ...managers.map(host => {
-          const ask = { fact: 'docker.swarm', host }
-          // A locked or failed manager does not report its role but still counts as a voter.
-          return getSwarmOutage(facts, host) === undefined
-            ? {
-                name: host,
-                member: { ...ask, is: { manager: true } },
-                up: { ...ask, is: { state: 'active', quorum: true } },
-              }
-            : { name: host, member: { ...ask, is: {} }, up: { ...ask, is: { state: 'active' } } }
-        }),
-        ...findUnlistedVoters(topology, facts),
-      ],
-    },
-  ]
+  const voters = managers.map(host => {
+    const swarmIs = (is: Check['is']): Check => ({ fact: 'docker.swarm', host, is })
+    // A locked or failed swarm manager does not report its role, but still counts towards the quorum.
+    return getSwarmOutage(facts, host) === undefined
+      ? { name: host, member: swarmIs({ manager: true }), up: swarmIs({ state: 'active', quorum: true }) }
+      : { name: host, member: swarmIs({}), up: swarmIs({ state: 'active' }) }
+  })
+  return [{ name: 'swarm raft', voters: [...voters, ...findUnlistedVoters(topology, facts)] }]
 }

@@ -84,51 +84,35 @@ function checkHostAddresses(topology: Topology): readonly Finding[] {
     const endpoint = getClusterSpec(topology) === undefined ? `${address} ${String(port)}` : address
     const earlierHost = hostByEndpoint.get(endpoint)
     hostByEndpoint.set(endpoint, earlierHost ?? name)
-    if (earlierHost !== undefined)
+    if (earlierHost !== undefined) {
+      const help = 'give each host its own address, or delete the duplicate host'
       return [
-        createFinding(
-          'RB0331',
-          path,
-          `'${name}' has the address of '${earlierHost}', ${address}`,
-          'give each host its own address, or delete the duplicate host',
-        ),
+        createFinding('RB0331', path, `'${name}' has the address of '${earlierHost}', ${address}`, help),
       ]
-    if (/^[\d.]+$/.test(address) && parseIpv4(address) === undefined)
-      return [
-        createFinding(
-          'RB0335',
-          path,
-          `${address} is no IP address`,
-          'use four numbers from 0 to 255, separated by dots',
-        ),
-      ]
-    const isFixed = parseIpv4(address) !== undefined || address.includes(':')
-    if (!isFixed && docker.hosts.includes(name))
-      return [
-        createFinding(
-          'RB0334',
-          path,
-          `node '${name}' needs a static IP address, but has a DNS name`,
-          `write the IP address of ${address}`,
-        ),
-      ]
-    return []
+    }
+    if (/^[\d.]+$/.test(address) && parseIpv4(address) === undefined) {
+      const help = 'use four numbers from 0 to 255, separated by dots'
+      return [createFinding('RB0335', path, `${address} is no IP address`, help)]
+    }
+    const isIpAddress = parseIpv4(address) !== undefined || address.includes(':')
+    if (isIpAddress || !docker.hosts.includes(name)) return []
+    const message = `node '${name}' needs a static IP address, but has a DNS name`
+    return [createFinding('RB0334', path, message, `write the IP address of ${address}`)]
   })
 }
 
 function checkHostNames({ hosts, docker }: Topology): readonly Finding[] {
-  /** Host names seen so far, grouped by the part before the first dot. */
-  const shorts = new Map<string, string[]>()
+  const namesByShortName = new Map<string, string[]>()
   const duplicates = Object.keys(hosts).flatMap(name => {
     const isFull = name.includes('.')
     const short = name.toLowerCase().split('.')[0] ?? ''
     // Fully qualified names may share their first part: m1.east and m1.west are different machines.
-    const sameShortName = shorts.get(short) ?? []
+    const sameShortName = namesByShortName.get(short) ?? []
     const conflicts = sameShortName.filter(
       other => !isFull || !other.includes('.') || other.toLowerCase() === name.toLowerCase(),
     )
     sameShortName.push(name)
-    shorts.set(short, sameShortName)
+    namesByShortName.set(short, sameShortName)
     return conflicts.map(other =>
       createFinding(
         'RB0332',
@@ -143,32 +127,21 @@ function checkHostNames({ hosts, docker }: Topology): readonly Finding[] {
     full.length * 2 > docker.hosts.length ? docker.hosts.filter(name => !name.includes('.')) : full
   const [example] = minority
   if (example === undefined || minority.length === docker.hosts.length) return duplicates
-  return [
-    ...duplicates,
-    createFinding(
-      'RB0333',
-      ['hosts', example],
-      `'${example}' is a ${example.includes('.') ? 'full' : 'short'} name, most nodes have the other kind`,
-      'use either short or fully qualified names for all nodes',
-    ),
-  ]
+  const message = `'${example}' is a ${example.includes('.') ? 'full' : 'short'} name, most nodes have the other kind`
+  const help = 'use either short or fully qualified names for all nodes'
+  return [...duplicates, createFinding('RB0333', ['hosts', example], message, help)]
 }
 
+const ENGINE_PACKAGE_VERSION =
+  /^(?:docker-ee|docker-ce|docker-engine|docker\.io|moby-engine)[=-](?:\d+:)?(\d[\w.]*)/
+
 function checkPackageVersions({ docker }: Topology): readonly Finding[] {
-  return (docker.install?.packages ?? []).flatMap((packageName, i) => {
-    const engine =
-      /^(?:docker-ee|docker-ce|docker-engine|docker\.io|moby-engine)[=-](?:\d+:)?(\d[\w.]*)/.exec(
-        packageName,
-      )?.[1]
-    if (engine === undefined || engine === docker.version || engine.startsWith(`${docker.version}.`))
+  return (docker.install?.packages ?? []).flatMap((packageName, index) => {
+    const [, version] = ENGINE_PACKAGE_VERSION.exec(packageName) ?? []
+    if (version === undefined || version === docker.version || version.startsWith(`${docker.version}.`))
       return []
-    return [
-      createFinding(
-        'RB0406',
-        ['docker', 'install', 'packages', i],
-        `this installs ${engine}, and 'docker.version' is ${docker.version}`,
-        'use the same version in docker.version and docker.install.packages',
-      ),
-    ]
+    const message = `this installs ${version}, and 'docker.version' is ${docker.version}`
+    const help = 'use the same version in docker.version and docker.install.packages'
+    return [createFinding('RB0406', ['docker', 'install', 'packages', index], message, help)]
   })
 }

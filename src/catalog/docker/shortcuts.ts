@@ -3,24 +3,21 @@ import { getProperty } from '../os/text.ts'
 import { containersPath, formatImage, formatNames } from './containerListing.ts'
 import { engineShortcut, filterParameter, itemsOf, memberAt, textAt } from './engineApi.ts'
 
-/**
- * Engine API replacements for the `docker` commands in facts.ts and swarmFacts.ts.
- * Each prints only the output that is parsed.
- */
+/** Engine API calls that replace slow `docker` commands. Each prints only the part of the output that runbook parses. */
 
 export const versionShortcut = engineShortcut(['/version'], version => [
   JSON.stringify({ Server: { Version: textAt(version, 'Version') } }),
 ])
 
-export function containersShortcut(prefix: string): Shortcut {
-  return engineShortcut([containersPath(prefix)], containers =>
+export function listContainersViaApi(namePrefix: string): Shortcut {
+  return engineShortcut([containersPath(namePrefix)], containers =>
     itemsOf(containers).map(
       container => `${formatNames(container)}|${formatImage(container)}|${textAt(container, 'Status')}`,
     ),
   )
 }
 
-export function containerShortcut(name: string): Shortcut {
+export function inspectContainerViaApi(name: string): Shortcut {
   return engineShortcut([`/containers/${encodeURIComponent(name)}/json`], container => [
     JSON.stringify({
       state: textAt(container, 'State.Status'),
@@ -30,12 +27,12 @@ export function containerShortcut(name: string): Shortcut {
   ])
 }
 
-export function volumeShortcut(name: string): Shortcut {
+export function inspectVolumeViaApi(name: string): Shortcut {
   return engineShortcut([`/volumes/${encodeURIComponent(name)}`], volume => [JSON.stringify(volume)])
 }
 
-export function networksShortcut(prefix: string): Shortcut {
-  return engineShortcut([`/networks?${filterParameter({ name: [prefix] })}`], networks =>
+export function listNetworksViaApi(namePrefix: string): Shortcut {
+  return engineShortcut([`/networks?${filterParameter({ name: [namePrefix] })}`], networks =>
     itemsOf(networks).map(network => textAt(network, 'Name')),
   )
 }
@@ -44,10 +41,7 @@ export const swarmStateShortcut = engineShortcut(['/info'], info =>
   textAt(info, 'Swarm.LocalNodeState') === '' ? undefined : [JSON.stringify(getProperty(info, 'Swarm'))],
 )
 
-/**
- * Replaces `docker node ls`.
- * States are not capitalized as the client does, since the parser lowercases them [docker/cli: node/formatter.go].
- */
+/** Replaces `docker node ls`. Unlike the CLI, leaves states in lower case, because the parser lowercases them anyway. */
 export const nodeListShortcut = engineShortcut(['/nodes'], nodes =>
   itemsOf(nodes).map(node =>
     JSON.stringify({
@@ -73,25 +67,24 @@ export const membersShortcut = engineShortcut(['/nodes'], nodes => {
   return lines.length === 0 ? undefined : [...lines, 'end']
 })
 
-/** Answers `docker node inspect self`. */
 export const ownLabelsShortcut = engineShortcut(['/info', '/nodes'], (info, nodes) => {
-  const own = itemsOf(nodes).find(node => textAt(node, 'ID') === textAt(info, 'Swarm.NodeID'))
-  return own === undefined ? undefined : [JSON.stringify(memberAt(own, 'Spec.Labels') ?? null)]
+  const ownNode = itemsOf(nodes).find(node => textAt(node, 'ID') === textAt(info, 'Swarm.NodeID'))
+  return ownNode === undefined ? undefined : [JSON.stringify(memberAt(ownNode, 'Spec.Labels') ?? null)]
 })
 
-export function joinTokenShortcut(role: string): Shortcut {
+export function readJoinTokenViaApi(role: string): Shortcut {
   return engineShortcut(['/swarm'], swarm => [
     textAt(swarm, role === 'manager' ? 'JoinTokens.Manager' : 'JoinTokens.Worker'),
   ])
 }
 
-/** Returns the path that lists the configs whose names begin with `prefix`. The list includes each config's content. */
+/** Returns the Engine API path that lists the swarm configs whose names begin with `prefix`, with their content. */
 export function configsPath(prefix: string): string {
   return `/configs?${filterParameter({ name: [prefix] })}`
 }
 
-export function configNamesShortcut(prefix: string): Shortcut {
-  return engineShortcut([configsPath(prefix)], configs =>
+export function listConfigNamesViaApi(namePrefix: string): Shortcut {
+  return engineShortcut([configsPath(namePrefix)], configs =>
     itemsOf(configs).map(config => textAt(config, 'Spec.Name')),
   )
 }

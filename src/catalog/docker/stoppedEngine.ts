@@ -23,11 +23,10 @@ done
 echo end`
 
 export type StoppedEngineState = {
-  /** False if the data folder could not be read; its content is then unknown. */
+  /** False if Docker's data folder could not be read. The other fields are then meaningless. */
   readonly readable: boolean
   readonly member: boolean
   readonly manager: boolean
-  /** Containers by name. `version` is the image tag. */
   readonly containers: { readonly [name: string]: { readonly version: string; readonly httpsPort?: number } }
 }
 
@@ -60,10 +59,9 @@ export function askStoppedEngine(host: HostName) {
   return factQuery(stoppedEngineFact, host)
 }
 
-/** A host whose engine is stopped and whose disk may hold swarm data. */
 export type StoppedEngineHost = StoppedEngineState & { readonly host: HostName }
 
-/** Returns the hosts that have no role in a DTR playbook, because such a host may still hold a replaced replica. */
+/** Returns the hosts without a role in the playbook. Such a host may still hold an old DTR replica. */
 export function findPossibleFormerDtrHosts(topology: Topology): readonly HostName[] {
   const { docker, dtr, roles } = topology
   const hasRole = (host: HostName): boolean =>
@@ -71,11 +69,11 @@ export function findPossibleFormerDtrHosts(topology: Topology): readonly HostNam
   return dtr ? usedHosts(topology).filter(host => !hasRole(host)) : []
 }
 
-/** Returns the hosts with a stopped engine whose data folder shows swarm membership or is unreadable. */
 export function findStoppedSwarmHosts(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
   return [...topology.docker.hosts, ...findPossibleFormerDtrHosts(topology)].flatMap(host => {
     if (lookUpAnswer(askEngine(topology, host), facts)?.running !== false) return []
-    const disk = lookUpAnswer(askStoppedEngine(host), facts)
-    return disk && (disk.member || !disk.readable) ? [{ ...disk, host }] : []
+    const dataFolder = lookUpAnswer(askStoppedEngine(host), facts)
+    const mayBeSwarmMember = dataFolder && (dataFolder.member || !dataFolder.readable)
+    return mayBeSwarmMember ? [{ ...dataFolder, host }] : []
   })
 }

@@ -3,7 +3,7 @@ import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 /** Source of the end-of-life dates of Mirantis Container Runtime (MCR). */
 const BRANCHES = 'https://github.com/moby/moby/blob/master/project/BRANCHES-AND-TAGS.md'
 
-/** Engine release lines that UCP runs on, oldest first. */
+/** Docker Engine release lines that UCP runs on, with their end-of-support dates, oldest first. */
 export const engineReleaseLines: readonly SupportLine[] = [
   { line: '17.06' },
   { line: '18.09', ends: '2020-11-06', source: DOCKER_LIFECYCLE },

@@ -1,5 +1,5 @@
 import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
-import type { HostName, Json, Value } from '../../plan/step.ts'
+import type { HostName, Json, Value, Check } from '../../plan/step.ts'
 import {
   isProgramMissing,
   isNotSwarmManager,
@@ -10,13 +10,13 @@ import {
   textArg,
   stringOrEmpty,
 } from '../os/text.ts'
-import { WAKE_ON_NODE_EVENT } from './engineApi.ts'
+import { WAKE_ON_NODE_EVENT, memberAt } from './engineApi.ts'
 import { type Node, classifyNodeState } from './nodeState.ts'
 import {
-  configNamesShortcut,
-  joinTokenShortcut,
+  listConfigNamesViaApi,
+  readJoinTokenViaApi,
   membersShortcut,
-  networksShortcut,
+  listNetworksViaApi,
   nodeListShortcut,
   ownLabelsShortcut,
   swarmStateShortcut,
@@ -34,7 +34,6 @@ export type Swarm = {
   readonly worker: boolean
   /** True if the host is a manager and sees a leader. */
   readonly quorum: boolean
-  /** Addresses of the managers that the host knows. */
   readonly managers: readonly string[]
   /** Set if autolock is on. Only managers that see a leader report this setting. */
   readonly autolock?: true
@@ -42,7 +41,6 @@ export type Swarm = {
   readonly error?: string | null
 }
 
-/** Swarm state of a host that is in no swarm or has no engine. */
 const NOT_IN_SWARM: Swarm = {
   state: 'inactive',
   nodeId: null,
@@ -62,7 +60,7 @@ export const swarmStateFact: Fact<Swarm> = {
   scope: 'cluster',
   picks: {
     nodeAddr: `sed -n 's/.*"NodeAddr":"\\([^"]*\\)".*/\\1/p'`,
-    // The pattern is anchored because the manager list later in the output also has NodeID fields.
+    // Match only the first NodeID in the output of `docker info`: the later ones belong to other managers.
     nodeId: `sed -n 's/^{"NodeID":"\\([^"]*\\)".*/\\1/p'`,
   },
   probe: () => ({ argv: ['docker', 'info', '--format', '{{json .Swarm}}'], shortcut: swarmStateShortcut }),
@@ -75,51 +73,38 @@ export const swarmStateFact: Fact<Swarm> = {
     if (state === 'inactive') return NOT_IN_SWARM
     const manager = getProperty(info, 'ControlAvailable') === true
     const remote = isJoinStuck(info) ? [] : getProperty(info, 'RemoteManagers')
-    const managers = Array.isArray(remote)
-      ? (remote as readonly Json[])
-          .map(entry => stringOrEmpty(getProperty(entry, 'Addr')))
-          .filter(addr => addr !== '')
-      : []
+    const managers = (Array.isArray(remote) ? (remote as readonly Json[]) : []).flatMap(
+      peer => nonEmptyStringOrNull(getProperty(peer, 'Addr')) ?? [],
+    )
     return {
       state,
       nodeId: nonEmptyStringOrNull(getProperty(info, 'NodeID')),
       nodeAddr: nonEmptyStringOrNull(getProperty(info, 'NodeAddr')),
-      clusterId: nonEmptyStringOrNull(getProperty(getProperty(info, 'Cluster'), 'ID')),
+      clusterId: nonEmptyStringOrNull(memberAt(info, 'Cluster.ID')),
       manager,
       worker: state === 'active' && !manager,
       quorum: manager && nonEmptyStringOrNull(getProperty(info, 'Error')) === null,
       managers: managers.sort((a, b) => (a < b ? -1 : 1)),
-      ...(isAutolocked(info) ? { autolock: true } : {}),
-      ...(state === 'locked' || state === 'error'
-        ? { error: stripCurrentTime(getProperty(info, 'Error')) }
-        : {}),
+      ...(memberAt(info, 'Cluster.Spec.EncryptionConfig.AutoLockManagers') === true && { autolock: true }),
+      ...((state === 'locked' || state === 'error') && { error: stripCurrentTime(memberAt(info, 'Error')) }),
     }
   },
 }
 
 /**
- * True if the host keeps trying to join but reaches no manager. Docker then alternates between "pending" and "error";
- * both are reported as pending so that a saved plan does not go stale.
+ * True if the host keeps trying to join a swarm but reaches no manager. Docker then alternates between the states
+ * "pending" and "error". runbook reports both as pending, so that a saved plan stays valid.
  */
-function isJoinStuck(info: Json | undefined): boolean {
-  if (
-    nonEmptyStringOrNull(getProperty(info, 'NodeID')) !== null ||
-    getProperty(info, 'ControlAvailable') === true
-  )
-    return false
-  const [state, error] = [
-    getProperty(info, 'LocalNodeState'),
-    nonEmptyStringOrNull(getProperty(info, 'Error')) ?? '',
-  ]
+function isJoinStuck(swarmInfo: Json | undefined): boolean {
+  const hasNodeId = nonEmptyStringOrNull(getProperty(swarmInfo, 'NodeID')) !== null
+  const isManager = getProperty(swarmInfo, 'ControlAvailable') === true
+  if (hasNodeId || isManager) return false
+  const state = getProperty(swarmInfo, 'LocalNodeState')
+  const error = stringOrEmpty(getProperty(swarmInfo, 'Error'))
   return state === 'pending' || (state === 'error' && /code = (DeadlineExceeded|Unavailable)/.test(error))
 }
 
-function isAutolocked(info: Json | undefined): boolean {
-  const spec = getProperty(getProperty(info, 'Cluster'), 'Spec')
-  return getProperty(getProperty(spec, 'EncryptionConfig'), 'AutoLockManagers') === true
-}
-
-/** Flattens an error to one line and removes the current time, which would make every plan differ. */
+/** Removes the current time from Docker's error message, because the time would make every saved plan differ. */
 function stripCurrentTime(error: Json | undefined): string | null {
   const text = nonEmptyStringOrNull(error)
   if (text === null) return null
@@ -136,7 +121,6 @@ const LIST_NODES = {
   wake: WAKE_ON_NODE_EVENT,
 } as const
 
-/** Lists all nodes, sorted by hostname. The result is undefined if the swarm has no leader. */
 export const nodeListFact: Fact<readonly Node[]> = {
   name: 'docker.nodes',
   about:
@@ -146,10 +130,7 @@ export const nodeListFact: Fact<readonly Node[]> = {
   parse: parseNodeList,
 }
 
-/**
- * Looks up a swarm node by hostname.
- * If several nodes share the name, picks one that is up; `doubles` counts the others.
- */
+/** Looks up a swarm node by id or hostname. If several nodes share the hostname, prefers one that is up. */
 export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: number }> = {
   name: 'docker.node',
   subject: args => `${formatJsonValue(getProperty(args, 'name'))} in the swarm`,
@@ -158,41 +139,42 @@ export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: nu
   scope: 'cluster',
   probe: () => LIST_NODES,
   parse(exit, args) {
-    const list = parseNodeList(exit)
-    if (list === undefined || list === null) return list
-    const wanted = getProperty(args, 'id')
-    const matching =
-      wanted === undefined
-        ? list.filter(entry => entry.hostname === textArg(args, 'name'))
-        : list.filter(entry => entry.id === wanted)
-    const best = matching.find(entry => classifyNodeState(entry) === 'up') ?? matching[0]
-    if (!best) return null
-    const { hostname: _, ...rest } = best
-    return { ...rest, doubles: matching.length - 1 }
+    const nodes = parseNodeList(exit)
+    if (!nodes) return nodes
+    const id = getProperty(args, 'id')
+    const matching = nodes.filter(node =>
+      id === undefined ? node.hostname === textArg(args, 'name') : node.id === id,
+    )
+    const node = matching.find(candidate => classifyNodeState(candidate) === 'up') ?? matching[0]
+    if (!node) return null
+    const { hostname: _, ...withoutHostname } = node
+    return { ...withoutHostname, doubles: matching.length - 1 }
   },
 }
 
 function parseNodeList(exit: Exit): readonly Node[] | null | undefined {
   if (isNotSwarmManager(exit)) return null
   if (exit.code !== 0) return undefined
-  const list: Node[] = []
+  const nodes: Node[] = []
   for (const line of exit.stdout.split('\n').filter(text => text.trim() !== '')) {
     const row = objectOrEmpty(parseJson(line))
-    const { ID: id, Hostname: hostname, Status: state, ManagerStatus: status } = row
+    const { ID: id, Hostname: hostname, Status: state, ManagerStatus: managerStatus } = row
     if (typeof id !== 'string' || typeof hostname !== 'string') return undefined
-    if (typeof state !== 'string' || typeof status !== 'string' || id === '' || state === '') return undefined
-    list.push({
+    if (typeof state !== 'string' || typeof managerStatus !== 'string' || id === '' || state === '')
+      return undefined
+    nodes.push({
       id,
       hostname: hostname || id,
-      role: status === '' ? 'worker' : 'manager',
+      role: managerStatus === '' ? 'worker' : 'manager',
       state: state.toLowerCase(),
       availability: stringOrEmpty(row['Availability']).toLowerCase(),
-      reachability: status === '' ? null : status === 'Leader' ? 'reachable' : status.toLowerCase(),
-      leader: status === 'Leader',
+      reachability:
+        managerStatus === '' ? null : managerStatus === 'Leader' ? 'reachable' : managerStatus.toLowerCase(),
+      leader: managerStatus === 'Leader',
     })
   }
-  if (list.length === 0) return undefined
-  return list.sort((a, b) => (`${a.hostname} ${a.id}` < `${b.hostname} ${b.id}` ? -1 : 1))
+  if (nodes.length === 0) return undefined
+  return nodes.sort((a, b) => (`${a.hostname} ${a.id}` < `${b.hostname} ${b.id}` ? -1 : 1))
 }
 
 export const joinTokenFact: Fact<{ readonly token: string }> = {
@@ -203,7 +185,7 @@ export const joinTokenFact: Fact<{ readonly token: string }> = {
   picks: { token: 'cat' },
   probe: args => ({
     argv: ['docker', 'swarm', 'join-token', '--quiet', textArg(args, 'role')],
-    shortcut: joinTokenShortcut(textArg(args, 'role')),
+    shortcut: readJoinTokenViaApi(textArg(args, 'role')),
   }),
   parse(exit) {
     if (isNotSwarmManager(exit)) return null
@@ -212,10 +194,7 @@ export const joinTokenFact: Fact<{ readonly token: string }> = {
   },
 }
 
-/**
- * Looks up a swarm config by name, in any version.
- * Configs are immutable, so UCP stores versions as `NAME-0`, `NAME-1`, etc. [docker/licensing: storage.go].
- */
+/** Swarm configs are immutable, so UCP stores each change as `NAME-0`, `NAME-1` and so on [docker/licensing: storage.go]. */
 export const swarmConfigFact: Fact<{ readonly name: string }> = {
   name: 'docker.config',
   about:
@@ -223,7 +202,7 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['docker', 'config', 'ls', '--format', '{{.Name}}'],
-    shortcut: configNamesShortcut(textArg(args, 'name')),
+    shortcut: listConfigNamesViaApi(textArg(args, 'name')),
   }),
   parse(exit, args) {
     if (isNotSwarmManager(exit)) return null
@@ -235,7 +214,7 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
   },
 }
 
-/** Reports a node's role and availability. A removed node counts as demoted and drained, so those steps stay done. */
+/** Reports a swarm node's role and availability. A removed node counts as demoted and drained, so that a resumed removal skips those steps. */
 export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
   name: 'docker.duty',
   about:
@@ -243,13 +222,10 @@ export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: b
   scope: 'cluster',
   probe: () => LIST_NODES,
   parse(exit, args) {
-    const list = parseNodeList(exit)
-    if (list === undefined || list === null) return list
-    const found = list.find(entry => entry.id === textArg(args, 'id'))
-    return {
-      manager: found?.role === 'manager',
-      drained: found === undefined || found.availability === 'drain',
-    }
+    const nodes = parseNodeList(exit)
+    if (!nodes) return nodes
+    const node = nodes.find(({ id }) => id === textArg(args, 'id'))
+    return { manager: node?.role === 'manager', drained: node === undefined || node.availability === 'drain' }
   },
 }
 
@@ -272,15 +248,11 @@ export const nodeTasksFact: Fact<{ readonly running: number }> = {
     if (exit.code !== 0 || textArg(args, 'id') === '') return undefined
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (lines.some(line => !/^[^|]+\|[A-Z][a-z]+/.test(line))) return undefined
-    const alive = lines.filter(
-      line =>
-        !line.startsWith('ucp-') && /\|(Running|Starting|Preparing|Ready|Assigned|Accepted)\b/.test(line),
-    )
-    return { running: alive.length }
+    const activeState = /\|(Running|Starting|Preparing|Ready|Assigned|Accepted)\b/
+    return { running: lines.filter(line => !line.startsWith('ucp-') && activeState.test(line)).length }
   },
 }
 
-/** Reads a node's labels by hostname. The name 'self' means the queried host. */
 export const nodeLabelsFact: Fact<{ readonly labels: { readonly [name: string]: Json } }> = {
   name: 'docker.nodelabels',
   about: 'Labels of a node, args {name}, read on a manager: null if there is no such node, else {labels}.',
@@ -303,7 +275,7 @@ export const networksFact: Fact<{ readonly names: readonly string[] }> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['docker', 'network', 'ls', '--filter', `name=${textArg(args, 'prefix')}`, '--format', '{{.Name}}'],
-    shortcut: networksShortcut(textArg(args, 'prefix')),
+    shortcut: listNetworksViaApi(textArg(args, 'prefix')),
   }),
   parse(exit, args) {
     if (isProgramMissing(exit, 'docker')) return null
@@ -319,7 +291,6 @@ echo end`
 
 export type MemberNode = {
   readonly id: string
-  /** Falls back to the node id if the node never reported a hostname. */
   readonly hostname: HostName
   readonly role: string
   /** Null if the managers do not know the node's address. */
@@ -343,12 +314,13 @@ export const swarmMembersFact: Fact<readonly MemberNode[]> = {
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
     const parsedNodes: MemberNode[] = []
     for (const line of lines) {
-      const [id = '', hostname = '', role = '', address = '', raft = '', os, more] = line.split('|')
-      if (id === '' || os === undefined || more !== undefined) return undefined
-      const known = [address, raft.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')].find(
+      const [id = '', hostname = '', role = '', address = '', raftAddress = '', os, extraColumn] =
+        line.split('|')
+      if (id === '' || os === undefined || extraColumn !== undefined) return undefined
+      const usableAddress = [address, raftAddress.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')].find(
         entry => entry !== '' && entry !== '0.0.0.0' && entry !== '::' && !entry.startsWith('127.'),
       )
-      parsedNodes.push({ id, hostname: hostname || id, role, address: known ?? null, os })
+      parsedNodes.push({ id, hostname: hostname || id, role, address: usableAddress ?? null, os })
     }
     return parsedNodes.sort((a, b) => (a.hostname < b.hostname ? -1 : 1))
   },
@@ -396,12 +368,21 @@ export function askOwnLabels(host: HostName) {
   return factQuery(nodeLabelsFact, host, { name: 'self' })
 }
 
+export function buildHasQuorumCheck(manager: HostName): Check {
+  return { fact: 'docker.swarm', host: manager, is: { state: 'active', manager: true, quorum: true } }
+}
+
+export function buildManagersReachableChecks(observer: HostName, managers: readonly HostName[]): Check[] {
+  const is = { role: 'manager', reachability: 'reachable' }
+  return managers.map(name => ({ fact: 'docker.node', host: observer, args: { name }, is }))
+}
+
 /** Returns a reference to the join token, which is read from `manager` at run time and never stored. */
 export function buildJoinTokenRef(manager: HostName, role: 'manager' | 'worker'): Value {
   return { fact: factQuery(joinTokenFact, manager, { role }), pick: 'token' }
 }
 
-/** Returns a reference to the host's node id. Hostnames can be ambiguous [moby: daemon/cluster/helpers.go]. */
+/** Refers to the host's swarm node by id, because several nodes can share a hostname [moby: daemon/cluster/helpers.go]. */
 export function buildNodeIdRef(host: HostName): Value {
   return { fact: askSwarm(host), pick: 'nodeId' }
 }

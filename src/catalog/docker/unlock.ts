@@ -55,29 +55,24 @@ export function buildUnlockKeyRef(manager: HostName): Value {
   return { join: [{ fact: { fact: unlockKeyFact.name, host: manager }, pick: 'key' }, '\n'] }
 }
 
-/** Wraps a command so that the swarm is unlocked afterwards if the command restarted the engine. */
-export function withSwarmUnlock(command: Command, key: Value): Command {
-  return {
-    ...command,
-    argv: ['sh', '-c', RUN_THEN_UNLOCK_SCRIPT, 'runbook-docker-unlocked', ...command.argv],
-    stdin: key,
-  }
+export function withSwarmUnlock(command: Command, unlockKey: Value): Command {
+  const argv = ['sh', '-c', RUN_THEN_UNLOCK_SCRIPT, 'runbook-docker-unlocked', ...command.argv]
+  return { ...command, argv, stdin: unlockKey }
 }
 
 /**
- * Returns the unlock key for `host`, or undefined if autolock is off or no key is available. Prefers another manager as
- * the source, since `host` may already be locked. Falls back to the playbook's `unlockKey`.
+ * Returns the key that unlocks the swarm on `host`, or undefined if autolock is off or no key is available.
+ * The key is read from another manager if possible, because `host` itself may be locked by then.
  */
 export function findUnlockKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
-  const spec = getClusterSpec(topology)
-  if (!spec?.managers.includes(host)) return undefined
-  const withQuorum = findManagersWithQuorum(spec.managers, facts)
+  const cluster = getClusterSpec(topology)
+  if (!cluster?.managers.includes(host)) return undefined
+  const withQuorum = findManagersWithQuorum(cluster.managers, facts)
   const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
-  const source = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
-  if (source !== undefined) return buildUnlockKeyRef(source)
-  return withQuorum.length === 0 && facts.size > 0 && spec.unlockKey
-    ? { join: [spec.unlockKey, '\n'] }
-    : undefined
+  const keySource = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
+  if (keySource !== undefined) return buildUnlockKeyRef(keySource)
+  const isSwarmLeaderless = withQuorum.length === 0 && facts.size > 0
+  return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
 }
 
 /** Returns a function that wraps operations so that the swarm is unlocked after an engine restart. */
@@ -86,12 +81,12 @@ export function createUnlockWrapper(
   facts: Facts,
   host: HostName,
 ): (ops: readonly Op[]) => readonly Op[] {
-  const key = findUnlockKey(topology, facts, host)
-  if (key === undefined) return ops => ops
+  const unlockKey = findUnlockKey(topology, facts, host)
+  if (unlockKey === undefined) return ops => ops
   return ops =>
     ops.map(op =>
       'exec' in op && op.exec.stdin === undefined
-        ? { ...op, exec: withSwarmUnlock(op.exec, key), timeoutSeconds: op.timeoutSeconds + 120 }
+        ? { ...op, exec: withSwarmUnlock(op.exec, unlockKey), timeoutSeconds: op.timeoutSeconds + 120 }
         : op,
     )
 }

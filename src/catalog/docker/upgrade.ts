@@ -11,7 +11,7 @@ import { askEngine, getSwarmField } from './preflight.ts'
 import { createUnlockWrapper } from './unlock.ts'
 import { classifyVersionChange } from './versions.ts'
 import { buildRestartReplicaOps, buildPeerHealthChecks, listPassingHealthChecks } from './voters.ts'
-import { askSwarm } from './swarmFacts.ts'
+import { askSwarm, buildHasQuorumCheck, buildManagersReachableChecks } from './swarmFacts.ts'
 import { askPing } from '../dtr/questions.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { buildDatabasesDownCheck } from '../ucp/cluster.ts'
@@ -31,109 +31,99 @@ export function findOutdatedEngineHosts(topology: Topology, facts: Facts): reado
     .sort((a, b) => upgradeOrder(a) - upgradeOrder(b))
 }
 
-/**
- * Upgrades one engine: drains the host, installs the packages, restarts Docker and waits until it is healthy. The node
- * is reactivated before the restart, because containers on a drained node cannot attach to overlay networks and would
- * stay down. `stop` selects an intermediate version instead of the playbook's version.
- */
+/** Upgrades Docker Engine on one host: drains the host, installs the packages, restarts Docker and waits until it is healthy. */
 export function buildUpgradeEngineStep(
   topology: Topology,
   facts: Facts,
   host: HostName,
   needs: readonly StepId[],
-  stop?: IntermediateEngine,
+  intermediate?: IntermediateEngine,
 ): Step | undefined {
-  const { docker, swarm } = topology
+  const { docker } = topology
   if (!docker.install) return undefined
-  const install = { ...docker.install, ...(stop && { packages: stop.packages }) }
-  const version = stop?.version ?? docker.version
-  const versionCheck: Check = stop
+  const install = { ...docker.install, ...(intermediate && { packages: intermediate.packages }) }
+  const version = intermediate?.version ?? docker.version
+  const versionCheck: Check = intermediate
     ? { ...factQuery(engineMinVersionFact, host, { least: version }), is: { reached: true, running: true } }
     : engineRunningCheck(docker, host)
   const packages = buildEnginePackageOps(topology, install, version, true)
   const from = lookUpAnswer(askEngine(topology, host), facts)?.version ?? 'an older version'
-  const id = getSwarmField(facts, host, 'nodeId')
-  const others = (getClusterSpec(topology)?.managers ?? []).filter(peer => peer !== host)
-  const primary = others.find(peer => getSwarmField(facts, peer, 'quorum') === true) ?? host
   const isManager = getSwarmField(facts, host, 'manager') === true
-  const inSwarm = typeof id === 'string'
-  // Look the node up by id, because two nodes can share a hostname.
-  const node = (is: Check['is']): Check => ({
-    fact: 'docker.node',
-    host: primary,
-    args: { id: id ?? null, name: host },
-    is,
-  })
-  const upChecks: readonly Check[] = [
-    versionCheck,
-    ...(inSwarm ? [node({ state: 'ready', ...(isManager ? { reachability: 'reachable' } : {}) })] : []),
-  ]
+  const node = planNodeMaintenance(topology, facts, host, isManager)
+  const upChecks = [versionCheck, ...(node ? [node.readyCheck] : [])]
   const restartOps = buildRestartReplicaOps(topology, facts, host)
   const recoveredChecks = [...upChecks, ...listPassingHealthChecks(topology, facts, host)]
-  const update = (availability: string): Op => ({
-    exec: { argv: ['docker', 'node', 'update', '--availability', availability, inSwarm ? id : host] },
-    timeoutSeconds: 60,
-    ...(primary === host ? {} : { on: primary }),
-  })
-  const drainOps: readonly Op[] = inSwarm
-    ? [
-        update('drain'),
-        {
-          await: [{ fact: 'docker.tasks', host: primary, args: { id }, is: { running: 0 } }],
-          withinSeconds: 900,
-        },
-        update('active'),
-      ]
-    : []
-  const unlocked = createUnlockWrapper(topology, facts, host)
-  const fronts = listContainerizedProducts(topology)
+  const withUnlock = createUnlockWrapper(topology, facts, host)
+  const balancedProducts = listContainerizedProducts(topology)
   const served = findServedProducts(topology, facts, host)
-  const availability = swarm?.nodes?.[host]?.availability ?? 'active'
   return {
     ...stepDefaults,
-    id: `docker.upgrade@${host}${stop ? `:${version}` : ''}`,
+    id: `docker.upgrade@${host}${intermediate ? `:${version}` : ''}`,
     kind: 'docker.upgrade',
-    title: `Upgrade Docker Engine on ${host} from ${from} to ${version}${inSwarm ? ', drained first' : ''}`,
+    title: `Upgrade Docker Engine on ${host} from ${from} to ${version}${node ? ', drained first' : ''}`,
     section: 'Docker Engine',
     host,
     needs,
-    requires: [
-      ...(inSwarm
-        ? [{ fact: 'docker.swarm', host: primary, is: { state: 'active', manager: true, quorum: true } }]
-        : []),
-      ...(inSwarm && isManager
-        ? others
-            .filter(peer => getSwarmField(facts, peer, 'manager') === true)
-            .map(peer => ({ ...node({ role: 'manager', reachability: 'reachable' }), args: { name: peer } }))
-        : []),
-      ...buildPeerHealthChecks(topology, facts, host, isManager),
-    ],
+    requires: [...(node?.preconditions ?? []), ...buildPeerHealthChecks(topology, facts, host, isManager)],
     during: engineRestartOutageChecks(topology, host, isManager),
     goal: [
       versionCheck,
       serviceRunningCheck(host, 'docker'),
       ...recoveredChecks.slice(1),
-      ...(inSwarm ? [node({ availability })] : []),
+      ...(node ? [node.availabilityCheck] : []),
       ...buildBackInBalancerChecks(topology, facts, host, served),
     ],
     run: [
       ...packages.send,
       ...waitForPeers(topology, facts, host, served),
-      ...takeOutOfBalancers(topology, facts, host, fronts),
-      ...drainOps,
+      ...takeOutOfBalancers(topology, facts, host, balancedProducts),
+      ...(node?.drainOps ?? []),
       ...packages.source,
       // Installing the Debian packages also restarts the engine.
-      ...unlocked(packages.install),
+      ...withUnlock(packages.install),
       { exec: { argv: ['systemctl', 'enable', 'docker'] }, timeoutSeconds: 60 },
-      ...unlocked([{ exec: { argv: ['systemctl', 'restart', 'docker'] }, timeoutSeconds: 300 }]),
+      ...withUnlock([{ exec: { argv: ['systemctl', 'restart', 'docker'] }, timeoutSeconds: 300 }]),
       ...(restartOps.length === 0 ? [] : [{ await: upChecks, withinSeconds: 900 }, ...restartOps]),
       { await: recoveredChecks, withinSeconds: 900 },
-      ...putBackIntoBalancers(topology, facts, host, fronts),
-      ...(inSwarm && availability !== 'active' ? [update(availability)] : []),
+      ...putBackIntoBalancers(topology, facts, host, balancedProducts),
+      ...(node?.restoreOps ?? []),
     ],
     withinSeconds: 300,
     risk: 'interrupts',
     takes: { p50Seconds: 180, p90Seconds: 900 },
+  }
+}
+
+/** Returns the checks and commands that drain a host's swarm node for an upgrade, or undefined if the host is in no swarm. */
+function planNodeMaintenance(topology: Topology, facts: Facts, host: HostName, isManager: boolean) {
+  const id = getSwarmField(facts, host, 'nodeId')
+  if (typeof id !== 'string') return undefined
+  const otherManagers = (getClusterSpec(topology)?.managers ?? []).filter(peer => peer !== host)
+  const primary = otherManagers.find(peer => getSwarmField(facts, peer, 'quorum') === true) ?? host
+  const activePeers = otherManagers.filter(peer => getSwarmField(facts, peer, 'manager') === true)
+  const wantedAvailability = topology.swarm?.nodes?.[host]?.availability ?? 'active'
+  // Look the swarm node up by id, because two nodes can share a hostname.
+  const nodeQuery = { fact: 'docker.node', host: primary, args: { id, name: host } }
+  const noTasksCheck = { fact: 'docker.tasks', host: primary, args: { id }, is: { running: 0 } }
+  const setAvailability = (availability: string): Op => ({
+    exec: { argv: ['docker', 'node', 'update', '--availability', availability, id] },
+    timeoutSeconds: 60,
+    ...(primary !== host && { on: primary }),
+  })
+  return {
+    preconditions: [
+      buildHasQuorumCheck(primary),
+      ...(isManager ? buildManagersReachableChecks(primary, activePeers) : []),
+    ],
+    // Reactivate the node before Docker restarts, because containers on a drained node cannot attach to overlay networks.
+    drainOps: [
+      setAvailability('drain'),
+      { await: [noTasksCheck], withinSeconds: 900 },
+      setAvailability('active'),
+    ],
+    restoreOps: wantedAvailability === 'active' ? [] : [setAvailability(wantedAvailability)],
+    readyCheck: { ...nodeQuery, is: { state: 'ready', ...(isManager && { reachability: 'reachable' }) } },
+    availabilityCheck: { ...nodeQuery, is: { availability: wantedAvailability } },
   }
 }
 
@@ -142,15 +132,16 @@ function listContainerizedProducts({ registry }: Topology): readonly ('ucp' | 'd
   return ['ucp', 'dtr', ...(registry?.image === undefined ? [] : ['registry' as const])]
 }
 
-/** Describes the outage during an engine restart: the host drops out of the swarm, UCP and DTR quorums. */
+/** Returns the states that are expected while Docker restarts on a host: it is missing from the swarm, UCP and DTR quorums. */
 export function engineRestartOutageChecks(
   { dtr, ucp }: Topology,
   host: HostName,
   isManager: boolean,
 ): readonly Check[] {
   const replica = dtr?.replicas.find(candidate => candidate.host === host)
+  const swarmWithoutLeader = { ...askSwarm(host), is: { quorum: false } }
   return [
-    ...(isManager ? [{ ...askSwarm(host), is: { quorum: false } }] : []),
+    ...(isManager ? [swarmWithoutLeader] : []),
     ...(isManager && ucp ? [buildDatabasesDownCheck(host)] : []),
     ...(replica ? [{ ...askPing(replica), is: { code: 503, healthy: false, database: false } }] : []),
   ]

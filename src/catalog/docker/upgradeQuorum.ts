@@ -29,41 +29,31 @@ export function checkUpgradeKeepsQuorum(topology: Topology, facts: Facts): reado
   const outdatedHosts = findOutdatedEngineHosts(topology, facts)
   if (outdatedHosts.length === 0) return []
   const unknownGroup = findGroupWithUnknownMembers(topology, facts, outdatedHosts)
-  if (unknownGroup)
-    return [
-      {
-        code: upgradeQuorumPage.code,
-        severity: upgradeQuorumPage.severity,
-        message: `Docker Engine on host ${unknownGroup.host} cannot be upgraded safely: runbook could not list the members of the ${unknownGroup.group}, so the quorum may already be lost`,
-        path: ['docker', 'version'],
-        host: unknownGroup.host,
-        help: 'set docker.version back to the installed version, run apply until all cluster members are healthy, then set the new version again',
-      },
-    ]
-  const groups: readonly (readonly [string, readonly Voter[]])[] = [
-    ['registry', listReplicaVoters(topology, facts)],
-    ['swarm', listManagerVoters(topology, facts)],
-  ]
-  return groups.flatMap(([name, voters]) => {
-    const up = voters.filter(voter => voter.isUp)
-    const down = voters.filter(voter => !voter.isUp)
+  if (unknownGroup) {
+    const { host, group } = unknownGroup
+    const message = `Docker Engine on host ${host} cannot be upgraded safely: runbook could not list the members of the ${group}, so the quorum may already be lost`
+    return [createUnsafeUpgradeFinding(host, message)]
+  }
+  const groups = { registry: listReplicaVoters(topology, facts), swarm: listManagerVoters(topology, facts) }
+  return Object.entries(groups).flatMap(([group, voters]) => {
+    const upHosts = voters.filter(voter => voter.isUp).map(voter => voter.host)
+    const downHosts = voters.filter(voter => !voter.isUp).map(voter => voter.host)
     const majority = Math.floor(voters.length / 2) + 1
-    const host = outdatedHosts.find(host => up.some(voter => voter.host === host))
-    if (down.length === 0 || host === undefined || up.length - 1 >= majority) return []
-    return [
-      {
-        code: upgradeQuorumPage.code,
-        severity: upgradeQuorumPage.severity,
-        message: `Docker Engine on ${host} cannot be upgraded safely: only ${up.length} of ${voters.length} members of the ${name} are up (down: ${down.map(candidate => candidate.host).join(', ')})`,
-        path: ['docker', 'version'],
-        host,
-        help: 'set docker.version back to the installed version, run apply until all cluster members are healthy, then set the new version again',
-      },
-    ]
+    const host = outdatedHosts.find(outdated => upHosts.includes(outdated))
+    if (downHosts.length === 0 || host === undefined || upHosts.length - 1 >= majority) return []
+    const message = `Docker Engine on ${host} cannot be upgraded safely: only ${upHosts.length} of ${voters.length} members of the ${group} are up (down: ${downHosts.join(', ')})`
+    return [createUnsafeUpgradeFinding(host, message)]
   })
 }
 
-/** Finds an outdated host whose swarm or DTR cluster exists but does not report its members. */
+function createUnsafeUpgradeFinding(host: HostName, message: string): Finding {
+  const { code, severity } = upgradeQuorumPage
+  const help =
+    'set docker.version back to the installed version, run apply until all cluster members are healthy, then set the new version again'
+  return { code, severity, message, path: ['docker', 'version'], host, help }
+}
+
+/** Finds a host that needs a Docker upgrade and belongs to a swarm or DTR cluster whose members cannot be listed. */
 function findGroupWithUnknownMembers(
   topology: Topology,
   facts: Facts,
@@ -73,22 +63,14 @@ function findGroupWithUnknownMembers(
     host => getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host),
   )
   const hasLeader = managerHosts.some(host => getSwarmField(facts, host, 'quorum') === true)
+  const outdatedManager = outdatedHosts.find(host => managerHosts.includes(host))
+  if (!hasLeader && outdatedManager !== undefined) return { group: 'swarm', host: outdatedManager }
   const dtrTopology = asDtrTopology(topology)
-  const census = dtrTopology && observeMembership(dtrTopology, facts)
-  const replicaHosts =
-    census?.database === 'listed'
-      ? []
-      : (census?.installed ?? [])
-          .filter(candidate => candidate.containers > 0)
-          .map(candidate => candidate.host)
-  for (const [group, hosts] of [
-    ['swarm', hasLeader ? [] : managerHosts] as const,
-    ['registry', replicaHosts] as const,
-  ]) {
-    const host = outdatedHosts.find(host => hosts.includes(host))
-    if (host !== undefined) return { group, host }
-  }
-  return undefined
+  const membership = dtrTopology && observeMembership(dtrTopology, facts)
+  if (!membership || membership.database === 'listed') return undefined
+  const replicaHosts = membership.installed.filter(({ containers }) => containers > 0).map(({ host }) => host)
+  const outdatedReplicaHost = outdatedHosts.find(host => replicaHosts.includes(host))
+  return outdatedReplicaHost === undefined ? undefined : { group: 'registry', host: outdatedReplicaHost }
 }
 
 function listReplicaVoters(topology: Topology, facts: Facts): readonly Voter[] {
@@ -101,9 +83,9 @@ function listReplicaVoters(topology: Topology, facts: Facts): readonly Voter[] {
 }
 
 function listManagerVoters(topology: Topology, facts: Facts): readonly Voter[] {
-  const spec = getClusterSpec(topology)
-  if (!spec) return []
-  return listSwarmNodes(spec, facts)
+  const cluster = getClusterSpec(topology)
+  if (!cluster) return []
+  return listSwarmNodes(cluster, facts)
     .filter(node => node.role === 'manager')
     .map(node => {
       const host = node.hostname

@@ -5,11 +5,11 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { askCluster, askPing as askReplicaPing, asDtrTopology } from '../dtr/questions.ts'
 import { startScript } from '../dtr/scripts.ts'
 import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../ucp/cluster.ts'
+import { execOp } from '../os/steps.ts'
 
 /**
- * Returns checks that the other members of the host's quorums are still healthy.
- * The checks run just before the host goes down, so that a cluster that lost a member since planning does not
- * lose a second one.
+ * Returns health checks for the other UCP managers and DTR replicas. They run just before the host goes down,
+ * so that a cluster that lost one member since planning does not lose a second one.
  */
 export function buildPeerHealthChecks(
   topology: Topology,
@@ -45,18 +45,15 @@ export function listPassingHealthChecks(topology: Topology, facts: Facts, host: 
  * overlay network and does not retry [moby/moby#32607].
  */
 export function buildRestartReplicaOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
-  const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
-  if (
-    !localReplica ||
-    !buildReplicaHealthChecks(topology, facts, localReplica).some(check => checkHolds(check, facts))
+  const replica = topology.dtr?.replicas.find(candidate => candidate.host === host)
+  if (!replica) return []
+  const wasRunning = buildReplicaHealthChecks(topology, facts, replica).some(check =>
+    checkHolds(check, facts),
   )
-    return []
-  return [
-    { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', localReplica.id] }, timeoutSeconds: 300 },
-  ]
+  return wasRunning ? [execOp(['sh', '-c', startScript, 'runbook-dtr-start', replica.id], 300)] : []
 }
 
-/** Checks that a DTR replica responds and that a second replica, if available, reports it as healthy. */
+/** Checks that a DTR replica responds, and that another replica (if one is up) also reports it as healthy. */
 function buildReplicaHealthChecks(topology: Topology, facts: Facts, replica: ReplicaSpec): readonly Check[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
@@ -64,10 +61,8 @@ function buildReplicaHealthChecks(topology: Topology, facts: Facts, replica: Rep
     ...askReplicaPing(candidate),
     is: { code: 200, healthy: true },
   })
-  const others = dtrTopology.dtr.replicas.filter(
-    candidate => candidate !== replica && checkHolds(pingCheck(candidate), facts),
-  )
-  const witness = others[0] ?? replica
+  const isHealthyPeer = (peer: ReplicaSpec) => peer !== replica && checkHolds(pingCheck(peer), facts)
+  const witness = dtrTopology.dtr.replicas.find(isHealthyPeer) ?? replica
   return [
     pingCheck(replica),
     {

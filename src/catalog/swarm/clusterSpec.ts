@@ -2,7 +2,6 @@ import type { SwarmSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
 
 export type ClusterSpec = UcpSpec | SwarmSpec
 
-/** Returns the playbook's `ucp` or `swarm` section, whichever is present. */
 export function getClusterSpec({ ucp, swarm }: Pick<Topology, 'ucp' | 'swarm'>): ClusterSpec | undefined {
   return ucp ?? swarm
 }

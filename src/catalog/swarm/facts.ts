@@ -6,7 +6,6 @@ import { getProperty, parseJson, stringOrEmpty } from '../os/text.ts'
 /** Defaults of `docker swarm init`. Also assumed for older engines, which do not report these settings. */
 export const SWARM_DEFAULTS = { pools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 } as const
 
-/** Reads the swarm's settings. Shares its command with `docker.swarm`, so it costs no extra round trip. */
 export const swarmSettingsFact: Fact<{
   /** Address ranges from which overlay networks are allocated. */
   readonly pools: readonly string[]

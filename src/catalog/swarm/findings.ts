@@ -25,7 +25,6 @@ export const swarmFindingPages: readonly RulePage[] = [
   },
 ]
 
-/** Returns the facts to collect before planning, in addition to those that the steps' checks need. */
 export function listSwarmPreflightQueries(topology: Topology): readonly FactRef[] {
   const { swarm } = topology
   if (!swarm) return []
@@ -44,22 +43,20 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
   const { swarm } = topology
   if (!swarm) return []
   const primary = pickPrimaryManager(swarm, facts)
-  const stranded = checkOneManagerRemains(topology, swarm, facts)
-  return applyAcceptances(
-    topology,
-    [...ucpFindingPages, ...swarmFindingPages],
-    [
-      ...checkSwarmOutages(topology, facts),
-      // Hosts of a foreign swarm can only be detected if one of the playbook's managers is already an active manager.
-      ...(stranded.length > 0 ? stranded : checkForeignSwarms(topology, swarm, primary, facts)),
-      ...checkRenamedHosts(swarm, facts),
-      ...checkDuplicateNodeNames(topology, swarm, primary, facts),
-      ...checkManagerAddresses(topology, swarm, facts),
-      ...checkDrainedNodes(topology, swarm, facts),
-      ...checkJoinKeepsQuorum(topology, swarm, facts),
-      ...checkImmutableSettings(swarm, facts),
-    ],
-  )
+  const lastManagerFindings = checkOneManagerRemains(topology, swarm, facts)
+  const findings = [
+    ...checkSwarmOutages(topology, facts),
+    ...lastManagerFindings,
+    // Unrelated swarms can only be recognised if one of the playbook's managers already manages the right one.
+    ...(lastManagerFindings.length > 0 ? [] : checkForeignSwarms(topology, swarm, primary, facts)),
+    ...checkRenamedHosts(swarm, facts),
+    ...checkDuplicateNodeNames(topology, swarm, primary, facts),
+    ...checkManagerAddresses(topology, swarm, facts),
+    ...checkDrainedNodes(topology, swarm, facts),
+    ...checkJoinKeepsQuorum(topology, swarm, facts),
+    ...checkImmutableSettings(swarm, facts),
+  ]
+  return applyAcceptances(topology, [...ucpFindingPages, ...swarmFindingPages], findings)
 }
 
 function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {

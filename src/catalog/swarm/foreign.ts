@@ -9,10 +9,7 @@ import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clust
 import { askNodes } from '../docker/swarmFacts.ts'
 import type { Node } from '../docker/nodeState.ts'
 
-/**
- * Reports hosts that belong to another swarm, and swarm nodes that the playbook does not name. The swarm of the manager
- * `primary` is taken as the playbook's swarm.
- */
+/** Reports hosts that belong to another swarm than `primaryManager`, and swarm nodes that the playbook does not name. */
 export function checkForeignSwarms(
   topology: Topology,
   spec: ClusterSpec,
@@ -23,14 +20,13 @@ export function checkForeignSwarms(
   const playbookHosts = [...spec.managers, ...spec.workers]
   const ownClusterId = getSwarmField(facts, primaryManager, 'clusterId')
   const nodes = lookUpAnswer(askNodes(primaryManager), facts) ?? undefined
-  // While the playbook's managers are locked or failed, its swarm cannot be told apart from a foreign swarm.
-  const isWaiting =
+  // While the playbook's managers are locked or failed, runbook cannot tell which swarm is the right one, so report nothing.
+  const isOwnSwarmUnknown =
     getSwarmField(facts, primaryManager, 'state') === 'inactive' &&
     spec.managers.some(host => getSwarmOutage(facts, host))
-  if (isWaiting) return []
+  if (isOwnSwarmUnknown) return []
   const inSwarm = playbookHosts.filter(
-    host =>
-      getSwarmField(facts, host, 'state') !== undefined && getSwarmField(facts, host, 'state') !== 'inactive',
+    host => (getSwarmField(facts, host, 'state') ?? 'inactive') !== 'inactive',
   )
   return [
     ...inSwarm
@@ -52,9 +48,9 @@ function isInForeignSwarm(
   if (host === primaryManager) return getSwarmField(facts, host, 'worker') === true
   // A locked or failed host does not report its swarm, so look for its hostname in the node list.
   if (getSwarmOutage(facts, host)) return nodes !== undefined && !nodes.some(node => node.hostname === host)
-  // The playbook's swarm does not exist yet, so any swarm on this host is foreign.
+  // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
   if (getSwarmField(facts, primaryManager, 'state') === 'inactive') return true
-  // Managers abandoned by `--force-new-cluster` keep the same cluster id, so the id cannot identify them.
+  // A manager that `--force-new-cluster` dropped keeps the same cluster id, so detect it through the node lists instead.
   const isLeftBehind =
     getSwarmField(facts, host, 'quorum') === true &&
     !findManagersWithQuorum([primaryManager, host], facts).includes(host)
@@ -75,48 +71,36 @@ function createForeignSwarmFinding(
   const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
     manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
   )
-  const isFormer = managers.some(manager => managerAddresses.includes(manager))
-  // If the manager was rebuilt or wiped, this host may hold the last copy of the cluster's data.
+  const wasInOwnSwarm = managers.some(manager => managerAddresses.includes(manager))
   const isPrimaryOutsideSwarm = getSwarmField(facts, primaryManager, 'state') === 'inactive'
   const halted = getSwarmOutage(facts, host)
-  if (isFormer && !isPrimaryOutsideSwarm && !halted)
+  const common = { code: 'RB0840', severity: 'error', path: ['hosts', host], host } as const
+  if (wasInOwnSwarm && !isPrimaryOutsideSwarm && !halted)
     return {
-      code: 'RB0840',
-      severity: 'error',
+      ...common,
       message: `host ${host} still considers itself a member of the swarm, but manager ${primaryManager} no longer lists it`,
-      path: ['hosts', host],
-      host,
       help: 'the node was removed from the swarm while it was offline: run `runbook recover site-rejoin FILE` to reset it and join it again',
     }
   if (halted)
     return {
-      code: 'RB0840',
-      severity: 'error',
+      ...common,
       message: `host ${host} has swarm data that is ${halted === 'locked' ? 'locked' : 'in an error state'}, but it is not a node of this playbook's swarm (manager ${primaryManager}). It either belongs to another swarm, or was removed from this one`,
-      path: ['hosts', host],
-      host,
       help: `find out who uses the other swarm on host ${host}. If it is no longer needed, run there: docker swarm leave --force`,
     }
-  const where = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
-  // Nodes may advertise other addresses than those in the playbook, so only the operator can tell whether this
-  // swarm is the right one.
+  const managerList = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
+  // If the playbook's first manager was rebuilt, this host may hold the last copy of the cluster's data.
+  // Only the operator can tell, so do not simply advise leaving the swarm.
   if (isPrimaryOutsideSwarm)
     return {
-      code: 'RB0840',
-      severity: 'error',
-      message: `host ${host} is already in a swarm${where}, but the playbook's first manager, ${primaryManager}, is not in any swarm`,
-      path: ['hosts', host],
-      host,
+      ...common,
+      message: `host ${host} is already in a swarm${managerList}, but the playbook's first manager, ${primaryManager}, is not in any swarm`,
       help:
         `where that is this cluster, and ${primaryManager} was built anew: \`runbook recover FILE\` names the recipe that keeps it, and nothing is to be cleared; ` +
         `if that swarm is no longer needed: docker swarm leave --force on ${host}`,
     }
   return {
-    code: 'RB0840',
-    severity: 'error',
-    message: `host ${host} belongs to another swarm${where}, not to the swarm of manager ${primaryManager}`,
-    path: ['hosts', host],
-    host,
+    ...common,
+    message: `host ${host} belongs to another swarm${managerList}, not to the swarm of manager ${primaryManager}`,
     help: `if the other swarm is no longer needed, run docker swarm leave --force on ${host}; otherwise remove ${host} from this playbook`,
   }
 }
@@ -129,40 +113,31 @@ function checkUnlistedNodes(
   nodes: readonly Node[],
   facts: Facts,
 ): readonly Finding[] {
-  const unknown = nodes
-    .map(({ id, hostname: name }) => ({ id, name }))
-    .filter(({ name }) => !playbookHosts.includes(name) && !isInKeepNodes(spec, name))
+  const unlisted = nodes.filter(
+    ({ hostname }) => !playbookHosts.includes(hostname) && !isInKeepNodes(spec, hostname),
+  )
   const section = getClusterSectionName(topology)
   const installed = section === 'swarm' || getUcpVersion(primaryManager, facts) !== undefined
   // Installing UCP affects every node of the swarm, so unknown nodes are an error before the installation.
   const severity = installed ? 'warning' : 'error'
   const common = { code: 'RB0846', severity, path: [section], host: primaryManager } as const
-  const namesOf = (named: boolean): string =>
-    unknown
-      .filter(({ id }) => isLinuxNode(spec, facts, id) === named)
-      .map(({ name }) => name)
-      .join(', ')
-  const [linux, others] = [namesOf(true), namesOf(false)]
-  return [
-    ...(linux === ''
-      ? []
-      : [
-          {
-            ...common,
-            message: `the swarm of ${primaryManager} has nodes that the playbook does not name: ${linux}`,
-            help: installed
-              ? `add them to the playbook, or list them in ${section}.keepNodes to leave them alone; to remove them, use absent.nodes or \`runbook apply FILE --prune\``
-              : 'add them to the playbook, or start from hosts that are in no swarm: installing UCP installs it on all of these',
-          },
-        ]),
-    ...(others === ''
-      ? []
-      : [
-          {
-            ...common,
-            message: `the swarm of ${primaryManager} has nodes that runbook cannot manage, because they do not run Linux or never connected, as after a retried join: ${others}`,
-            help: `runbook keeps these nodes, even with --prune. To confirm that, add ${section}.keepNodes: [${others}] to the playbook. To remove them, list them in absent.nodes`,
-          },
-        ]),
-  ]
+  const formatNames = (listed: readonly Node[]): string => listed.map(node => node.hostname).join(', ')
+  const linuxNames = formatNames(unlisted.filter(({ id }) => isLinuxNode(spec, facts, id)))
+  const otherNames = formatNames(unlisted.filter(({ id }) => !isLinuxNode(spec, facts, id)))
+  const findings: Finding[] = []
+  if (linuxNames !== '')
+    findings.push({
+      ...common,
+      message: `the swarm of ${primaryManager} has nodes that the playbook does not name: ${linuxNames}`,
+      help: installed
+        ? `add them to the playbook, or list them in ${section}.keepNodes to leave them alone; to remove them, use absent.nodes or \`runbook apply FILE --prune\``
+        : 'add them to the playbook, or start from hosts that are in no swarm: installing UCP installs it on all of these',
+    })
+  if (otherNames !== '')
+    findings.push({
+      ...common,
+      message: `the swarm of ${primaryManager} has nodes that runbook cannot manage, because they do not run Linux or never connected, as after a retried join: ${otherNames}`,
+      help: `runbook keeps these nodes, even with --prune. To confirm that, add ${section}.keepNodes: [${otherNames}] to the playbook. To remove them, list them in absent.nodes`,
+    })
+  return findings
 }

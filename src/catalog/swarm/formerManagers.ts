@@ -26,10 +26,7 @@ export function listFormerManagerQueries(topology: Topology): readonly FactRef[]
   ])
 }
 
-/**
- * Refuses to create or restore a swarm while a host that the playbook no longer lists as a manager still manages
- * a swarm.
- */
+/** Refuses to create or restore a swarm while a host that was removed from the playbook's managers still manages one. */
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = getClusterSpec(topology)?.managers ?? []
   if (!managers.every(host => getSwarmField(facts, host, 'state') === 'inactive')) return []

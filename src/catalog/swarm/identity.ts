@@ -19,22 +19,15 @@ export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Fin
     const listedName = node.hostname
     // If the machine itself still has the old hostname, finding RB0803 reports the mismatch instead.
     if (lookUpAnswer(askMachine(host), facts)?.hostname === listedName) return []
-    return [
-      {
-        code: 'RB0837',
-        severity: 'error',
-        message: `the swarm knows ${host} as ${listedName}`,
-        path: ['hosts', host],
-        host,
-        help: `restore the old hostname with 'hostnamectl set-hostname ${listedName}', and use that name in the playbook too. Or keep the new name and restart Docker on the host, which briefly stops its containers`,
-      },
-    ]
+    const message = `the swarm knows ${host} as ${listedName}`
+    const help = `restore the old hostname with 'hostnamectl set-hostname ${listedName}', and use that name in the playbook too. Or keep the new name and restart Docker on the host, which briefly stops its containers`
+    return [{ code: 'RB0837', severity: 'error', message, path: ['hosts', host], host, help }]
   })
 }
 
 /**
- * Reports hosts outside the swarm whose name belongs to a live node. This happens when a copied playbook still has one
- * address of the original cluster; the other hosts would then join that cluster.
+ * Reports hosts that cannot join the swarm because a running node already has their name. This happens if a playbook
+ * was copied and still contains the address of one manager of the original cluster.
  */
 export function checkDuplicateNodeNames(
   topology: Topology,
@@ -74,26 +67,15 @@ export function checkManagerAddresses(
     const advertised = getSwarmField(facts, host, 'nodeAddr') ?? ''
     const isAddressKnown =
       getSwarmField(facts, host, 'manager') === true && isIpAddress(advertised) && advertised !== '0.0.0.0'
-    if (
-      !isAddressKnown ||
-      !isIpAddress(address) ||
-      normalizeIpAddress(advertised) === normalizeIpAddress(address)
-    )
-      return []
+    if (!isAddressKnown || !isIpAddress(address)) return []
+    if (normalizeIpAddress(advertised) === normalizeIpAddress(address)) return []
     const node = nodes.find(candidate => candidate.id === getSwarmField(facts, host, 'nodeId'))
-    const isReached = node?.reachability === 'reachable'
-    return [
-      {
-        code: 'RB0826',
-        severity: isReached ? 'warning' : 'error',
-        message: `the manager ${host} has the address ${advertised} in the swarm, but ${address} in the playbook`,
-        path: ['hosts', host, 'address'],
-        host,
-        help:
-          spec.managers.length === 1
-            ? `keep ${advertised} on the host: the only manager cannot leave and join again`
-            : `if ${host} keeps ${advertised} too, accept RB0826; else move it from ${getClusterSectionName(topology)}.managers to absent.nodes, apply, move it back and apply again: it then joins as ${address}`,
-      },
-    ]
+    const severity = node?.reachability === 'reachable' ? 'warning' : 'error'
+    const message = `the manager ${host} has the address ${advertised} in the swarm, but ${address} in the playbook`
+    const help =
+      spec.managers.length === 1
+        ? `keep ${advertised} on the host: the only manager cannot leave and join again`
+        : `if ${host} keeps ${advertised} too, accept RB0826; else move it from ${getClusterSectionName(topology)}.managers to absent.nodes, apply, move it back and apply again: it then joins as ${address}`
+    return [{ code: 'RB0826', severity, message, path: ['hosts', host, 'address'], host, help }]
   })
 }

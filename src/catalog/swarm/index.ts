@@ -5,18 +5,18 @@ import { swarmSettingsFact } from './facts.ts'
 import { listSwarmPreflightQueries, checkSwarm, swarmFindingPages } from './findings.ts'
 import { swarmStepKinds } from './kinds.ts'
 import { convergeSwarm } from './plays/converge.ts'
-import { swarmRulePages as rulePages, checkSwarmSpec } from './rules.ts'
+import { swarmRulePages, checkSwarmSpec } from './rules.ts'
 import { buildSwarmStatusRows } from './status.ts'
+import { emptyProduct } from '../idle.ts'
 
-/** A swarm of plain Docker Engines, without UCP. */
+/** A swarm of plain Docker Engines, without UCP. Its quorum and its simulation are part of the Docker product. */
 export const swarm: Product = {
+  ...emptyProduct,
   name: 'swarm',
   wanted: topology => topology.swarm !== undefined,
   facts: [swarmSettingsFact],
   asks: listSwarmPreflightQueries,
   plays: { converge: convergeSwarm },
-  // Empty: the quorum of swarm managers is defined in the docker module, because UCP clusters need it too.
-  quorums: () => [],
   healthy: ({ swarm: spec }) => {
     if (!spec) return []
     const primary = pickPrimaryManager(spec, new Map())
@@ -33,8 +33,6 @@ export const swarm: Product = {
   }),
   rules: checkSwarmSpec,
   findings: checkSwarm,
-  pages: [...rulePages, ...swarmFindingPages],
+  pages: [...swarmRulePages, ...swarmFindingPages],
   kinds: swarmStepKinds,
-  // Nothing to simulate here: the simulation of Docker already covers swarm commands.
-  model: () => undefined,
 }

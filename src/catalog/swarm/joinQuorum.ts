@@ -20,14 +20,14 @@ export function checkJoinKeepsQuorum(
   const voters = listSwarmNodes(spec, facts).filter(
     node => node.role === 'manager' && !deadIds.includes(node.id),
   )
-  const names = voters.map(node => node.hostname)
+  const voterNames = voters.map(node => node.hostname)
   const joining = spec.managers.find(
-    host => !names.includes(host) && getSwarmOutage(facts, host) === undefined,
+    host => !voterNames.includes(host) && getSwarmOutage(facts, host) === undefined,
   )
   if (joining === undefined) return []
-  // A down manager does not block the join if an earlier step restores it: it must be reachable, unlocked and
-  // listed before the joining host.
-  const comesBack = (name: HostName): boolean =>
+  // A manager that is down does not block the join if the plan restarts it first. That requires its host to be
+  // reachable, its swarm to be unlocked, and its name to come before the joining host in the playbook.
+  const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(askEngine(topology, name), facts) !== undefined &&
     getSwarmOutage(facts, name) === undefined
@@ -35,7 +35,7 @@ export function checkJoinKeepsQuorum(
     voters
       .filter(node => classifyNodeState(node) === state)
       .map(node => node.hostname)
-      .filter(name => !comesBack(name))
+      .filter(name => !isRestoredBeforeJoin(name))
   const [down, unknown] = [managersInState('down'), managersInState('unknown')]
   const up = voters.length - down.length - unknown.length
   const needed = Math.floor((voters.length + 1) / 2) + 1
@@ -47,23 +47,14 @@ export function checkJoinKeepsQuorum(
       : []),
   ].join(' and ')
   const gone = down.filter(name => getSwarmOutage(facts, name) === undefined)
-  const listed = gone.join(', ')
-  return [
-    {
-      code: 'RB0827',
-      severity: 'error',
-      message: `${joining} cannot safely join as a manager while ${reason}: during the join only ${up} of ${voters.length + 1} managers would be up, and a quorum needs ${needed}`,
-      path: [getClusterSectionName(topology), 'managers'],
-      host: joining,
-      help: [
-        ...describeSwarmRecovery(facts, down, getClusterSectionName(topology)),
-        ...(unknown.length > 0 ? ['the node states should be known within a minute: try again then'] : []),
-        ...(gone.length > 0
-          ? [
-              `bring ${listed} back first; where that is impossible, write 'absent: {nodes: [${listed}]}': ${joining} then joins after the dead managers are removed`,
-            ]
-          : []),
-      ].join('; '),
-    },
-  ]
+  const section = getClusterSectionName(topology)
+  const advice = [...describeSwarmRecovery(facts, down, section)]
+  if (unknown.length > 0) advice.push('the node states should be known within a minute: try again then')
+  if (gone.length > 0)
+    advice.push(
+      `bring ${gone.join(', ')} back first; where that is impossible, write 'absent: {nodes: [${gone.join(', ')}]}': ${joining} then joins after the dead managers are removed`,
+    )
+  const message = `${joining} cannot safely join as a manager while ${reason}: during the join only ${up} of ${voters.length + 1} managers would be up, and a quorum needs ${needed}`
+  const path = [section, 'managers']
+  return [{ code: 'RB0827', severity: 'error', message, path, host: joining, help: advice.join('; ') }]
 }

@@ -6,44 +6,34 @@ import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 
-/**
- * Reports nodes whose swarm is locked, failed or pending. Such nodes may hold the last copy of the cluster's data, so
- * no step treats them as lost. Nodes that the managers do not list are left to finding RB0840.
- */
+/** Reports swarm nodes that are locked, failed or pending. No step replaces them, as they may hold the last copy of the cluster's data. */
 export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
   const listed = listSwarmNodes(spec, facts).map(node => node.hostname)
   return [...spec.managers, ...spec.workers].flatMap((host): readonly Finding[] => {
-    const halted = getSwarmOutage(facts, host)
-    if (halted === undefined || (listed.length > 0 && !listed.includes(host))) return []
+    const outage = getSwarmOutage(facts, host)
+    if (outage === undefined || (listed.length > 0 && !listed.includes(host))) return []
     const error = getSwarmField(facts, host, 'error')
     const errorSuffix = error ? `: ${error}` : ''
-    const common = { severity: 'error', path: ['hosts', host], host } as const
-    if (halted === 'pending')
-      return [
-        {
-          ...common,
-          code: 'RB0812',
-          message: `${host} is a swarm node, but has not reconnected to the swarm yet (its state is pending)`,
-          help: `try again in half a minute. If the node is still pending, check that host ${host} can reach port 2377 on the managers, and read its Docker log: journalctl -u docker`,
-        },
-      ]
-    return [
-      halted === 'locked'
-        ? {
-            ...common,
-            code: 'RB0810',
-            message: `the swarm on ${host} is locked${errorSuffix}`,
-            help: `unlock the swarm with runbook recover ${getClusterSectionName(topology)}-locked FILE, or by hand on host ${host}: docker swarm unlock`,
-          }
-        : {
-            ...common,
-            code: 'RB0811',
-            message: `the swarm on ${host} is in an error state${errorSuffix}`,
-            help: `find the cause with journalctl -u docker on ${host}; after fixing it, run systemctl restart docker`,
-          },
-    ]
+    const { code, message, help } = {
+      pending: {
+        code: 'RB0812',
+        message: `${host} is a swarm node, but has not reconnected to the swarm yet (its state is pending)`,
+        help: `try again in half a minute. If the node is still pending, check that host ${host} can reach port 2377 on the managers, and read its Docker log: journalctl -u docker`,
+      },
+      locked: {
+        code: 'RB0810',
+        message: `the swarm on ${host} is locked${errorSuffix}`,
+        help: `unlock the swarm with runbook recover ${getClusterSectionName(topology)}-locked FILE, or by hand on host ${host}: docker swarm unlock`,
+      },
+      error: {
+        code: 'RB0811',
+        message: `the swarm on ${host} is in an error state${errorSuffix}`,
+        help: `find the cause with journalctl -u docker on ${host}; after fixing it, run systemctl restart docker`,
+      },
+    }[outage]
+    return [{ severity: 'error', path: ['hosts', host], host, code, message, help }]
   })
 }
 
@@ -53,10 +43,8 @@ export function checkOneManagerRemains(
   spec: ClusterSpec,
   facts: Facts,
 ): readonly Finding[] {
-  if (
-    spec.managers.some(host => getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host))
-  )
-    return []
+  const isManager = (host: HostName) => getSwarmField(facts, host, 'manager') === true
+  if (spec.managers.some(host => isManager(host) || getSwarmOutage(facts, host))) return []
   const hasQuorum = (host: HostName): boolean => getSwarmField(facts, host, 'quorum') === true
   const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []
   if (demoted.length > 0)
@@ -89,15 +77,10 @@ export function checkDrainedNodes(topology: Topology, spec: ClusterSpec, facts: 
     const host = node.hostname
     const isIntended = topology.swarm?.nodes?.[host]?.availability !== undefined
     if (!playbookHosts.has(host) || node.availability !== 'drain' || isIntended) return []
+    const message = `${host} is drained, so the swarm schedules no tasks on it`
+    const help = `if the drain is not intended, run: docker node update --availability active ${node.id}`
     return [
-      {
-        code: 'RB0831',
-        severity: 'warning',
-        message: `${host} is drained, so the swarm schedules no tasks on it`,
-        path: [getClusterSectionName(topology)],
-        host,
-        help: `if the drain is not intended, run: docker node update --availability active ${node.id}`,
-      },
+      { code: 'RB0831', severity: 'warning', message, path: [getClusterSectionName(topology)], host, help },
     ]
   })
 }

@@ -11,10 +11,8 @@ const FOUNDING_STEP_KINDS = ['ucp.install', 'swarm.init']
 const SETTINGS_STEP_KINDS = ['ucp.scheduling', 'ucp.config', 'ucp.license', 'swarm.node', 'swarm.autolock']
 
 /**
- * Marks a join, install or settings step as possibly unnecessary.
- * A host that is already a member, or whose engine is stopped, may need nothing once the engines run and quorum
- * is back.
- * Hosts outside the swarm, or with a missing or different UCP version, always need the step.
+ * Marks a join, install or settings step as possibly unnecessary. If the host is already a swarm member or its Docker
+ * is stopped, the step may have nothing to do once Docker runs again and the swarm has a leader.
  */
 export function markIfAlreadyMember(
   step: Step,
@@ -30,14 +28,12 @@ export function markIfAlreadyMember(
   const state = getSwarmField(facts, host, 'state')
   const isEngineStopped = lookUpAnswer(askEngine(topology, host), facts)?.running === false
   const listed = lookUpAnswer(factQuery(swarmNodeFact, primaryManager, { name: host }), facts)
-  const mayBelong = SETTINGS_STEP_KINDS.includes(step.kind)
-    ? isEngineStopped
-    : listed !== null &&
-      (state === 'active' ||
-        // A restarted node stays pending until the swarm has a leader.
-        (state === 'pending' && getSwarmField(facts, host, 'nodeId')) ||
-        (state === undefined && isEngineStopped))
-  if (!hasWantedUcp || !mayBelong) return step
+  // A restarted node stays pending until the swarm has a leader.
+  const isReconnecting = state === 'pending' && getSwarmField(facts, host, 'nodeId')
+  const mayBeMember =
+    listed !== null && (state === 'active' || isReconnecting || (state === undefined && isEngineStopped))
+  const mayBeDone = SETTINGS_STEP_KINDS.includes(step.kind) ? isEngineStopped : mayBeMember
+  if (!hasWantedUcp || !mayBeDone) return step
   const hosts = [...new Set([host, ...spec.managers])].sort()
   return { ...step, mayFollow: { checks: step.goal, hosts } }
 }

@@ -6,7 +6,6 @@ import { checkManagerCount, checkManagerSites, sizingPages } from './sizing.ts'
 
 export const swarmRulePages: readonly RulePage[] = [...sizingPages, ...networkPages]
 
-/** Validates the `swarm` section of the playbook without contacting any host. */
 export function checkSwarmSpec(topology: Topology): readonly Finding[] {
   const { swarm } = topology
   if (!swarm) return []

@@ -50,39 +50,25 @@ const createFinding = createFindingFactory(sizingPages)
 /** Reports an even number of managers, a single manager, or more than seven. */
 export function checkManagerCount(path: Finding['path'], count: number): readonly Finding[] {
   const findings: Finding[] = []
+  const report = (code: string, message: string, help: string) =>
+    findings.push(createFinding(code, path, message, help))
   const tolerated = Math.ceil(count / 2) - 1
   if (count > 0 && count % 2 === 0) {
     const help =
       count === 2
         ? 'use 1, or 3 (tolerates 1)'
         : `use ${count - 1} (tolerates ${tolerated}) or ${count + 1} (tolerates ${tolerated + 1})`
-    findings.push(
-      createFinding(
-        'RB0321',
-        path,
-        `${count} managers tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`,
-        help,
-      ),
+    report(
+      'RB0321',
+      `${count} managers tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`,
+      help,
     )
   }
+  const majority = Math.floor(count / 2) + 1
   if (count > 7)
-    findings.push(
-      createFinding(
-        'RB0322',
-        path,
-        `${count} managers: every write waits for ${Math.floor(count / 2) + 1} of them`,
-        'use 5, or 7 at most',
-      ),
-    )
+    report('RB0322', `${count} managers: every write waits for ${majority} of them`, 'use 5, or 7 at most')
   if (count === 1)
-    findings.push(
-      createFinding(
-        'RB0324',
-        path,
-        'one manager: the cluster does not survive its loss',
-        'three tolerate one lost',
-      ),
-    )
+    report('RB0324', 'one manager: the cluster does not survive its loss', 'three tolerate one lost')
   return findings
 }
 
@@ -94,12 +80,6 @@ export function checkManagerSites(
 ): readonly Finding[] {
   const majoritySite = findSiteWhoseLossBreaksQuorum(topology, managers)
   if (majoritySite === undefined) return []
-  return [
-    createFinding(
-      'RB0326',
-      path,
-      `${majoritySite.count} of ${managers.length} managers are in site '${majoritySite.site}': losing that site would lose the majority`,
-      'move managers to other sites',
-    ),
-  ]
+  const message = `${majoritySite.count} of ${managers.length} managers are in site '${majoritySite.site}': losing that site would lose the majority`
+  return [createFinding('RB0326', path, message, 'move managers to other sites')]
 }

@@ -10,15 +10,14 @@ import { pickPrimaryManager } from '../ucp/cluster.ts'
 export function buildSwarmStatusRows({ swarm }: Topology, facts: Facts): readonly StatusRow[] {
   if (!swarm) return []
   const primary = pickPrimaryManager(swarm, facts)
-  const buildRowAs = (item: string) => (host: HostName) =>
-    buildNodeStatusRow(item, host, primary, facts, swarm.nodes?.[host]?.availability)
+  const buildRow = (label: string, host: HostName) =>
+    buildNodeStatusRow(label, host, primary, facts, swarm.nodes?.[host]?.availability)
   return [
-    ...swarm.managers.map(buildRowAs('Swarm manager')).map(row => degradeIfLeaderless(row, facts)),
-    ...swarm.workers.map(buildRowAs('Swarm worker')),
+    ...swarm.managers.map(host => degradeIfLeaderless(buildRow('Swarm manager', host), facts)),
+    ...swarm.workers.map(host => buildRow('Swarm worker', host)),
   ]
 }
 
-/** Marks a manager that sees no leader as degraded. */
 function degradeIfLeaderless(row: StatusRow, facts: Facts): StatusRow {
   const { host = '' } = row
   const isLeaderless =
@@ -34,37 +33,32 @@ export const swarmOutageLabels = {
   pending: 'on its way back into the swarm',
 } as const
 
-/** Returns a host's answer, or undefined if its swarm is locked, failed or pending and the answer is unreliable. */
+/** Returns a host's answer to a query, or undefined while its swarm is locked, failed or pending, which makes answers unreliable. */
 export function lookUpUnlessSwarmDown<Answer extends Json>(
-  question: Question<Answer>,
+  query: Question<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
-  return getSwarmOutage(facts, question.host) ? undefined : lookUpAnswer(question, facts)
+  return getSwarmOutage(facts, query.host) ? undefined : lookUpAnswer(query, facts)
 }
 
-/** Returns the status row of a node as listed by the manager `primary`. */
 export function buildNodeStatusRow(
   item: string,
   host: HostName,
   primaryManager: HostName,
   facts: Facts,
-  wanted: NodeSpec['availability'] = 'active',
+  wantedAvailability: NodeSpec['availability'] = 'active',
 ): StatusRow {
-  const halted = getSwarmOutage(facts, host)
-  if (halted) return { item, host, state: 'degraded', detail: swarmOutageLabels[halted] }
-  const list = lookUpUnlessSwarmDown(askNodes(primaryManager), facts)
-  const matching = list?.filter(node => node.hostname === host) ?? []
-  const listed = matching.find(node => classifyNodeState(node) === 'up') ?? matching[0]
-  if (list === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }
-  if (!listed) return { item, host, state: 'absent', detail: 'not in the swarm' }
-  if (classifyNodeState(listed) === 'unknown')
+  const outage = getSwarmOutage(facts, host)
+  if (outage) return { item, host, state: 'degraded', detail: swarmOutageLabels[outage] }
+  const nodes = lookUpUnlessSwarmDown(askNodes(primaryManager), facts)
+  const matching = nodes?.filter(node => node.hostname === host) ?? []
+  const listedNode = matching.find(node => classifyNodeState(node) === 'up') ?? matching[0]
+  if (nodes === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }
+  if (!listedNode) return { item, host, state: 'absent', detail: 'not in the swarm' }
+  if (classifyNodeState(listedNode) === 'unknown')
     return { item, host, state: 'unknown', detail: 'the managers cannot tell yet' }
-  const { state, availability } = listed
+  const { state, availability } = listedNode
   if (state !== 'ready') return { item, host, state: 'degraded', detail: state }
-  return {
-    item,
-    host,
-    state: availability === wanted ? 'ok' : 'degraded',
-    detail: availability === 'active' ? 'ready' : `ready, ${availability}`,
-  }
+  const detail = availability === 'active' ? 'ready' : `ready, ${availability}`
+  return { item, host, state: availability === wantedAvailability ? 'ok' : 'degraded', detail }
 }

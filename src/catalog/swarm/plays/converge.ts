@@ -3,9 +3,9 @@ import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.t
 import { postToEngineApi } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import { hasStuckJoin } from '../../docker/preflight.ts'
-import { buildNodeIdRef } from '../../docker/swarmFacts.ts'
+import { buildNodeIdRef, buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 import { SET_AUTOLOCK_SCRIPT } from '../../docker/unlock.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { stepDefaults, execOp } from '../../os/steps.ts'
 import type { Play } from '../../product.ts'
 import {
   pickPrimaryManager,
@@ -31,79 +31,46 @@ const NODES = 'Swarm nodes'
 
 /** Builds the swarm in this order: first manager, other managers one by one, demotions, workers, settings. */
 export const convergeSwarm: Play = ({ topology, facts, after }) => {
-  const spec = topology.swarm && withoutUnavailableNodes(topology.swarm, facts)
-  if (!spec) return []
-  const first = pickPrimaryManager(spec, facts)
+  const swarm = topology.swarm && withoutUnavailableNodes(topology.swarm, facts)
+  if (!swarm) return []
+  const primary = pickPrimaryManager(swarm, facts)
+  const nodes = mapNodesByHostname(swarm, facts)
   const removalSteps = buildRemoveDeadNodeSteps({ topology, facts }, after)
-  const init = buildInitSwarmStep(
-    topology,
-    spec,
-    first,
-    removalSteps.length > 0 ? removalSteps.slice(-1).map(step => step.id) : after,
-  )
-  const members = mapNodesByHostname(spec, facts)
-  const entries: Step[] = [init]
-  const last = (): readonly StepId[] => entries.slice(-1).map(step => step.id)
-  for (const host of spec.managers.filter(manager => manager !== first)) {
-    const member = members.get(host)
-    entries.push(
-      member?.role === 'worker'
-        ? buildPromoteWorkerStep(member, first, last())
-        : buildJoinManagerStep(topology, host, first, last()),
-    )
+  const afterRemovals = removalSteps.length > 0 ? removalSteps.slice(-1).map(step => step.id) : after
+  const memberSteps = [buildInitSwarmStep(topology, swarm, primary, afterRemovals)]
+  const afterPrevious = (): readonly StepId[] => memberSteps.slice(-1).map(step => step.id)
+  for (const host of swarm.managers.filter(manager => manager !== primary)) {
+    const node = nodes.get(host)
+    if (node?.role === 'worker') memberSteps.push(buildPromoteWorkerStep(node, primary, afterPrevious()))
+    else memberSteps.push(buildJoinStep(topology, [host, 'manager'], primary, afterPrevious()))
   }
-  const managed = last()
-  const former = spec.workers
-    .flatMap(host => members.get(host) ?? [])
-    .filter(({ role }) => role === 'manager')
-  for (const member of former) entries.push(buildDemoteToWorkerStep(member, first, spec.managers, last()))
-  const settings = spec.autolock === undefined ? [] : [buildSetAutolockStep(spec.autolock, first, last())]
-  const isFormer = (host: HostName): boolean => members.get(host)?.role === 'manager'
-  for (const host of spec.workers.filter(host => !isFormer(host)))
-    entries.push(buildJoinWorkerStep(topology, host, first, managed))
-  return [
-    ...removalSteps,
-    ...entries,
-    ...buildConfigureNodeSteps(spec, first, entries, members),
-    ...settings,
-  ].map(step =>
-    markIfAlreadyMember(
-      hasStuckJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step,
-      topology,
-      spec,
-      first,
-      facts,
-    ),
-  )
+  const afterManagers = afterPrevious()
+  for (const node of swarm.workers.flatMap(host => nodes.get(host) ?? []))
+    if (node.role === 'manager')
+      memberSteps.push(buildDemoteToWorkerStep(node, primary, swarm.managers, afterPrevious()))
+  const autolockSteps =
+    swarm.autolock === undefined ? [] : [buildSetAutolockStep(swarm.autolock, primary, afterPrevious())]
+  for (const host of swarm.workers.filter(worker => nodes.get(worker)?.role !== 'manager'))
+    memberSteps.push(buildJoinStep(topology, [host, 'worker'], primary, afterManagers))
+  const configureSteps = buildConfigureNodeSteps(swarm, primary, memberSteps, nodes)
+  return [...removalSteps, ...memberSteps, ...configureSteps, ...autolockSteps]
+    .map(step => (hasStuckJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
+    .map(step => markIfAlreadyMember(step, topology, swarm, primary, facts))
 }
 
-function buildJoinManagerStep(
+function buildJoinStep(
   topology: Topology,
-  host: HostName,
+  [host, role]: readonly [HostName, 'manager' | 'worker'],
   primaryManager: HostName,
   needs: readonly StepId[],
 ): Step {
-  return buildJoinSwarmStep(topology, [host, 'manager'], primaryManager, needs, {
-    title: `Join ${host} as a manager`,
-    section: MANAGERS,
-    goal: buildSwarmManagerChecks(host, primaryManager),
+  const isManager = role === 'manager'
+  return buildJoinSwarmStep(topology, [host, role], primaryManager, needs, {
+    title: `Join ${host} as a ${role}`,
+    section: isManager ? MANAGERS : WORKERS,
+    goal: (isManager ? buildSwarmManagerChecks : buildSwarmWorkerChecks)(host, primaryManager),
     withinSeconds: 300,
-    takes: { p50Seconds: 10, p90Seconds: 60 },
-  })
-}
-
-function buildJoinWorkerStep(
-  topology: Topology,
-  host: HostName,
-  primaryManager: HostName,
-  needs: readonly StepId[],
-): Step {
-  return buildJoinSwarmStep(topology, [host, 'worker'], primaryManager, needs, {
-    title: `Join ${host} as a worker`,
-    section: WORKERS,
-    goal: buildSwarmWorkerChecks(host, primaryManager),
-    withinSeconds: 300,
-    takes: { p50Seconds: 5, p90Seconds: 60 },
+    takes: { p50Seconds: isManager ? 10 : 5, p90Seconds: 60 },
   })
 }
 
@@ -114,14 +81,16 @@ function buildInitSwarmStep(
   host: HostName,
   needs: readonly StepId[],
 ): Step {
-  const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: length } = spec
+  const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: maskLength } = spec
   const body = {
     ListenAddr: SWARM_LISTEN_ADDRESS,
     ...buildNodeRequestFields(topology, host),
     ...(dataPathPort !== undefined && { DataPathPort: dataPathPort }),
     ...(defaultAddrPool && { DefaultAddrPool: defaultAddrPool }),
     // Docker rejects an address pool without a subnet size.
-    ...((defaultAddrPool ?? length) !== undefined && { SubnetSize: length ?? SWARM_DEFAULTS.subnetSize }),
+    ...((defaultAddrPool ?? maskLength) !== undefined && {
+      SubnetSize: maskLength ?? SWARM_DEFAULTS.subnetSize,
+    }),
   }
   return {
     ...stepDefaults,
@@ -155,34 +124,28 @@ function buildSetAutolockStep(enabled: boolean, host: HostName, needs: readonly 
     needs,
     requires: buildSwarmManagerChecks(host, host),
     goal: [{ ...askSwarmSettings(host), is: { autolock: enabled } }],
-    run: [
-      {
-        exec: { argv: ['sh', '-c', SET_AUTOLOCK_SCRIPT, 'runbook-docker-autolock', String(enabled)] },
-        timeoutSeconds: 60,
-      },
-    ],
+    run: [execOp(['sh', '-c', SET_AUTOLOCK_SCRIPT, 'runbook-docker-autolock', String(enabled)], 60)],
     withinSeconds: 30,
     takes: { p50Seconds: 2, p90Seconds: 10 },
   }
 }
 
-/** Returns steps that set node labels and availability, each after the node's join or role change in `entries`. */
+/** Returns steps that set the labels and availability of swarm nodes. Each step runs after its node has joined. */
 function buildConfigureNodeSteps(
-  spec: SwarmSpec,
+  { nodes: settingsByHost = {} }: SwarmSpec,
   primaryManager: HostName,
   joinSteps: readonly Step[],
-  currentNodes: ReturnType<typeof mapNodesByHostname>,
+  existingNodes: ReturnType<typeof mapNodesByHostname>,
 ): readonly Step[] {
-  const { nodes = {} } = spec
-  return joinSteps.flatMap(({ id, goal }) => {
-    // A demotion step runs on another manager, so read the demoted host from the step's success checks.
-    const host = goal.find(({ fact }) => fact === 'docker.swarm')?.host
-    const nodeSettings = host === undefined ? undefined : nodes[host]
-    if (host === undefined || !nodeSettings) return []
-    const step = buildConfigureNodeStep(nodeSettings, host, primaryManager, [id])
-    // A new node gets its availability when it joins, so after the join step this step may have nothing to do.
-    const checks = step.goal.filter(({ fact }) => fact === 'docker.node')
-    return [currentNodes.has(host) ? step : { ...step, mayFollow: { checks, hosts: [host] } }]
+  return joinSteps.flatMap(joinStep => {
+    // Take the node's host from the step's goal, because a demotion step runs on a different host.
+    const host = joinStep.goal.find(({ fact }) => fact === 'docker.swarm')?.host
+    if (host === undefined || !settingsByHost[host]) return []
+    const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])
+    if (existingNodes.has(host)) return [step]
+    // The join request already sets a new node's availability, so this step may turn out to be unnecessary.
+    const availabilityChecks = step.goal.filter(({ fact }) => fact === 'docker.node')
+    return [{ ...step, mayFollow: { checks: availabilityChecks, hosts: [host] } }]
   })
 }
 
@@ -203,11 +166,9 @@ function buildConfigureNodeStep(
     ...names.flatMap(name => ['--label-add', `${name}=${labels[name] ?? ''}`]),
     ...(availability === undefined ? [] : ['--availability', availability]),
   ]
-  const update = (updateFlags: readonly string[]): Op => ({
-    exec: { argv: ['docker', 'node', 'update', ...updateFlags, buildNodeIdRef(host)] },
-    ...(host === primaryManager ? {} : { on: primaryManager }),
-    timeoutSeconds: 60,
-  })
+  const runOn = host === primaryManager ? undefined : primaryManager
+  const update = (updateFlags: readonly string[]): Op =>
+    execOp(['docker', 'node', 'update', ...updateFlags, buildNodeIdRef(host)], 60, runOn)
   const changes = [
     ...names.map(name => `${name}=${labels[name] ?? ''}`),
     ...(availability === undefined ? [] : [`availability ${availability}`]),
@@ -220,22 +181,18 @@ function buildConfigureNodeStep(
     section: NODES,
     host,
     needs,
-    requires: [
-      { fact: 'docker.swarm', host: primaryManager, is: { state: 'active', manager: true, quorum: true } },
-    ],
+    requires: [buildHasQuorumCheck(primaryManager)],
     goal,
     run: [update(flags)],
     withinSeconds: 30,
     risk: availability === 'drain' ? 'interrupts' : 'none',
     takes: { p50Seconds: 2, p90Seconds: 10 },
-    ...(availability === undefined || availability === 'active'
-      ? {}
-      : {
-          undo: {
-            goal: [buildNodeByNameCheck(primaryManager, host, { availability: 'active' })],
-            run: [update(['--availability', 'active'])],
-            withinSeconds: 30,
-          },
-        }),
+    ...((availability ?? 'active') !== 'active' && {
+      undo: {
+        goal: [buildNodeByNameCheck(primaryManager, host, { availability: 'active' })],
+        run: [update(['--availability', 'active'])],
+        withinSeconds: 30,
+      },
+    }),
   }
 }

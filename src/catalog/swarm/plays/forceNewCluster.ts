@@ -13,36 +13,30 @@ import { buildUcpHealthyCheck, buildNodeByNameCheck } from '../../ucp/cluster.ts
 import { buildClearManagerCommand } from '../../ucp/repair.ts'
 import { getClusterSectionName } from '../clusterSpec.ts'
 import { buildJoinSwarmOp } from './join.ts'
+import { buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 
 export const SURVIVOR_SECTION = 'One manager alone'
 const REJOIN_SECTION = 'Managers that come back'
 
-/** The surviving manager from which the swarm is rebuilt. */
 export interface SurvivingManager {
   readonly topology: Topology
   readonly host: HostName
 }
 
-export const buildSeesLeaderCheck = (host: HostName): Check => ({
-  fact: 'docker.swarm',
-  host,
-  is: { state: 'active', manager: true, quorum: true },
-})
+export const buildSeesLeaderCheck = buildHasQuorumCheck
 
-/** Makes a host leave its stale swarm and removes UCP's leftovers. Does nothing if that swarm has a leader. */
+/** Makes a former manager leave its old swarm and removes UCP's leftovers. Does nothing if that swarm still has a leader. */
 export function buildLeaveStaleSwarmOp({ ucp }: Pick<Topology, 'ucp'>): Op {
-  return {
-    exec: ucp ? buildClearManagerCommand() : buildLeaveStaleSwarmCommand(),
-    timeoutSeconds: 600,
-    failsOn: FATAL_LINE,
-  }
+  const exec = ucp ? buildClearManagerCommand() : buildLeaveStaleSwarmCommand()
+  return { exec, timeoutSeconds: 600, failsOn: FATAL_LINE }
 }
 
-/** Rebuilds the swarm from one manager. Other running managers lack a quorum and are wiped later. */
+/** Rebuilds a swarm that has lost its quorum from one surviving manager. Later steps wipe and rejoin the other managers. */
 export function buildForceNewClusterStep(
   { topology, host }: SurvivingManager,
   needs: readonly StepId[],
 ): Step {
+  const ucpDatabases = topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []
   return {
     ...stepDefaults,
     id: `docker.refound@${host}`,
@@ -51,17 +45,11 @@ export function buildForceNewClusterStep(
     section: SURVIVOR_SECTION,
     host,
     needs,
-    // There is no precondition for a missing leader: one check could hit an election, so the script checks that
-    // itself. The state is not checked, because a manager restarted alone is "pending". Later steps need UCP's
-    // database containers.
+    // Do not require a missing leader here: a single check could hit a leader election, so the script polls instead.
+    // Do not require the swarm state 'active' either: a manager that was restarted alone is 'pending'.
     requires: [
       { fact: 'docker.swarm', host, is: { manager: true } },
-      ...(topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []).map(name => ({
-        fact: 'docker.container',
-        host,
-        args: { name },
-        is: {},
-      })),
+      ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
     ],
     run: [{ exec: buildForceNewClusterCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
     goal: [buildSeesLeaderCheck(host), { fact: 'docker.raft', host, is: { eager: false } }],
@@ -105,7 +93,7 @@ export function buildRejoinManagerStep(
 ): Step {
   const { ucp } = topology
   const section = getClusterSectionName(topology)
-  const startOps = enableAndStartOps('docker', 300)
+  const readyManager = { role: 'manager', state: 'ready', reachability: 'reachable', doubles: 0 }
   const healthChecks = (manager: HostName): readonly Check[] =>
     ucp ? [buildUcpHealthyCheck(ucp, manager)] : []
   return {
@@ -118,21 +106,16 @@ export function buildRejoinManagerStep(
     needs,
     requires: [buildSeesLeaderCheck(primary), ...healthChecks(primary)],
     run: [
-      ...startOps,
+      ...enableAndStartOps('docker', 300),
       { await: [engineRunningCheck(topology.docker, host)], withinSeconds: 120 },
       buildLeaveStaleSwarmOp(topology),
       buildRemoveDeadNodesOp(primary, host),
       buildJoinSwarmOp(topology, host, primary, 'manager'),
     ],
-    // These checks can all be evaluated while the host's engine is still stopped.
+    // Use only checks that give an answer while Docker is still stopped on the rejoining host.
     goal: [
       engineRunningCheck(topology.docker, host),
-      buildNodeByNameCheck(primary, host, {
-        role: 'manager',
-        state: 'ready',
-        reachability: 'reachable',
-        doubles: 0,
-      }),
+      buildNodeByNameCheck(primary, host, readyManager),
       ...healthChecks(host),
     ],
     // When resuming after a timeout, a host that has joined but is slow to become healthy is not wiped again.

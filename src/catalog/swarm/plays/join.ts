@@ -1,12 +1,12 @@
 import type { Facts } from '../../../plan/fact.ts'
-import type { Change, Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { Change, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi, buildJsonBody } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import { getSwarmOutage, findManagersWithQuorum } from '../../docker/preflight.ts'
 import { buildRemoveDeadNodesOp } from '../../docker/forceNewCluster.ts'
-import { buildNodeIdRef, buildJoinTokenRef } from '../../docker/swarmFacts.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { buildNodeIdRef, buildJoinTokenRef, buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
+import { stepDefaults, execOp } from '../../os/steps.ts'
 import { isIpAddress } from '../../ucp/address.ts'
 import { buildNodeByNameCheck } from '../../ucp/cluster.ts'
 import { getDataPathInterface } from '../../ucp/networkRules.ts'
@@ -17,17 +17,21 @@ export const SWARM_LISTEN_ADDRESS = '0.0.0.0:2377'
 type Role = 'manager' | 'worker'
 
 /**
- * Returns the spec without locked, failed or pending nodes. Returns undefined if such managers exist and no leader is
- * visible, because initialising a swarm then would create a second swarm.
+ * Drops locked, failed or pending nodes from the cluster. Returns undefined if a manager is among them and no other
+ * manager sees a leader, because the plan would then create a second swarm.
  */
 export function withoutUnavailableNodes<Spec extends ClusterSpec>(
-  spec: Spec,
+  cluster: Spec,
   facts: Facts,
 ): Spec | undefined {
   const isAvailable = (host: HostName): boolean => getSwarmOutage(facts, host) === undefined
-  if (findManagersWithQuorum(spec.managers, facts).length === 0 && !spec.managers.every(isAvailable))
-    return undefined
-  return { ...spec, managers: spec.managers.filter(isAvailable), workers: spec.workers.filter(isAvailable) }
+  const hasLeader = findManagersWithQuorum(cluster.managers, facts).length > 0
+  if (!hasLeader && !cluster.managers.every(isAvailable)) return undefined
+  return {
+    ...cluster,
+    managers: cluster.managers.filter(isAvailable),
+    workers: cluster.workers.filter(isAvailable),
+  }
 }
 
 export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
@@ -38,11 +42,7 @@ export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
 export function buildNodeRequestFields(
   { hosts, ucp, swarm }: Topology,
   host: HostName,
-): {
-  readonly AdvertiseAddr?: string
-  readonly DataPathAddr?: string
-  readonly Availability?: string
-} {
+): { readonly [field: string]: string } {
   const address = hosts[host]?.address ?? ''
   const advertised = swarm?.advertiseAddr ?? (isIpAddress(address) ? address : undefined)
   const availability = swarm?.nodes?.[host]?.availability
@@ -74,19 +74,6 @@ export function buildJoinSwarmOp(
   return postToEngineApi('/swarm/join', body, { timeoutSeconds: 60, failsOn })
 }
 
-function listJoinPreconditions(
-  topology: Topology,
-  host: HostName,
-  primaryManager: HostName,
-): readonly Check[] {
-  return [
-    engineRunningCheck(topology.docker, host),
-    { fact: 'docker.swarm', host, is: { state: 'inactive' } },
-    { fact: 'docker.swarm', host: primaryManager, is: { state: 'active', manager: true, quorum: true } },
-  ]
-}
-
-/** Builds a step that joins a host to the swarm. The caller supplies title, goal and timing. */
 export function buildJoinSwarmStep(
   topology: Topology,
   [host, role]: readonly [HostName, Role],
@@ -100,35 +87,32 @@ export function buildJoinSwarmStep(
     ...stepDefaults,
     kind: isManager ? `${section}.joinManager` : `${section}.joinWorker`,
     ...details,
-    undo: buildJoinUndo(host, primaryManager, isManager ? buildDemoteNodeOps(host, primaryManager) : []),
+    undo: buildJoinUndo(host, primaryManager, isManager),
     id: `${section}.join@${host}`,
     host,
     needs,
-    requires: listJoinPreconditions(topology, host, primaryManager),
+    requires: [
+      engineRunningCheck(topology.docker, host),
+      { fact: 'docker.swarm', host, is: { state: 'inactive' } },
+      buildHasQuorumCheck(primaryManager),
+    ],
     run: [buildJoinSwarmOp(topology, host, primaryManager, role)],
   }
 }
 
-function buildDemoteNodeOps(host: HostName, primaryManager: HostName): readonly Op[] {
-  return [
-    {
-      exec: { argv: ['docker', 'node', 'demote', buildNodeIdRef(host)] },
-      on: primaryManager,
-      timeoutSeconds: 60,
-    },
+/** Undoes a join: the host leaves the swarm, and its node is deleted once the managers list it as down. */
+function buildJoinUndo(host: HostName, primaryManager: HostName, isManager: boolean): Change {
+  const demoteOps = [
+    execOp(['docker', 'node', 'demote', buildNodeIdRef(host)], 60, primaryManager),
     { await: [buildNodeByNameCheck(primaryManager, host, { role: 'worker' })], withinSeconds: 120 },
   ]
-}
-
-/** Undoes a join: the host leaves the swarm, and its node is deleted once the managers list it as down. */
-function buildJoinUndo(host: HostName, primaryManager: HostName, firstOps: readonly Op[]): Change {
   return {
     goal: [
       { fact: 'docker.swarm', host, is: { state: 'inactive' } },
       { fact: 'docker.node', host: primaryManager, args: { name: host }, is: null },
     ],
     run: [
-      ...firstOps,
+      ...(isManager ? demoteOps : []),
       { exec: { argv: ['docker', 'swarm', 'leave'] }, timeoutSeconds: 120 },
       { await: [buildNodeByNameCheck(primaryManager, host, { state: 'down' })], withinSeconds: 120 },
       buildRemoveDeadNodesOp(primaryManager, host),
@@ -137,7 +121,7 @@ function buildJoinUndo(host: HostName, primaryManager: HostName, firstOps: reado
   }
 }
 
-/** Cancels a join that never completed. Refuses if the host has a node certificate from any swarm. */
+/** Cancels a swarm join that never completed. Refuses if the host has a node certificate, which proves an earlier membership. */
 export const CANCEL_JOIN_SCRIPT = `root=$(docker info --format '{{.DockerRootDir}}') || exit
 case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
 'pending|' | 'error|')
@@ -149,10 +133,7 @@ esac`
 /** Makes a join step cancel the host's timed-out join first, since the engine refuses a second join. */
 export function prependCancelOfStuckJoin(step: Step): Step {
   if (!isJoinStep(step)) return step
-  const cancelJoinOp: Op = {
-    exec: { argv: ['sh', '-c', CANCEL_JOIN_SCRIPT, 'runbook-docker-give-up-join'] },
-    timeoutSeconds: 120,
-  }
+  const cancelJoinOp = execOp(['sh', '-c', CANCEL_JOIN_SCRIPT, 'runbook-docker-give-up-join'], 120)
   return {
     ...step,
     title: `${step.title}, after ending its last attempt, which never came through`,

@@ -1,11 +1,12 @@
 import type { Facts } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Node } from '../../docker/nodeState.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { stepDefaults, execOp } from '../../os/steps.ts'
 import { buildSwarmManagerChecks, buildSwarmWorkerChecks } from '../../ucp/cluster.ts'
 import { isNodeIdStaleForHost, listSwarmNodes } from '../../ucp/leavers.ts'
 import type { ClusterSpec } from '../clusterSpec.ts'
-import { buildDemoteNodeStep, buildNodeByIdCheck, buildManagerHasQuorumCheck } from './depart.ts'
+import { buildDemoteNodeStep, buildNodeByIdCheck } from './depart.ts'
+import { buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 
 const SECTION = 'Swarm managers'
 
@@ -22,8 +23,7 @@ export function buildPromoteWorkerStep(
   primaryManager: HostName,
   needs: readonly StepId[],
 ): Step {
-  const roleChangeOp = (verb: 'promote' | 'demote') =>
-    ({ exec: { argv: ['docker', 'node', verb, id] }, on: primaryManager, timeoutSeconds: 60 }) as const
+  const roleChangeOp = (verb: string) => execOp(['docker', 'node', verb, id], 60, primaryManager)
   return {
     ...stepDefaults,
     id: `swarm.promote@${host}`,
@@ -32,9 +32,9 @@ export function buildPromoteWorkerStep(
     section: SECTION,
     host,
     needs,
-    // Allow a minute, because the node's engine may have just been started.
+    // Wait up to a minute for the node to become ready, because Docker may have just been started on it.
     requires: [
-      buildManagerHasQuorumCheck(primaryManager),
+      buildHasQuorumCheck(primaryManager),
       { ...buildNodeByIdCheck(primaryManager, id, { state: 'ready' }), withinSeconds: 60 },
     ],
     goal: buildSwarmManagerChecks(host, primaryManager),
@@ -56,14 +56,10 @@ export function buildDemoteToWorkerStep(
   needs: readonly StepId[],
 ): Step {
   const node = { id, name: host, manager: true, alive: true, host, why: 'unwanted' } as const
-  const step = buildDemoteNodeStep(
-    { product: 'swarm', through: primaryManager, others: managers },
-    node,
-    needs,
-    SECTION,
-  )
+  const step = buildDemoteNodeStep({ product: 'swarm', primaryManager, managers }, node, SECTION)
   return {
     ...step,
+    needs,
     title: `Demote the manager ${host} to a worker`,
     goal: [...step.goal, ...buildSwarmWorkerChecks(host, primaryManager)],
   }
