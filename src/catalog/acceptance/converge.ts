@@ -1,6 +1,6 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
-import type { Check, FactRef, HostName, Step, StepId, Value } from '../../plan/step.ts'
+import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { curlLoginConfig } from '../dtr/facts.ts'
 import { askPing, chooseDonorReplica, type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
@@ -16,44 +16,40 @@ const TEST_REPOSITORY = 'runbook-check'
 const TEST_TAG = 'proof'
 
 /** Tests DTR by pushing a small image through the load balancer and pulling it from every replica. */
-export const planAcceptanceTest: Play = context => {
-  const dtrTopology = asDtrTopology(context.topology)
-  if (!dtrTopology || !hasLicenseToPush(context)) return []
+export const planAcceptanceTest: Play = ({ topology, facts, after }) => {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology || !hasLicenseToPush({ topology, facts })) return []
   // After a migration, DTR's host name leads to another registry, so a test push would not reach DTR.
-  if (context.topology.loadBalancer?.dtr?.servedBy) return []
-  const donor = chooseDonorReplica(dtrTopology, context.facts)
-  const client = pickClientHost(context.topology, donor)
-  const trusted = markAsProvidedByUcp(
-    buildTrustRegistryStep(dtrTopology, donor, client, context.after),
-    dtrTopology,
-    context.facts,
-  )
-  // If the storage may already hold the test image, new replicas only pull the image, and do so after the
-  // existing replicas.
+  if (topology.loadBalancer?.dtr?.servedBy) return []
   const { replicas } = dtrTopology.dtr
-  // Treat a replica as new also if it is down or is moving to another port.
-  const isComing = (replica: ReplicaSpec): boolean =>
-    lookUpAnswer(queryTestImage(dtrTopology, replica), context.facts) === null ||
-    (isReplicaDown(dtrTopology, replica, context.facts) &&
-      lookUpAnswer(askPing(replica), context.facts) === null)
-  const coming = replicas.filter(isComing)
-  const newcomers = coming.length < replicas.length ? coming : []
-  const mayHaveImage = replicas.some(
-    replica =>
-      !newcomers.includes(replica) &&
-      (isReplicaDown(dtrTopology, replica, context.facts) ||
-        checkHolds(buildImageIntactCheck(dtrTopology, replica), context.facts)),
+  const donor = chooseDonorReplica(dtrTopology, facts)
+  const client = pickClientHost(topology, donor)
+  const trustStep = buildTrustRegistryStep(dtrTopology, donor, client, after)
+  const isDown = (replica: ReplicaSpec): boolean => isReplicaDown(dtrTopology, replica, facts)
+  const isPortClosed = (replica: ReplicaSpec): boolean => lookUpAnswer(askPing(replica), facts) === null
+  const lacksImage = (replica: ReplicaSpec) =>
+    lookUpAnswer(queryTestImage(dtrTopology, replica), facts) === null
+  const unproven = replicas.filter(
+    replica => lacksImage(replica) || (isDown(replica) && isPortClosed(replica)),
   )
-  const pullOnly = mayHaveImage ? newcomers : []
-  const pushed = buildPushTestImageStep(dtrTopology, donor, client, [trusted.id], pullOnly)
-  const isMaybeThere =
-    replicas.every(replica => lookUpAnswer(askPing(replica), context.facts) === null) &&
-    replicas.some(replica => isReplicaDown(dtrTopology, replica, context.facts))
-  const mayFollow = { checks: pushed.goal, hosts: replicas.map(replica => replica.host) }
+  const newReplicas = unproven.length < replicas.length ? unproven : []
+  const mayHaveImage = replicas
+    .filter(replica => !newReplicas.includes(replica))
+    .some(replica => isDown(replica) || checkHolds(buildImageIntactCheck(dtrTopology, replica), facts))
+  // If the shared storage may already hold the test image, new or restarted DTR replicas only need to pull it.
+  const pullOnly = mayHaveImage ? newReplicas : []
+  const pushStep = buildPushTestImageStep(dtrTopology, donor, client, [trustStep.id], pullOnly)
+  const mayBeUnnecessary = (step: Step): Step => ({
+    ...step,
+    mayFollow: { checks: step.goal, hosts: replicas.map(replica => replica.host) },
+  })
+  // UCP may install DTR's missing CA certificate by itself when a replica registers.
+  const isCaMissing = trustStep.goal.every(check => lookUpAnswer(check, facts) === null)
+  const isRegistryStopped = replicas.every(isPortClosed) && replicas.some(isDown)
   return [
-    trusted,
-    isMaybeThere ? { ...pushed, mayFollow } : pushed,
-    ...pullOnly.map(replica => buildPullTestImageStep(dtrTopology, replica, [pushed.id])),
+    isCaMissing ? mayBeUnnecessary(trustStep) : trustStep,
+    isRegistryStopped ? mayBeUnnecessary(pushStep) : pushStep,
+    ...pullOnly.map(replica => buildPullTestImageStep(dtrTopology, replica, [pushStep.id])),
   ]
 }
 
@@ -63,11 +59,10 @@ function isReplicaDown(dtrTopology: DtrTopology, replica: ReplicaSpec, facts: Fa
   return hostAnswered && lookUpAnswer(queryTestImage(dtrTopology, replica), facts) === undefined
 }
 
-function buildImageIntactCheck(dtrTopology: DtrTopology, replica: ReplicaSpec): Check {
+export function buildImageIntactCheck(dtrTopology: DtrTopology, replica: ReplicaSpec): Check {
   return { ...queryTestImage(dtrTopology, replica), is: { whole: true } }
 }
 
-/** Returns the step that pulls the existing test image through a new or restarted replica. */
 function buildPullTestImageStep(
   dtrTopology: DtrTopology,
   replica: ReplicaSpec,
@@ -99,9 +94,9 @@ export function hasLicenseToPush({ topology, facts }: Pick<Context, 'topology' |
 }
 
 /** Picks the host that pushes the test image: a worker without a replica, or else the given replica's host. */
-export function pickClientHost({ ucp, dtr }: Topology, donor: ReplicaSpec): HostName {
-  const holders = dtr?.replicas.map(replica => replica.host) ?? []
-  return ucp?.workers.find(host => !holders.includes(host)) ?? donor.host
+export function pickClientHost({ ucp, dtr }: Topology, fallbackReplica: ReplicaSpec): HostName {
+  const replicaHosts = dtr?.replicas.map(replica => replica.host) ?? []
+  return ucp?.workers.find(host => !replicaHosts.includes(host)) ?? fallbackReplica.host
 }
 
 /** Returns the registry part of image names: the URL's host, with the port unless it is 443. */
@@ -109,7 +104,7 @@ export function registryName(externalUrl: string): string {
   return new URL(externalUrl).host
 }
 
-export function queryTestImage(dtrTopology: DtrTopology, replica: ReplicaSpec): FactRef {
+function queryTestImage(dtrTopology: DtrTopology, replica: ReplicaSpec): FactRef {
   return { fact: testImageFact.name, host: replica.host, args: buildTestImageQueryArgs(dtrTopology, replica) }
 }
 
@@ -124,26 +119,19 @@ export function buildTestImageQueryArgs({ dtr, ucp }: DtrTopology, { httpsPort }
   }
 }
 
-/** Returns the check that the tag has the same digest on both replicas. */
 function buildSameDigestCheck(
   dtrTopology: DtrTopology,
   referenceReplica: ReplicaSpec,
   replica: ReplicaSpec,
 ): Check {
-  const digest = {
-    fact: {
-      fact: testTagFact.name,
-      host: referenceReplica.host,
-      args: buildTestImageQueryArgs(dtrTopology, referenceReplica),
-    },
-    pick: 'digest',
-  }
-  return {
+  const tagQuery = (target: ReplicaSpec) => ({
     fact: testTagFact.name,
-    host: replica.host,
-    args: { ...buildTestImageQueryArgs(dtrTopology, replica), digest },
-    is: { same: true },
-  }
+    host: target.host,
+    args: buildTestImageQueryArgs(dtrTopology, target),
+  })
+  const query = tagQuery(replica)
+  const referenceDigest = { fact: tagQuery(referenceReplica), pick: 'digest' }
+  return { ...query, args: { ...query.args, digest: referenceDigest }, is: { same: true } }
 }
 
 /** Installs DTR's CA certificate in the client's /etc/docker/certs.d, in case UCP has not distributed it. */
@@ -180,13 +168,6 @@ function buildTrustRegistryStep(
   }
 }
 
-/** If the CA file is missing, marks the step as possibly unnecessary: UCP may install the file when a replica registers. */
-function markAsProvidedByUcp(step: Step, { dtr }: DtrTopology, facts: Facts): Step {
-  if (!step.goal.every(check => lookUpAnswer(check, facts) === null)) return step
-  return { ...step, mayFollow: { checks: step.goal, hosts: dtr.replicas.map(replica => replica.host) } }
-}
-
-/** Returns the step that pushes the test image and verifies it through the replicas. */
 function buildPushTestImageStep(
   dtrTopology: DtrTopology,
   donor: ReplicaSpec,
@@ -198,17 +179,14 @@ function buildPushTestImageStep(
   const name = registryName(dtrTopology.dtr.externalUrl)
   const image = `${adminUsername}/${TEST_REPOSITORY}`
   const admin = curlLoginConfig(adminUsername, adminPassword)
-  const script = (text: string, ...args: readonly Value[]) => ['sh', '-c', text, ...args]
-  const createRepository = script(
-    repositoryScript,
-    'runbook-acceptance-repository',
-    String(donor.httpsPort),
-    adminUsername,
-    TEST_REPOSITORY,
-  )
-  const pushed = script(pushScript, 'runbook-acceptance-push', name, image, TEST_TAG, adminUsername)
+  const repositoryArgs = [String(donor.httpsPort), adminUsername, TEST_REPOSITORY]
+  const createRepository = ['sh', '-c', repositoryScript, 'runbook-acceptance-repository', ...repositoryArgs]
+  const pushImage = ['sh', '-c', pushScript, 'runbook-acceptance-push', name, image, TEST_TAG, adminUsername]
   const replicas = dtrTopology.dtr.replicas.filter(replica => !pullOnly.includes(replica))
   const goal = replicas.map(replica => buildImageIntactCheck(dtrTopology, replica))
+  const sameDigestChecks = replicas
+    .filter(replica => replica !== donor)
+    .map(replica => buildSameDigestCheck(dtrTopology, donor, replica))
   return {
     ...stepDefaults,
     id: `acceptance.push@${client}`,
@@ -219,17 +197,9 @@ function buildPushTestImageStep(
     needs,
     run: [
       { exec: { argv: createRepository, stdin: admin }, on: donor.host, timeoutSeconds: 120 },
-      { exec: { argv: pushed, stdin: adminPassword }, timeoutSeconds: 300 },
-      // Poll all replicas together; cached storage may show a new blob with a delay.
-      {
-        await: [
-          ...goal,
-          ...replicas
-            .filter(replica => replica !== donor)
-            .map(replica => buildSameDigestCheck(dtrTopology, donor, replica)),
-        ],
-        withinSeconds: 90,
-      },
+      { exec: { argv: pushImage, stdin: adminPassword }, timeoutSeconds: 300 },
+      // Poll the DTR replicas instead of checking once, because storage caches can delay a new image.
+      { await: [...goal, ...sameDigestChecks], withinSeconds: 90 },
     ],
     goal,
     withinSeconds: 60,

@@ -1,8 +1,13 @@
 import type { Fact } from '../../plan/fact.ts'
-import type { Value } from '../../plan/step.ts'
+import type { Value, Json } from '../../plan/step.ts'
 import { getProperty, textArg } from '../os/text.ts'
 import { buildCurlLoginFromArgs } from '../dtr/facts.ts'
 import { pullScript, tagScript } from './scripts.ts'
+
+const NO_REPLICA_EXIT_CODE = 70
+
+const listImageArgs = (args: Json | undefined): readonly string[] =>
+  ['registry', 'port', 'repository', 'ref'].map(name => textArg(args, name))
 
 /** Pulls the test image by digest through the replica on a host. The result is unknown if the replica is down. */
 export const testImageFact: Fact = {
@@ -12,21 +17,18 @@ export const testImageFact: Fact = {
     'The test image, pulled by digest through the replica on this host, args {registry, port, repository, ref, username, password}: null, {digest, blobs, whole: true}, or {whole: false, broken: digest}.',
   scope: 'cluster',
   probe: args => ({
-    argv: [
-      ...['sh', '-c', pullScript, 'runbook-acceptance-pull', textArg(args, 'registry')],
-      ...[textArg(args, 'port'), textArg(args, 'repository'), textArg(args, 'ref')],
-    ],
+    argv: ['sh', '-c', pullScript, 'runbook-acceptance-pull', ...listImageArgs(args)],
     stdin: buildCurlLoginFromArgs(args),
   }),
   parse(exit) {
-    if (exit.code === 70) return null
+    if (exit.code === NO_REPLICA_EXIT_CODE) return null
     if (exit.code !== 0) return undefined
     const text = exit.stdout.trim()
     if (text === 'absent') return null
     const broken = /^broken (sha256:[0-9a-f]{64})$/.exec(text)?.[1]
     if (broken !== undefined) return { whole: false, broken }
-    const found = /^digest (sha256:[0-9a-f]{64}) blobs (\d+)$/.exec(text)
-    return found?.[1] === undefined ? undefined : { digest: found[1], blobs: Number(found[2]), whole: true }
+    const [, digest, blobs] = /^digest (sha256:[0-9a-f]{64}) blobs (\d+)$/.exec(text) ?? []
+    return digest === undefined ? undefined : { digest, blobs: Number(blobs), whole: true }
   },
 }
 
@@ -40,17 +42,12 @@ export const testTagFact: Fact<{ readonly digest: string; readonly same?: boolea
   picks: { digest: "sed -n 's/^digest //p'" },
   probe(args) {
     const digest = getProperty(args, 'digest') as Value | undefined
-    return {
-      argv: [
-        ...['sh', '-c', tagScript, 'runbook-acceptance-tag', textArg(args, 'registry')],
-        ...[textArg(args, 'port'), textArg(args, 'repository'), textArg(args, 'ref')],
-        ...(digest === undefined ? [] : [digest]),
-      ],
-      stdin: buildCurlLoginFromArgs(args),
-    }
+    const scriptArgs = [...listImageArgs(args), ...(digest === undefined ? [] : [digest])]
+    const argv = ['sh', '-c', tagScript, 'runbook-acceptance-tag', ...scriptArgs]
+    return { argv, stdin: buildCurlLoginFromArgs(args) }
   },
   parse(exit) {
-    if (exit.code === 70) return null
+    if (exit.code === NO_REPLICA_EXIT_CODE) return null
     if (exit.code !== 0) return undefined
     if (exit.stdout.trim() === 'absent') return null
     const [, digest, comparison] =

@@ -9,7 +9,6 @@ import type { StatusRow } from '../product.ts'
 import { hasLicenseToPush, pickClientHost, buildTestImageQueryArgs } from './converge.ts'
 import { clientPullScript } from './scripts.ts'
 
-/** Explanations of curl's exit codes. */
 const CURL_FAILURES: { readonly [code: number]: string } = {
   6: 'the name does not resolve',
   7: 'the connection is refused',
@@ -27,7 +26,6 @@ type PullResult = {
   readonly push?: string
 }
 
-/** Explanations of the HTTP statuses of a failed push. */
 const PUSH_FAILURES: { readonly [status: string]: string } = {
   '000': 'the connection is lost',
   402: 'the registry has no licence (HTTP 402)',
@@ -56,32 +54,31 @@ export const clientPullFact: Fact<PullResult> = {
     const message = (/"message" *: *"([^"]+)/.exec(line)?.[1] ?? line).slice(0, 200)
     if (exit.code !== 0)
       return { pulled: 'failed', why: CURL_FAILURES[exit.code] ?? `the registry answers '${message}'` }
-    const [word] = exit.stdout.trim().split(' ')
-    if (word === 'broken')
-      return { pulled: word, why: 'a manifest or layer of the pulled image does not match its digest' }
+    const [outcome] = exit.stdout.trim().split(' ')
+    if (outcome === 'broken')
+      return { pulled: outcome, why: 'a manifest or layer of the pulled image does not match its digest' }
     const push = /^push (\d{3})$/m.exec(exit.stdout)?.[1]
-    if (word === 'digest') return { pulled: 'whole', ...(push !== undefined && { push }) }
-    return word === 'absent' ? { pulled: word } : undefined
+    if (outcome === 'digest') return { pulled: 'whole', ...(push !== undefined && { push }) }
+    return outcome === 'absent' ? { pulled: outcome } : undefined
   },
 }
 
-/** Queries a pull by DTR's public name from a reachable client host; undefined if clients do not use DTR. */
+/** Returns the query that pulls the test image as a client would, through DTR's public name. Undefined if that test cannot run. */
 export function queryClientPull(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology || !hasLicenseToPush({ topology, facts }) || topology.loadBalancer?.dtr?.servedBy)
-    return undefined
-  const donor = chooseDonorReplica(dtrTopology, facts)
-  const clientHost = [pickClientHost(topology, donor), donor.host].find(host =>
-    lookUpAnswer(askEngine(topology, host), facts),
-  )
+  const isMigratedAway = topology.loadBalancer?.dtr?.servedBy
+  if (!dtrTopology || isMigratedAway || !hasLicenseToPush({ topology, facts })) return undefined
+  const replica = chooseDonorReplica(dtrTopology, facts)
+  const hasDocker = (host: string) => lookUpAnswer(askEngine(topology, host), facts)
+  const clientHost = [pickClientHost(topology, replica), replica.host].find(hasDocker)
+  if (clientHost === undefined) return undefined
   const port = Number(new URL(dtrTopology.dtr.externalUrl).port || 443)
-  return clientHost === undefined
-    ? undefined
-    : factQuery(clientPullFact, clientHost, {
-        ...buildTestImageQueryArgs(dtrTopology, donor),
-        port,
-        actions: topology.withoutPush ? 'pull' : 'pull,push',
-      })
+  const actions = topology.withoutPush ? 'pull' : 'pull,push'
+  return factQuery(clientPullFact, clientHost, {
+    ...buildTestImageQueryArgs(dtrTopology, replica),
+    port,
+    actions,
+  })
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */
@@ -93,22 +90,18 @@ export function findPullFailure(topology: Topology, facts: Facts): string | unde
 /** Returns why a client's push fails. If no push was tried, infers the result from the registry's settings and storage. */
 export function findPushFailure(topology: Topology, facts: Facts): string | undefined {
   const [dtrTopology, query] = [asDtrTopology(topology), queryClientPull(topology, facts)]
-  const pull = query && lookUpAnswer(query, facts)
-  if (!dtrTopology || !pull) return undefined
-  if (pull.pulled === 'failed') return pull.why
-  if (pull.push !== undefined)
-    return pull.push === '201'
-      ? undefined
-      : (PUSH_FAILURES[pull.push] ?? `the registry answers HTTP ${pull.push}`)
-  if (lookUpAnswer(askSettings(dtrTopology, chooseDonorReplica(dtrTopology, facts)), facts)?.readOnly)
-    return 'the registry is read-only'
-  const replicasWithoutStorage = findReplicasWithoutStorage(topology, facts)
-  return replicasWithoutStorage.length === dtrTopology.dtr.replicas.length
-    ? 'no replica reaches the storage'
-    : undefined
+  const clientTest = query && lookUpAnswer(query, facts)
+  if (!dtrTopology || !clientTest) return undefined
+  if (clientTest.pulled === 'failed') return clientTest.why
+  const { push: pushStatus } = clientTest
+  if (pushStatus === '201') return undefined
+  if (pushStatus !== undefined) return PUSH_FAILURES[pushStatus] ?? `the registry answers HTTP ${pushStatus}`
+  const settings = lookUpAnswer(askSettings(dtrTopology, chooseDonorReplica(dtrTopology, facts)), facts)
+  if (settings?.readOnly) return 'the registry is read-only'
+  const isStorageLost = findReplicasWithoutStorage(topology, facts).length === dtrTopology.dtr.replicas.length
+  return isStorageLost ? 'no replica reaches the storage' : undefined
 }
 
-/** Returns the status rows for a client's pull and push. */
 export function buildClientStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const query = queryClientPull(topology, facts)
   const pull = query && lookUpAnswer(query, facts)
@@ -122,6 +115,10 @@ export function buildClientStatusRows(topology: Topology, facts: Facts): readonl
   })
   if (pull === undefined) return [row('pull', 'unknown', 'could not tell')]
   const pushFailure = findPushFailure(topology, facts)
+  const pushSuccess =
+    pull.push === undefined
+      ? 'not tried; the login works, and the registry is not read-only'
+      : 'a test layer is accepted'
   return [
     pull.why !== undefined
       ? row('pull', 'degraded', `fails, ${pull.why}`)
@@ -129,13 +126,7 @@ export function buildClientStatusRows(topology: Topology, facts: Facts): readonl
         ? row('pull', 'absent', 'the login works; no proof image has been pushed')
         : row('pull', 'ok', 'the login works, and the proof image comes whole'),
     pushFailure === undefined
-      ? row(
-          'push',
-          'ok',
-          pull.push === undefined
-            ? 'not tried; the login works, and the registry is not read-only'
-            : 'a test layer is accepted',
-        )
+      ? row('push', 'ok', pushSuccess)
       : row('push', 'degraded', `fails, ${pushFailure}`),
   ]
 }

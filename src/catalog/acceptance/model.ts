@@ -10,6 +10,7 @@ import { listUpServers } from '../loadBalancer/model.ts'
 import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state.ts'
 import { exit } from '../os/model.ts'
 import { getStoredLicense, getSimulatedUcp } from '../ucp/estate.ts'
+import { daemonError, daemonUnreachable } from '../docker/modelErrors.ts'
 
 /** Simulates the acceptance scripts: creating the repository, pushing and pulling. */
 export const acceptanceModel: CommandModel = (line, host, estate) => {
@@ -43,20 +44,17 @@ function simulateCreateRepository(
 }
 
 /** Returns a replica that a load balancer reports as up, or any healthy replica if no load balancer exists. */
-function findServingReplica(estate: Estate, dtr: TwinDtr): string | undefined {
+function findServingReplicaId(estate: Estate, dtr: TwinDtr): string | undefined {
   const balancers = Object.keys(estate.hosts).filter(host => getSimulatedBalancer(estate, host) !== undefined)
-  if (balancers.length === 0) {
-    return Object.keys(dtr.members).find(id => {
-      const replica = dtr.members[id]
-      return replica !== undefined && simulatePing(estate, replica.host, replica.httpsPort)?.code === 200
-    })
-  }
-  for (const balancer of balancers) {
-    if (!findRunningBalancer(estate, balancer)) continue
-    const upHosts =
-      listUpServers(estate, balancer, 'dtr_https') ?? Object.values(dtr.members).map(member => member.host)
-    const id = Object.keys(dtr.members).find(key => upHosts.includes(dtr.members[key]?.host ?? ''))
-    if (id !== undefined) return id
+  const replicas = Object.entries(dtr.members)
+  if (balancers.length === 0)
+    return replicas.find(
+      ([, { host, httpsPort }]) => simulatePing(estate, host, httpsPort)?.code === 200,
+    )?.[0]
+  for (const balancer of balancers.filter(host => findRunningBalancer(estate, host))) {
+    const upHosts = listUpServers(estate, balancer, 'dtr_https')
+    const [replicaId] = replicas.find(([, { host }]) => upHosts?.includes(host) ?? true) ?? []
+    if (replicaId !== undefined) return replicaId
   }
   return undefined
 }
@@ -69,48 +67,26 @@ function simulatePush(
 ): Exit {
   const dtr = twinDtr(estate)
   const ucp = getSimulatedUcp(estate)
-  if (!isEngineUp(estate, host))
-    return exit(
-      1,
-      '',
-      'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n',
-    )
-  const front = dtr && findServingReplica(estate, dtr)
-  if (!dtr || !ucp || front === undefined || normalizeHostName(dtr.externalHost) !== registry) {
-    return exit(
-      1,
-      '',
-      `Error response from daemon: Get https://${registry}/v2/: dial tcp: connect: connection refused\n`,
-    )
-  }
-  if (!estate.hosts[host]?.files[`/etc/docker/certs.d/${registry}/ca.crt`]) {
-    return exit(
-      1,
-      '',
-      `Error response from daemon: Get https://${registry}/v2/: x509: certificate signed by unknown authority\n`,
-    )
-  }
-  if (
-    user !== ucp.adminUsername ||
-    createHash('sha256').update(password).digest('hex') !== ucp.adminPasswordSha256
-  ) {
-    return exit(
-      1,
-      '',
-      `Error response from daemon: Get https://${registry}/v2/: unauthorized: authentication required\n`,
-    )
-  }
+  if (!isEngineUp(estate, host)) return daemonUnreachable()
+  const loginError = (reason: string): Exit => daemonError(`Get https://${registry}/v2/: ${reason}`)
+  const replicaId = dtr && findServingReplicaId(estate, dtr)
+  if (!dtr || !ucp || replicaId === undefined || normalizeHostName(dtr.externalHost) !== registry)
+    return loginError('dial tcp: connect: connection refused')
+  if (!estate.hosts[host]?.files[`/etc/docker/certs.d/${registry}/ca.crt`])
+    return loginError('x509: certificate signed by unknown authority')
+  const passwordSha256 = createHash('sha256').update(password).digest('hex')
+  if (user !== ucp.adminUsername || passwordSha256 !== ucp.adminPasswordSha256)
+    return loginError('unauthorized: authentication required')
   const image = `${registry}/${name}:${tag}`
   const output = `Login Succeeded\nThe push refers to repository [${registry}/${name}]\n`
   if (!dtr.repositories.includes(name))
     return exit(1, output, `denied: requested access to the resource is denied\n`)
-  const member = Object.values(estate.hosts).length > 0 ? dtr.members[front] : undefined
-  if (getStoredLicense(findSwarmOfHost(estate, member?.host ?? '')?.swarm) === undefined) {
+  const member = dtr.members[replicaId]
+  if (getStoredLicense(findSwarmOfHost(estate, member?.host ?? '')?.swarm) === undefined)
     return exit(1, output, 'Error: Status 402 trying to push repository: "DTR doesn\'t have a license"\n')
-  }
   if (dtr.readOnly === true) return exit(1, output, 'denied: the registry is read-only\n')
   const digest = `sha256:${createHash('sha256').update(image).digest('hex')}`
-  dtr.tags[`${name}:${tag}`] = { digest, stores: [getBlobStoreId(estate, dtr, front)] }
+  dtr.tags[`${name}:${tag}`] = { digest, stores: [getBlobStoreId(estate, dtr, replicaId)] }
   return exit(0, `${output}${tag}: digest: ${digest} size: 525\n`)
 }
 
@@ -124,18 +100,20 @@ function simulatePull(
   const id = findReplicaOnPort(estate, host, Number(port))
   const ping = simulatePing(estate, host, Number(port))
   if (!dtr || id === undefined || !ping) {
-    const down = Object.keys(peekEngine(estate, host).containers).some(name => name.startsWith('dtr-nginx-'))
-    return down ? connectionRefusedExit(Number(port)) : exit(70, '', 'no replica is here\n')
+    const isReplicaDown = Object.keys(peekEngine(estate, host).containers).some(name =>
+      name.startsWith('dtr-nginx-'),
+    )
+    return isReplicaDown ? connectionRefusedExit(Number(port)) : exit(70, '', 'no replica is here\n')
   }
   if (ping.code !== 200 || !reachesUcp(estate)) return exit(22, '', 'status 500\n')
   if (!isAdminLogin(estate, curlConfig)) return exit(22, '', '{"details":"incorrect username or password"}\n')
-  const found = ref.startsWith('sha256:')
-    ? Object.entries(dtr.tags).find(([tag, one]) => tag.startsWith(`${name}:`) && one.digest === ref)?.[1]
+  const image = ref.startsWith('sha256:')
+    ? Object.entries(dtr.tags).find(([tag, entry]) => tag.startsWith(`${name}:`) && entry.digest === ref)?.[1]
     : dtr.tags[`${name}:${ref}`]
-  if (!found) return exit(0, 'absent\n')
+  if (!image) return exit(0, 'absent\n')
   // Metadata is replicated but blobs are not, so a replica on different storage has the tag without its data.
-  if (!found.stores.includes(getBlobStoreId(estate, dtr, id))) return exit(0, `broken ${found.digest}\n`)
-  return exit(0, `digest ${found.digest} blobs 2\n`)
+  if (!image.stores.includes(getBlobStoreId(estate, dtr, id))) return exit(0, `broken ${image.digest}\n`)
+  return exit(0, `digest ${image.digest} blobs 2\n`)
 }
 
 function simulatePullThroughBalancer(
@@ -144,14 +122,10 @@ function simulatePullThroughBalancer(
   curlConfig: string,
 ): Exit {
   const dtr = twinDtr(estate)
-  const replica = dtr?.members[findServingReplica(estate, dtr) ?? '']
+  const replica = dtr?.members[findServingReplicaId(estate, dtr) ?? '']
   if (!replica) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  const pull = simulatePull(
-    estate,
-    replica.host,
-    [registry, String(replica.httpsPort), repository, ref],
-    curlConfig,
-  )
+  const pullArgs = [registry, String(replica.httpsPort), repository, ref]
+  const pull = simulatePull(estate, replica.host, pullArgs, curlConfig)
   if (actions === 'pull' || !pull.stdout.startsWith('digest')) return pull
   return { ...pull, stdout: `${pull.stdout}push ${dtr.readOnly === true ? 405 : 201}\n` }
 }

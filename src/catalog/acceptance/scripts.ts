@@ -1,5 +1,3 @@
-/** Shell scripts of the acceptance test. Credentials arrive on stdin and go to loopback, unless stated otherwise. */
-
 /** Creates the repository, which DTR needs for a push. Arguments: PORT NAMESPACE NAME. Stdin: curl login config. */
 export const repositoryScript = `set -u
 config=$(cat)
@@ -37,7 +35,7 @@ config=$(cat)
 name=\${registry%:*}
 own=https://$registry url=https://$name:$port`
 
-/** Obtains a token for `actions`. Requires the function `get` and `$challenge`, the response headers of GET /v2/. */
+/** Shell code that gets a registry token for `actions`. Expects a curl wrapper `get`, and the headers of GET /v2/ in `$challenge`. */
 const logIn = (actions: string): string => `denied='status 404'
 challenge=$(printf '%s' "$challenge" | tr -d '\\r' | grep -i '^www-authenticate:')
 case $challenge in
@@ -58,8 +56,7 @@ accept='Accept: application/vnd.docker.distribution.manifest.v2+json, applicatio
 first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256:[0-9a-f]\\{64\\}' | head -n 1; }`
 
 /**
- * Script prefix that logs in to the local replica and defines the function `as` (an authenticated curl), `$url`
- * and `$accept`.
+ * Start of a script that logs in to the DTR replica on this host. Defines `as` (curl with that login), `$url` and `$accept`.
  * Arguments: REGISTRY PORT REPOSITORY …. Stdin: a curl configuration with the login.
  */
 export const LOG_IN_TO_LOCAL_REPLICA = `${READ_ARGUMENTS}
@@ -72,7 +69,7 @@ challenge=$(get -o /dev/null -D - "$url/v2/") || {
 }
 ${logIn('pull')}`
 
-/** Sets `digest` to the tag's digest, or prints `absent` and exits. Must follow the login. */
+/** Shell code that sets `$digest` to the digest of the image's tag. If the tag is missing, prints `absent` and exits. */
 const READ_TAG = `head=$(as -o /dev/null -D - -w 'status %{http_code}\\n' -H "$accept" "$url/v2/$repository/manifests/$ref") || exit
 head=$(printf '%s' "$head" | tr -d '\\r')
 case $head in
@@ -85,8 +82,7 @@ digest=$(printf '%s\\n' "$head" | sed -n 's/^[Dd]ocker-[Cc]ontent-[Dd]igest: *//
 [ -n "$digest" ] || exit 22`
 
 /**
- * Prints a tag's digest as `digest D`, or `absent`.
- * If DIGEST is given, also prints whether it matches: `same` or `other`.
+ * Prints a tag's digest as `digest D`, or `absent`. If DIGEST is given, also prints `same` or `other`.
  * Arguments: REGISTRY PORT REPOSITORY TAG [DIGEST]. Stdin: a curl configuration with the login.
  */
 export const tagScript = `${LOG_IN_TO_LOCAL_REPLICA}
@@ -94,7 +90,7 @@ ${READ_TAG}
 echo "digest $digest"
 case \${5-} in '') ;; "$digest") echo same ;; *) echo other ;; esac`
 
-/** Verifies the checksums of the manifest and all its blobs. Must follow `READ_TAG`. */
+/** Shell code that downloads an image's manifest and blobs and verifies their checksums. Must follow `READ_TAG`. */
 const CHECK_IMAGE = `sum() { echo "sha256:$(sha256sum | cut -d ' ' -f 1)"; }
 # A shell takes away the line ends behind a text.
 fetch() {
@@ -121,10 +117,7 @@ export const pullScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}
 ${CHECK_IMAGE}`
 
-/**
- * Shell code that tests pushing: uploads a fixed 14-byte layer, then prints `push` and the last HTTP status.
- * Must come after `CHECK_IMAGE` in a script.
- */
+/** Shell code that tests pushing: uploads a 14-byte layer, then prints `push` and the HTTP status. Must follow `CHECK_IMAGE`. */
 const PUSH_LAYER = `layer='runbook status'
 head=$(as -o /dev/null -D - -w 'status %{http_code}' -d '' "$url/v2/$repository/blobs/uploads/" | tr -d '\\r')
 upload=$(printf '%s\\n' "$head" | sed -n 's|^[Ll]ocation: *\\([a-z]*://[^/]*\\)\\{0,1\\}/|/|p')

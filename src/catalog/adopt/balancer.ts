@@ -1,14 +1,15 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import { deriveRouterId } from '../../plan/ip.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
-import type { Remark } from '../../playbook/draft.ts'
 import type { FrontendSpec, ManagedBalancer, Playbook } from '../../playbook/schema.gen.ts'
 import { keepalivedPaths } from '../loadBalancer/address/keepalivedConfig.ts'
 import { haproxyPaths } from '../loadBalancer/haproxyConfig.ts'
 import { fileTextFact } from '../os/facts.ts'
+import type { AddRemark } from './remarks.ts'
 
-type AddRemark = (path: Remark['path'], text: string) => void
 type BalancerSection = NonNullable<Playbook['loadBalancer']>
+
+const RUNBOOK_HEADER = '# Written by runbook for '
 
 const queryHaproxyConfig = (host: HostName) => factQuery(fileTextFact, host, { path: haproxyPaths.config })
 
@@ -19,14 +20,14 @@ export function listBalancerConfigQueries(hosts: readonly HostName[]): readonly 
   return hosts.flatMap(host => [queryHaproxyConfig(host), queryKeepalivedConfig(host)])
 }
 
-/** Builds the `loadBalancer` section from HAProxy configurations written by runbook. Otherwise adds a to-do. */
+/** Builds the playbook's `loadBalancer` section from HAProxy's configuration. Adds a to-do instead if runbook did not write that file. */
 export function draftBalancerSection(
   hosts: readonly HostName[],
   facts: Facts,
   todo: AddRemark,
 ): BalancerSection | undefined {
   const texts = hosts.map(host => lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? '')
-  const foreign = hosts.filter((_, i) => !texts[i]?.startsWith('# Written by runbook for '))
+  const foreign = hosts.filter((_, i) => !texts[i]?.startsWith(RUNBOOK_HEADER))
   if (foreign.length > 0) {
     todo(
       ['loadBalancer'],
@@ -58,13 +59,13 @@ export function draftBalancerSection(
 
 /** Returns a pool's servers and their addresses, from the first load balancer that has the pool. */
 export function readPoolServers(
-  hosts: readonly HostName[],
+  balancerHosts: readonly HostName[],
   pool: string,
   facts: Facts,
 ): { readonly [host: HostName]: string } {
-  for (const host of hosts) {
-    const text = lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? ''
-    const backend = new RegExp(`^backend ${pool}\\n((?: .*\\n)*)`, 'm').exec(text)?.[1] ?? ''
+  for (const host of balancerHosts) {
+    const haproxyConfig = lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? ''
+    const backend = new RegExp(`^backend ${pool}\\n((?: .*\\n)*)`, 'm').exec(haproxyConfig)?.[1] ?? ''
     const servers = [...backend.matchAll(/^ +server (\S+) \[?([^\s\]]+?)\]?:\d+ /gm)]
     if (servers.length > 0)
       return Object.fromEntries(servers.map(([, name = '', address = '']) => [name, address]))
@@ -74,21 +75,21 @@ export function readPoolServers(
 
 /** Reads the virtual IP address from a keepalived configuration written by runbook. */
 function parseVirtualAddress(keepalivedConfigs: readonly string[]): ManagedBalancer['address'] {
-  const text = keepalivedConfigs.find(config => config.startsWith('# Written by runbook for ')) ?? ''
-  const ip = /virtual_ipaddress \{\s+(\S+)/.exec(text)?.[1]
-  const routerId = Number(/virtual_router_id (\d+)/.exec(text)?.[1])
+  const config = keepalivedConfigs.find(text => text.startsWith(RUNBOOK_HEADER)) ?? ''
+  const ip = /virtual_ipaddress \{\s+(\S+)/.exec(config)?.[1]
+  const routerId = Number(/virtual_router_id (\d+)/.exec(config)?.[1])
   if (ip === undefined) return undefined
-  return routerId === deriveRouterId(ip.split('/')[0] ?? '') ? ip : { ip, routerId }
+  const isDefaultRouterId = routerId === deriveRouterId(ip.split('/')[0] ?? '')
+  return isDefaultRouterId ? ip : { ip, routerId }
 }
 
 /** Reads a pool's bind address, port and health-check host name from a configuration written by runbook. */
 function parseFrontend(haproxyConfig: string, pool: string): FrontendSpec | undefined {
-  // Earlier versions named the frontend like its backend and put the host name in `option httpchk`.
-  const bindMatch = new RegExp(`^frontend ${pool}(?:_in)?\\n\\s+bind (\\S+):(\\d+)$`, 'm').exec(haproxyConfig)
-  const name = new RegExp(`^backend ${pool}\\n(?:.*\\n)*?.*Host:\\\\ ([^\\s\\\\]+)`, 'm').exec(
-    haproxyConfig,
-  )?.[1]
-  const [, bind, port] = bindMatch ?? []
+  // The suffix `_in` is optional, because older versions of runbook gave an HAProxy frontend the same name as its backend.
+  const frontendBind = new RegExp(`^frontend ${pool}(?:_in)?\\n\\s+bind (\\S+):(\\d+)$`, 'm')
+  const healthCheckHost = new RegExp(`^backend ${pool}\\n(?:.*\\n)*?.*Host:\\\\ ([^\\s\\\\]+)`, 'm')
+  const [, bind, port] = frontendBind.exec(haproxyConfig) ?? []
+  const [, name] = healthCheckHost.exec(haproxyConfig) ?? []
   if (bind === undefined || port === undefined || name === undefined) return undefined
   const bindsAllAddresses = bind === '*' || bind === '[::]'
   return { name, ...(port !== '443' && { port: Number(port) }), ...(!bindsAllAddresses && { bind }) }

@@ -1,7 +1,7 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
-import type { Draft, Remark } from '../../playbook/draft.ts'
+import type { Draft } from '../../playbook/draft.ts'
 import type { DtrSection, Playbook, SshDefaults, UcpSection } from '../../playbook/schema.gen.ts'
 import { DEFAULT_POD_CIDR } from '../ucp/drift.ts'
 import { draftBalancerSection } from './balancer.ts'
@@ -19,23 +19,22 @@ import { askUcpNode, certificateNamesFact } from '../ucp/facts.ts'
 import { askStoredLicense } from '../ucp/cluster.ts'
 import type { MemberNode } from '../docker/swarmFacts.ts'
 import { engineFact } from '../docker/facts.ts'
+import { type AddRemark, collectRemarks } from './remarks.ts'
 
 /** Everything discovered about a cluster, and how its hosts were reached. */
 export interface DiscoveredCluster {
   readonly name: string
-  /** Explains to the user where the name came from. */
+  /** A remark for the generated playbook that says how the cluster's name was chosen. */
   readonly nameFrom: string
   readonly ssh: SshDefaults
   readonly nodes: readonly MemberNode[]
   /** Load balancers named by the user, as a map from host name to address. */
   readonly balancers: { readonly [host: HostName]: string }
-  /** Unreachable nodes, each with its error message. */
   readonly unreachable: { readonly [host: HostName]: string }
   readonly admin: Admin
-  /** The reason why no administrator login was made, if any. */
+  /** If runbook did not log in as the UCP administrator: the reason, to be shown to the user. */
   readonly noLogin?: string
   readonly facts: Facts
-  /** Returns the default image repository for a product version. */
   readonly publicRepository: (product: 'ucp' | 'dtr', version: string) => string
   readonly head: readonly string[]
 }
@@ -43,16 +42,14 @@ export interface DiscoveredCluster {
 /** Drafts a playbook for the discovered cluster. Every guessed or missing value gets a remark. */
 export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const { nodes, facts, unreachable, admin } = cluster
-  const remarks: Remark[] = []
-  const todo = (path: Remark['path'], text: string): void => void remarks.push({ path, text, todo: true })
-  const note = (path: Remark['path'], text: string): void => void remarks.push({ path, text })
+  const { remarks, todo, note } = collectRemarks()
   note(['name'], cluster.nameFrom)
   const isWindows = (node: MemberNode): boolean => node.os.toLowerCase() === 'windows'
-  const kept = nodes.filter(node => !isWindows(node))
+  const linuxNodes = nodes.filter(node => !isWindows(node))
   const keepNodes = nodes.filter(isWindows).map(node => node.hostname)
-  const names = kept.map(node => node.hostname)
+  const names = linuxNodes.map(node => node.hostname)
   note(['ssh'], 'taken to be the same for all nodes as for the manager that was asked')
-  for (const { hostname, address } of kept) {
+  for (const { hostname, address } of linuxNodes) {
     const failure = unreachable[hostname]
     if (address === null) todo(['hosts', hostname], `the managers do not know the address of ${hostname}`)
     if (failure !== undefined)
@@ -61,16 +58,18 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
         `${hostname} could not be asked, so nothing is known of what it carries: ${failure}`,
       )
   }
-  const managers = kept.filter(node => node.role === 'manager').map(node => node.hostname)
+  const managers = linuxNodes.filter(node => node.role === 'manager').map(node => node.hostname)
   const replicas = listReplicas(names, facts)
-  const carriers = new Set(replicas.map(replica => replica.host))
-  const workers = names.filter(name => !managers.includes(name) && !carriers.has(name))
-  const linux = draftUcpSection(cluster, managers, workers, names, todo, note)
-  const keeping = keepNodes.length > 0 && { keepNodes }
-  const ucp = linux && { ...linux, ...keeping }
+  const replicaHosts = new Set(replicas.map(replica => replica.host))
+  const workers = names.filter(name => !managers.includes(name) && !replicaHosts.has(name))
+  const ucpSection = draftUcpSection(cluster, managers, workers, names, todo, note)
+  const keepNodesSetting = keepNodes.length > 0 && { keepNodes }
+  const ucp = ucpSection && { ...ucpSection, ...keepNodesSetting }
   // Conclude that the swarm has no UCP only if a manager was reachable.
-  const isPlain = !ucp && managers.some(host => unreachable[host] === undefined)
-  const swarm = isPlain ? { ...draftSwarmSection(managers, workers, facts), ...keeping } : undefined
+  const isPlainSwarm = !ucp && managers.some(host => unreachable[host] === undefined)
+  const swarm = isPlainSwarm
+    ? { ...draftSwarmSection(managers, workers, facts), ...keepNodesSetting }
+    : undefined
   if (keepNodes.length > 0)
     note(
       ucp ? ['ucp', 'keepNodes'] : swarm ? ['swarm', 'keepNodes'] : ['hosts'],
@@ -89,7 +88,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
     name: cluster.name,
     ssh: cluster.ssh,
     hosts: Object.fromEntries([
-      ...kept.map(({ hostname, address }) => [hostname, { address: address ?? hostname }] as const),
+      ...linuxNodes.map(({ hostname, address }) => [hostname, { address: address ?? hostname }] as const),
       ...Object.entries(cluster.balancers).map(([name, address]) => [name, { address }] as const),
     ]),
     docker: { version: chooseEngineVersion(names, facts, todo) },
@@ -111,14 +110,12 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   return { playbook, remarks, head: cluster.head }
 }
 
-type AddRemark = (path: Remark['path'], text: string) => void
-
 function chooseEngineVersion(names: readonly HostName[], facts: Facts, todo: AddRemark): string {
-  const seen = names.flatMap(host => {
+  const installedVersions = names.flatMap(host => {
     const version = lookUpAnswer(factQuery(engineFact, host), facts)?.version
     return version === undefined ? [] : [version.replace(/[-+~].*$/, '')]
   })
-  const versions = [...new Set(seen)].sort(compareVersions)
+  const versions = [...new Set(installedVersions)].sort(compareVersions)
   const [first] = versions
   if (first === undefined) {
     todo(['docker', 'version'], 'no host told its version')
@@ -141,15 +138,12 @@ function draftUcpSection(
   note: AddRemark,
 ): UcpSection | undefined {
   const { facts, nodes, admin } = cluster
-  const seen = names.flatMap(host => lookUpAnswer(askUcpNode(host), facts) ?? [])
-  const versions = [...new Set(seen.map(node => node.version))].sort(compareVersions)
+  const ucpNodes = names.flatMap(host => lookUpAnswer(askUcpNode(host), facts) ?? [])
+  const versions = [...new Set(ucpNodes.map(node => node.version))].sort(compareVersions)
   const version = versions.at(-1)
   if (version === undefined) {
-    const hasUnreachable = Object.keys(cluster.unreachable).length > 0
-    ;(hasUnreachable ? todo : note)(
-      ['hosts'],
-      'no node that was asked carries UCP: this is a swarm without it',
-    )
+    const addRemark = Object.keys(cluster.unreachable).length > 0 ? todo : note
+    addRemark(['hosts'], 'no node that was asked carries UCP: this is a swarm without it')
     return undefined
   }
   if (versions.length > 1)
@@ -157,10 +151,10 @@ function draftUcpSection(
       ['ucp', 'version'],
       `nodes run ${versions.join(' and ')}: an upgrade stopped half way; the newer one is written here`,
     )
-  const repository = repositoryPrefixOf(seen.find(node => node.version === version)?.image ?? '')
+  const repository = repositoryPrefixOf(ucpNodes.find(node => node.version === version)?.image ?? '')
   const port = findControllerPort(names, facts)
   if (port === undefined) todo(['ucp'], 'controllerPort: no controller that was asked runs; 443 is taken')
-  const known = new Set([
+  const defaultSans = new Set([
     ...managers,
     ...nodes.filter(node => node.role === 'manager').flatMap(node => node.address ?? []),
     // UCP adds these names to all of its certificates.
@@ -171,24 +165,24 @@ function draftUcpSection(
     'kubernetes.default.svc',
     'kubernetes.default.svc.cluster.local',
   ])
-  const lists = managers
+  const sansByManager = managers
     .map(host => lookUpAnswer(factQuery(certificateNamesFact, host, { port: port ?? 443 }), facts)?.names)
     .filter(names => names !== undefined)
   // Skip certificate names that only some managers have, because such names are specific to one host.
-  const sans = [...new Set(lists.flat())]
-    .filter(name => !known.has(name) && lists.every(list => list.includes(name)))
+  const sans = [...new Set(sansByManager.flat())]
+    .filter(name => !defaultSans.has(name) && sansByManager.every(list => list.includes(name)))
     .sort()
-  if (lists.length === 0)
+  if (sansByManager.length === 0)
     todo(
       ['ucp'],
       'sans: the names in the certificate of UCP could not be read (openssl on a manager tells them); add those of its balancer',
     )
-  const pods = names
+  const podCidr = names
     .map(host => lookUpAnswer(queryPodRange(host, port ?? 443, admin), facts)?.podCidr)
     .find(range => range !== undefined)
   note(
     ['ucp'],
-    `${pods === undefined ? 'podCidr, ' : ''}certificates, extraFlags and config are not read: they matter when UCP is installed or when you declare what they shall be`,
+    `${podCidr === undefined ? 'podCidr, ' : ''}certificates, extraFlags and config are not read: they matter when UCP is installed or when you declare what they shall be`,
   )
   const licensed = managers.some(host => lookUpAnswer(askStoredLicense(host), facts))
   note(
@@ -206,7 +200,7 @@ function draftUcpSection(
     adminPassword: admin.password.secret,
     ...(sans.length > 0 && { sans }),
     ...(port !== undefined && port !== 443 && { controllerPort: port }),
-    ...(pods !== undefined && pods !== DEFAULT_POD_CIDR && { podCidr: pods }),
+    ...(podCidr !== undefined && podCidr !== DEFAULT_POD_CIDR && { podCidr }),
   }
 }
 
@@ -216,9 +210,9 @@ function draftDtrSection(
   todo: AddRemark,
   note: AddRemark,
 ): DtrSection | undefined {
-  const versions = [
-    ...new Set(replicas.map(replica => replica.version).filter(replica => replica !== '')),
-  ].sort(compareVersions)
+  const versions = [...new Set(replicas.map(replica => replica.version).filter(text => text !== ''))].sort(
+    compareVersions,
+  )
   const version = versions.at(-1)
   if (version === undefined) return undefined
   if (versions.length > 1)
@@ -227,12 +221,12 @@ function draftDtrSection(
       `replicas run ${versions.join(' and ')}: an upgrade stopped half way; the newer one is written here`,
     )
   const dtrSettings = findDtrSettings(cluster, replicas)
-  const placed = dtrSettings?.replicas ?? {}
+  const registered = dtrSettings?.replicas ?? {}
   const why =
     cluster.noLogin ??
     (dtrSettings?.code === undefined ? 'no replica answered' : `the registry answered ${dtrSettings.code}`)
   if (!dtrSettings?.host) todo(['dtr', 'externalUrl'], `the name clients use could not be read: ${why}`)
-  const unknownIds = Object.keys(placed).filter(id => !replicas.some(replica => replica.id === id))
+  const unknownIds = Object.keys(registered).filter(id => !replicas.some(replica => replica.id === id))
   for (const id of unknownIds)
     todo(
       ['dtr', 'replicas'],
@@ -245,8 +239,8 @@ function draftDtrSection(
     ...(repository !== '' && repository !== cluster.publicRepository('dtr', version) && { repository }),
     externalUrl: `https://${dtrSettings?.host || 'dtr.example.com'}`,
     replicas: replicas.map(replica => {
-      const httpPort = replica.httpPort ?? placed[replica.id]?.httpPort ?? 80
-      const httpsPort = replica.httpsPort ?? placed[replica.id]?.httpsPort ?? 443
+      const httpPort = replica.httpPort ?? registered[replica.id]?.httpPort ?? 80
+      const httpsPort = replica.httpsPort ?? registered[replica.id]?.httpsPort ?? 443
       if (!replica.running) todo(['dtr', 'replicas'], `replica ${replica.id} on ${replica.host} does not run`)
       return {
         host: replica.host,

@@ -6,7 +6,6 @@ import { stringOrEmpty } from '../os/text.ts'
 import { askSwarmSettings, SWARM_DEFAULTS } from '../swarm/facts.ts'
 import { askUcpNode } from '../ucp/facts.ts'
 
-/** Returns the first host that is a swarm manager with a quorum. */
 function findManagerWithQuorum(hosts: readonly HostName[], facts: Facts): HostName | undefined {
   return hosts.find(host => lookUpAnswer(askSwarm(host), facts)?.quorum === true)
 }
@@ -36,25 +35,21 @@ export function draftSwarmSection(
     )
     const { availability } =
       (lookUpAnswer(askNodes(manager), facts) ?? []).find(node => node.hostname === host) ?? {}
-    const found: SwarmNode = {
+    const nodeSettings: SwarmNode = {
       ...(labels.length > 0 && {
         labels: Object.fromEntries(labels.map(([name, value]) => [name, stringOrEmpty(value)])),
       }),
       ...((availability === 'drain' || availability === 'pause') && { availability }),
     }
-    return Object.keys(found).length > 0 ? [[host, found]] : []
+    return Object.keys(nodeSettings).length > 0 ? [[host, nodeSettings]] : []
   })
-  const isDefaultPool = settings?.pools.join() === SWARM_DEFAULTS.pools.join()
+  const { dataPathPort, pools, subnetSize } = settings ?? SWARM_DEFAULTS
   return {
     managers: [...managers],
     ...(workers.length > 0 && { workers: [...workers] }),
-    ...(settings &&
-      settings.dataPathPort !== SWARM_DEFAULTS.dataPathPort && { dataPathPort: settings.dataPathPort }),
-    ...(settings && !isDefaultPool && { defaultAddrPool: [...settings.pools] }),
-    ...(settings &&
-      settings.subnetSize !== SWARM_DEFAULTS.subnetSize && {
-        defaultAddrPoolMaskLength: settings.subnetSize,
-      }),
+    ...(dataPathPort !== SWARM_DEFAULTS.dataPathPort && { dataPathPort }),
+    ...(pools.join() !== SWARM_DEFAULTS.pools.join() && { defaultAddrPool: [...pools] }),
+    ...(subnetSize !== SWARM_DEFAULTS.subnetSize && { defaultAddrPoolMaskLength: subnetSize }),
     ...(settings?.autolock === true && { autolock: true }),
     ...(nodes.length > 0 && { nodes: Object.fromEntries(nodes) }),
   }

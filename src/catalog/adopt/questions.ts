@@ -7,13 +7,12 @@ import { askMachine } from '../os/facts.ts'
 import { askStoredLicense } from '../ucp/cluster.ts'
 import { askUcpNode, ucpConfigFact, controllerPortFact, certificateNamesFact } from '../ucp/facts.ts'
 
-/** The administrator account for queries that need a login. */
 export interface Admin {
   readonly username: string
   readonly password: { readonly secret: string }
 }
 
-/** Returns the queries for the manager whose address the user gave. */
+/** Returns the first queries for adopting a cluster. They go to the one manager whose address the user gave. */
 export function listFirstQueries(host: HostName): readonly FactRef[] {
   return [askMachine(host), askSwarm(host), factQuery(swarmMembersFact, host)]
 }
@@ -26,14 +25,14 @@ export function listSwarmNodes(host: HostName, facts: Facts): readonly MemberNod
 
 export function listNodeQueries(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [
-    ...[
-      askMachine(host),
-      factQuery(engineFact, host),
-      askSwarm(host),
-      askUcpNode(host),
-      factQuery(controllerPortFact, host),
-    ],
-    ...[factQuery(replicaFact, host), factQuery(portsFact, host), askStoredLicense(host)],
+    askMachine(host),
+    factQuery(engineFact, host),
+    askSwarm(host),
+    askUcpNode(host),
+    factQuery(controllerPortFact, host),
+    factQuery(replicaFact, host),
+    factQuery(portsFact, host),
+    askStoredLicense(host),
   ])
 }
 
@@ -48,27 +47,18 @@ export interface FoundReplica {
 }
 
 export function listReplicas(hosts: readonly HostName[], facts: Facts): readonly FoundReplica[] {
-  const unknownPorts = { httpPort: null, httpsPort: null, repository: '' }
+  const noPorts = { httpPort: null, httpsPort: null, repository: '' }
   return hosts.flatMap(host => {
     const portsById = lookUpAnswer(factQuery(portsFact, host), facts)
     return Object.entries(lookUpAnswer(factQuery(replicaFact, host), facts) ?? {})
       .filter(([, { containers }]) => containers > 0)
-      .map(([id, { version, running }]) => ({
-        host,
-        id,
-        version,
-        running,
-        ...(portsById?.[id] ?? unknownPorts),
-      }))
+      .map(([id, { version, running }]) => ({ host, id, version, running, ...(portsById?.[id] ?? noPorts) }))
   })
 }
 
-/** Returns the UCP controller's port from the first host that reports it. */
 export function findControllerPort(hosts: readonly HostName[], facts: Facts): number | undefined {
-  return (
-    hosts.map(host => lookUpAnswer(factQuery(controllerPortFact, host), facts)?.port).find(port => port) ??
-    undefined
-  )
+  const ports = hosts.map(host => lookUpAnswer(factQuery(controllerPortFact, host), facts)?.port)
+  return ports.find(port => port) ?? undefined
 }
 
 /** Returns the queries for UCP's certificate names and, with a login, the pod range and DTR's settings. */
@@ -92,14 +82,10 @@ export function listProductQueries(
   ]
 }
 
-/** Queries a section of UCP's configuration; the answer includes the pod address range. */
+/** Queries the section of UCP's configuration that contains the address range of Kubernetes pods. */
 export function queryPodRange(host: HostName, port: number, { username, password }: Admin) {
-  return factQuery(ucpConfigFact, host, {
-    port,
-    username,
-    password: { ...password },
-    section: 'cluster_config',
-  })
+  const login = { port, username, password: { ...password } }
+  return factQuery(ucpConfigFact, host, { ...login, section: 'cluster_config' })
 }
 
 export function queryDtrSettings(host: HostName, port: number, { username, password }: Admin) {

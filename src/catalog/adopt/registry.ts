@@ -1,6 +1,6 @@
 import { lookUpAnswer, factQuery, factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
-import type { Draft, Remark } from '../../playbook/draft.ts'
+import type { Draft } from '../../playbook/draft.ts'
 import type { Playbook, RegistrySection, SshDefaults } from '../../playbook/schema.gen.ts'
 import { askMachine } from '../os/facts.ts'
 import { getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
@@ -9,10 +9,8 @@ import { askSettings, type RegistrySettings } from '../registry/settings.ts'
 import { mountFact } from '../../steps/kinds/mount.ts'
 import { draftBalancerSection, readPoolServers } from './balancer.ts'
 import { draftStorageSection } from './storage.ts'
+import { type AddRemark, collectRemarks } from './remarks.ts'
 
-type AddRemark = (path: Remark['path'], text: string) => void
-
-/** Returns the queries that detect an open registry on a host. */
 export function listRegistryQueries(host: HostName): readonly FactRef[] {
   return [askMachine(host), askSettings(host)]
 }
@@ -29,35 +27,28 @@ export function listFolderQueries(host: HostName, facts: Facts): readonly FactRe
   return path.startsWith('/') ? [factQuery(mountFact, host, { path })] : []
 }
 
-/** An open registry, discovered from one of its members. */
 export interface FoundRegistry {
   readonly name: string
   readonly nameFrom: string
   readonly ssh: SshDefaults
-  /** Address of the member that was queried. */
   readonly address: string
   readonly balancers: { readonly [host: HostName]: string }
   readonly facts: Facts
   readonly head: readonly string[]
 }
 
-/**
- * Drafts a playbook for a running registry.
- * Registry hosts do not know each other, so the host list comes from the load balancer.
- */
-export function draftRegistryPlaybook(found: FoundRegistry): Draft {
-  const { facts, address, balancers } = found
+/** Drafts a playbook for a running registry. Registry hosts do not know each other, so the host list comes from the load balancer. */
+export function draftRegistryPlaybook(discovered: FoundRegistry): Draft {
+  const { facts, address, balancers } = discovered
   const settings = lookUpAnswer(askSettings(address), facts)
   if (!settings) throw new Error(`${address} has no registry to tell of`)
-  const remarks: Remark[] = []
-  const todo: AddRemark = (path, text) => void remarks.push({ path, text, todo: true })
-  const note: AddRemark = (path, text) => void remarks.push({ path, text })
-  note(['name'], found.nameFrom)
+  const { remarks, todo, note } = collectRemarks()
+  note(['name'], discovered.nameFrom)
   const balancerHosts = Object.keys(balancers)
   const loadBalancer = draftBalancerSection(balancerHosts, facts, todo)
   const servers = Object.entries(readPoolServers(balancerHosts, 'registry', facts))
   const ownHostname = lookUpAnswer(askMachine(address), facts)?.hostname ?? address
-  const members = servers.some(([, at]) => at === address)
+  const members = servers.some(([, hostAddress]) => hostAddress === address)
     ? servers
     : [[ownHostname, address] as const, ...servers]
   if (servers.length === 0)
@@ -65,24 +56,18 @@ export function draftRegistryPlaybook(found: FoundRegistry): Draft {
       ['registry', 'hosts'],
       'a member knows no other one: add them, or have its balancer read, which names them (init --balancer NAME=ADDRESS)',
     )
+  const memberNames = members.map(([host]) => host)
+  const allHosts = [...members, ...Object.entries(balancers)]
   const playbook: Playbook = {
     runbook: 1,
-    name: found.name,
-    ssh: found.ssh,
-    hosts: Object.fromEntries([
-      ...members.map(([host, at]) => [host, { address: at }] as const),
-      ...Object.entries(balancers).map(([host, at]) => [host, { address: at }] as const),
-    ]),
-    registry: draftRegistrySection(
-      settings,
-      members.map(([host]) => host),
-      todo,
-      note,
-    ),
+    name: discovered.name,
+    ssh: discovered.ssh,
+    hosts: Object.fromEntries(allHosts.map(([host, hostAddress]) => [host, { address: hostAddress }])),
+    registry: draftRegistrySection(settings, memberNames, todo, note),
     storage: draftRegistryStorage(settings, findFstabEntry(address, facts), todo, note),
     ...(loadBalancer && { loadBalancer }),
   }
-  return { playbook, remarks, head: found.head }
+  return { playbook, remarks, head: discovered.head }
 }
 
 function draftRegistrySection(
@@ -96,7 +81,8 @@ function draftRegistrySection(
     ['registry', 'secret'],
     'secrets are references, and no registry gives them away: set this one to REGISTRY_HTTP_SECRET or http.secret of the members, or to a new one that all will get',
   )
-  if (users !== null && users.length > 0)
+  const hasUsers = users !== null && users.length > 0
+  if (hasUsers)
     todo(['registry', 'users'], 'set these to the passwords that they have; another one will be changed')
   if (tls)
     todo(
@@ -116,10 +102,7 @@ function draftRegistrySection(
     ...(port !== 5000 && { port }),
     ...adoptExternalUrl(settings, todo),
     ...(settings.redirect !== undefined && { redirect: settings.redirect }),
-    ...(users !== null &&
-      users.length > 0 && {
-        users: Object.fromEntries(users.map(name => [name, passwordReferenceFor(name)])),
-      }),
+    ...(hasUsers && { users: Object.fromEntries(users.map(name => [name, passwordReferenceFor(name)])) }),
     ...(tls && {
       certificates: {
         ca: 'files/registry-ca.pem',
@@ -149,19 +132,20 @@ function draftRegistrySection(
   }
 }
 
-/** Keeps `http.host`, and reports the parts of the registry's URL that a playbook cannot express. */
+/** Turns the registry's `http.host` setting into `externalUrl`. Adds a to-do for a URL that a playbook cannot express. */
 function adoptExternalUrl(
   { externalUrl, prefix }: RegistrySettings,
-  todo: AddRemark,
+  addTodo: AddRemark,
 ): Pick<RegistrySection, 'externalUrl'> {
   if (prefix !== undefined)
-    todo(
+    addTodo(
       ['registry'],
       `http.prefix is ${prefix}, and apply serves the registry at /v2/: change the proxy in front of it first`,
     )
   if (externalUrl === undefined) return {}
-  if (/^https?:\/\/[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:\d{1,5})?\/?$/i.test(externalUrl)) return { externalUrl }
-  todo(
+  const isPlainOrigin = /^https?:\/\/[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:\d{1,5})?\/?$/i.test(externalUrl)
+  if (isPlainOrigin) return { externalUrl }
+  addTodo(
     ['registry'],
     `http.host is ${externalUrl}, which is not https://name[:port]: write 'externalUrl', or the registry will answer with relative URLs`,
   )
@@ -175,8 +159,8 @@ function passwordReferenceFor(user: string): string {
 
 /** Returns the fstab entry for the image folder, which has the mount options as originally written. */
 function findFstabEntry(host: HostName, facts: Facts): { readonly [name: string]: Json } {
-  const [question] = listFolderQueries(host, facts)
-  return objectOrEmpty(getProperty(question && facts.get(factKey(question)), 'boot'))
+  const [query] = listFolderQueries(host, facts)
+  return objectOrEmpty(getProperty(query && facts.get(factKey(query)), 'boot'))
 }
 
 function draftRegistryStorage(
@@ -189,12 +173,8 @@ function draftRegistryStorage(
   const folder = stringOrEmpty(storage['rootdirectory'])
   const options = stringOrEmpty(mount['options'])
   const [, server, path] = /^(.+?):(\/.*)$/.exec(stringOrEmpty(mount['source'])) ?? []
-  // runbook mounts an NFS export only at its own standard folder.
+  // Write `kind: nfs` only if the export is mounted where runbook itself would mount it. Otherwise keep it as a plain path.
   if (folder === registryPaths.shared && server !== undefined && path !== undefined)
-    return {
-      kind: 'nfs',
-      url: `nfs://${server}${path}`,
-      ...(options !== 'defaults' && { options }),
-    }
+    return { kind: 'nfs', url: `nfs://${server}${path}`, ...(options !== 'defaults' && { options }) }
   return folder === registryPaths.data ? { kind: 'local' } : { kind: 'path', path: folder }
 }

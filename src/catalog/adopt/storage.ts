@@ -1,9 +1,8 @@
 import type { Json } from '../../plan/step.ts'
-import type { Remark } from '../../playbook/draft.ts'
 import type { Playbook } from '../../playbook/schema.gen.ts'
 import { stringOrEmpty } from '../os/text.ts'
+import type { AddRemark } from './remarks.ts'
 
-type AddRemark = (path: Remark['path'], text: string) => void
 type StorageSection = NonNullable<Playbook['storage']>
 
 const MISSING_KEYS_REMARK =
@@ -60,12 +59,7 @@ export function draftStorageSection(
         ...(text('rootdirectory') !== '' && { rootDirectory: text('rootdirectory') }),
       }
     case 'swift':
-      todo(
-        ['storage'],
-        text('username') === ''
-          ? `${MISSING_KEYS_REMARK}; the user name is not told either`
-          : MISSING_KEYS_REMARK,
-      )
+      todo(['storage'], MISSING_KEYS_REMARK + (text('username') ? '' : '; the user name is not told either'))
       return {
         kind: 'swift',
         authUrl: text('authurl'),

@@ -1,24 +1,20 @@
-import type { HostName, Op, Plan, Step, StepId } from '../../plan/step.ts'
+import type { HostName, Plan, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { giveUpScript } from './scripts.ts'
+import { execOp } from '../os/steps.ts'
 
-/**
- * Step kinds that rebuild a cluster from one member. Each maps to a pair: a command argument that identifies the
- * rebuilding command, and a function that lists the old members.
- */
-const newClusterSteps: {
-  readonly [kind: string]: readonly [string, (topology: Topology) => readonly HostName[] | undefined]
-} = {
-  'docker.refound': ['runbook-docker-refound', ({ ucp }) => ucp?.managers],
-  'restore.swarm': ['runbook-restore-swarm', ({ ucp }) => ucp?.managers],
-  'dtr.repair': ['emergency-repair', ({ dtr }) => dtr?.replicas.map(replica => replica.host)],
-  'restore.dtr': ['runbook-dtr-restore', ({ dtr }) => dtr?.replicas.map(replica => replica.host)],
+const listUcpManagers = ({ ucp }: Topology) => ucp?.managers ?? []
+const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
+
+/** Step kinds that rebuild a cluster from one member. `marker` is an argument that identifies the rebuilding command. */
+const newClusterSteps: Record<string, { marker: string; listMembers: typeof listUcpManagers }> = {
+  'docker.refound': { marker: 'runbook-docker-refound', listMembers: listUcpManagers },
+  'restore.swarm': { marker: 'runbook-restore-swarm', listMembers: listUcpManagers },
+  'dtr.repair': { marker: 'emergency-repair', listMembers: listDtrHosts },
+  'restore.dtr': { marker: 'runbook-dtr-restore', listMembers: listDtrHosts },
 }
 
-/**
- * True if the step rebuilds a cluster from one member.
- * Once such a step has started, the old members must stay switched off.
- */
+/** True if the step rebuilds a cluster from one member. Once such a step has started, the old members must stay switched off. */
 export function startsNewCluster(step: StepId): boolean {
   return Object.keys(newClusterSteps).some(kind => step.startsWith(`${kind}@`))
 }
@@ -29,7 +25,7 @@ export function listAbandonedHosts({ steps }: Plan, topology: Topology): readonl
 }
 
 function listOtherMembers({ kind, host }: Step, topology: Topology): readonly HostName[] {
-  return newClusterSteps[kind]?.[1](topology)?.filter(member => member !== host) ?? []
+  return newClusterSteps[kind]?.listMembers(topology).filter(member => member !== host) ?? []
 }
 
 /**
@@ -46,16 +42,12 @@ export function keepAbandonedHostsOff(
     const others = listOtherMembers(step, topology)
     const abandoned = faults.filter(({ host }) => others.includes(host))
     if (abandoned.length === 0) return step
-    const marker = newClusterSteps[step.kind]?.[0] ?? ''
-    const insertAt = Math.max(
-      0,
-      step.run.findIndex(op => 'exec' in op && op.exec.argv.includes(marker)),
+    const marker = newClusterSteps[step.kind]?.marker ?? ''
+    const rebuildIndex = step.run.findIndex(op => 'exec' in op && op.exec.argv.includes(marker))
+    const insertAt = Math.max(0, rebuildIndex)
+    const ops = abandoned.map(({ fault, host }) =>
+      execOp(['sh', '-c', giveUpScript, 'runbook-drill-give-up', fault], 60, host),
     )
-    const ops = abandoned.map(({ fault, host }): Op => ({
-      exec: { argv: ['sh', '-c', giveUpScript, 'runbook-drill-give-up', fault] },
-      on: host,
-      timeoutSeconds: 60,
-    }))
     return { ...step, run: [...step.run.slice(0, insertAt), ...ops, ...step.run.slice(insertAt)] }
   })
   return { ...plan, steps }

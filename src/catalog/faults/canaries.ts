@@ -12,8 +12,8 @@ const TIMEOUT_SECONDS = 40
 /** Settings of the canary, a test client that pushes to and pulls from the registry during a drill. */
 interface CanaryClient {
   readonly script: string
-  /** The script's `$0`, by which simulated hosts recognise the command. */
-  readonly named: string
+  /** Passed to the script as `$0`, so that simulated hosts can recognise the command. */
+  readonly scriptName: string
   readonly registry: string
   readonly repository: string
   readonly login: Value
@@ -25,7 +25,7 @@ function chooseCanaryClient({ ucp, dtr, registry }: Topology): CanaryClient | un
   if (ucp && dtr)
     return {
       script: canaryScript,
-      named: 'runbook-drill-canary',
+      scriptName: 'runbook-drill-canary',
       registry: new URL(dtr.externalUrl).host,
       repository: `${ucp.adminUsername}/${CANARY_REPOSITORY}`,
       login: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
@@ -34,7 +34,7 @@ function chooseCanaryClient({ ucp, dtr, registry }: Topology): CanaryClient | un
   const user = chooseTestAccount(registry)
   return {
     script: openCanaryScript,
-    named: 'runbook-drill-client',
+    scriptName: 'runbook-drill-client',
     registry: registry.externalUrl.replace(/^https:\/\//, ''),
     repository: `${CANARY_REPOSITORY}/images`,
     login: user ? curlLoginConfig(user.username, user.password) : '',
@@ -46,11 +46,11 @@ function chooseCanaryClient({ ucp, dtr, registry }: Topology): CanaryClient | un
 export function buildCanaries(topology: Topology, from: HostName): Canaries | undefined {
   const client = chooseCanaryClient(topology)
   if (!client) return undefined
-  const { script, named, registry, repository } = client
+  const { script, scriptName, registry, repository } = client
   const buildCommand = (verb: string, target: string, ...extraArgs: readonly string[]): CanaryLine => ({
     host: from,
     command: {
-      argv: ['sh', '-c', script, named, verb, registry, repository, target, ...extraArgs],
+      argv: ['sh', '-c', script, scriptName, verb, registry, repository, target, ...extraArgs],
       stdin: client.login,
       ...(client.realm !== undefined && { env: { REALM: client.realm } }),
     },
@@ -73,8 +73,5 @@ function parseCanaryResult({ code, stdout, stderr }: Exit): CanarySeen {
   if (code === 0) return { ok: true, ...(digest !== undefined && { digest }) }
   if (code === 3 && stdout.includes('absent')) return { ok: false, detail: 'absent' }
   const lastErrorLine = stderr.trim().split('\n').at(-1) ?? ''
-  return {
-    ok: false,
-    detail: lastErrorLine === '' ? `exit ${String(code ?? 'unknown')}` : lastErrorLine.slice(0, 200),
-  }
+  return { ok: false, detail: lastErrorLine.slice(0, 200) || `exit ${code ?? 'unknown'}` }
 }

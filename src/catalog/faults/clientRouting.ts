@@ -7,10 +7,7 @@ import { findRunningBalancer, hasBrokenHealthChecks, getSimulatedBalancer } from
 export const CLIENT_TIMEOUT_MS = 3_000
 export const REQUEST_MS = 200
 
-/**
- * Returns the first healthy host to which a load balancer routes in this pool. Without load balancers, returns the
- * first healthy host.
- */
+/** Returns the healthy server that a simulated load balancer would send a request to, or the first one if there is no balancer. */
 export function pickBackendHost(
   estate: Estate,
   pool: string,

@@ -2,12 +2,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import { listFaultsScript } from './scripts.ts'
 
-/**
- * Reads the drill faults recorded on a host: null if there are none, else `{id: {state, by?, off?}}`.
- * - `state`: 'armed' (about to be injected), 'on' or 'undone'.
- * - `by`: what undid the fault: 'timer', 'drill', 'stop', 'hand', or 'failed' if the injection failed partway.
- * - `off`: a recovery continued without this host, so its stopped services stay stopped.
- */
+/** Reads the faults that drills have injected on a host. The state 'armed' means that the injection is about to start. */
 export const drillFaultsFact: Fact = {
   name: 'drill.faults',
   about:

@@ -1,7 +1,7 @@
 import type { FaultKind, FaultSpec } from '../../plan/drill.ts'
-import type { Check, HostName, Op, Step } from '../../plan/step.ts'
+import type { Check, HostName, Step, Change } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { stepDefaults } from '../os/steps.ts'
+import { stepDefaults, execOp } from '../os/steps.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { getStorageFolder } from '../registry/config.ts'
 import { injectFaultScript, undoScript } from './scripts.ts'
@@ -48,10 +48,7 @@ export function buildFaultId(drill: string, phase: string, number: number, host:
   return `${drill}.${phase}.${number}.${host}`.replaceAll(/[^A-Za-z0-9._-]/g, '-')
 }
 
-/**
- * Builds one step per fault and host, chained in the order of the drill file. Each step starts an undo timer on the
- * host before it injects the fault.
- */
+/** Builds one step per fault and host, in the order of the drill file. Each step starts an undo timer before it injects its fault. */
 export function buildFaultSteps(
   faults: readonly FaultSpec[],
   topology: Topology,
@@ -62,6 +59,7 @@ export function buildFaultSteps(
   for (const [number, fault] of faults.entries()) {
     for (const host of fault.hosts) {
       const id = buildFaultId(drill, phase, number + 1, host)
+      const args = [id, String(fault.undoAfterSeconds), fault.do, ...buildFaultArgs(fault, host, topology)]
       const previous = steps.at(-1)
       steps.push({
         ...stepDefaults,
@@ -71,26 +69,8 @@ export function buildFaultSteps(
         section: 'Faults',
         host,
         needs: previous === undefined ? [] : [previous.id],
-        goal: [buildFaultIsOnCheck(host, id)],
-        run: [
-          {
-            exec: {
-              argv: [
-                ...[
-                  'sh',
-                  '-c',
-                  injectFaultScript,
-                  'runbook-drill-strike',
-                  id,
-                  String(fault.undoAfterSeconds),
-                ],
-                fault.do,
-                ...buildFaultArgs(fault, host, topology),
-              ],
-            },
-            timeoutSeconds: 300,
-          },
-        ],
+        goal: [buildFaultStateCheck(host, id, 'on')],
+        run: [execOp(['sh', '-c', injectFaultScript, 'runbook-drill-strike', ...args], 300)],
         withinSeconds: 10,
         risk: 'interrupts',
         takes: { p50Seconds: 3, p90Seconds: 60 },
@@ -102,18 +82,10 @@ export function buildFaultSteps(
 }
 
 /** Builds the rollback of an injected fault. It does nothing if the host's timer has already undone the fault. */
-function buildFaultUndo(
-  host: HostName,
-  faultId: string,
-  undoneBy = 'drill',
-): Required<Pick<Step, 'undo'>>['undo'] {
-  const runUndoScript: Op = {
-    exec: { argv: ['sh', '-c', undoScript, 'runbook-drill-undo', faultId, undoneBy] },
-    timeoutSeconds: 300,
-  }
+function buildFaultUndo(host: HostName, faultId: string, undoneBy = 'drill'): Change {
   return {
-    goal: [{ ...buildFaultsFactRef(host), is: { [faultId]: { state: 'undone' } } }],
-    run: [runUndoScript],
+    goal: [buildFaultStateCheck(host, faultId, 'undone')],
+    run: [execOp(['sh', '-c', undoScript, 'runbook-drill-undo', faultId, undoneBy], 300)],
     withinSeconds: 10,
   }
 }
@@ -132,12 +104,8 @@ export function buildUndoStep(host: HostName, faultId: string, undoneBy: string)
   }
 }
 
-function buildFaultIsOnCheck(host: HostName, id: string): Check {
-  return { ...buildFaultsFactRef(host), is: { [id]: { state: 'on' } } }
-}
-
-function buildFaultsFactRef(host: HostName): Pick<Check, 'fact' | 'host'> {
-  return { fact: 'drill.faults', host }
+function buildFaultStateCheck(host: HostName, faultId: string, state: 'on' | 'undone'): Check {
+  return { fact: 'drill.faults', host, is: { [faultId]: { state } } }
 }
 
 function buildFaultArgs(fault: FaultSpec, host: HostName, topology: Topology): readonly string[] {

@@ -12,14 +12,14 @@ import { twinDtr } from '../dtr/state.ts'
 import { updateAddressHeldSince } from '../loadBalancer/address/state.ts'
 import { programNames } from '../loadBalancer/programs.ts'
 import { getOsState } from '../os/bareHost.ts'
-import { exit } from '../os/model.ts'
+import { exit, exitWithLines } from '../os/model.ts'
 import { resolveFolderStore } from '../registry/state.ts'
 import { updateStorageHost, setStore, getStore } from '../storage/state.ts'
 import { getSimulatedUcp } from '../ucp/estate.ts'
 import { simulateDtrCanary } from './canaryModel.ts'
 import { simulateRegistryCanary } from './openCanaryModel.ts'
 
-/** A fault on a simulated host, stored at `estate.hosts[host].state.drill[id]`. */
+/** A fault that a drill has injected into a simulated host. */
 interface SimulatedFault {
   kind: string
   state: 'on' | 'undone'
@@ -34,10 +34,7 @@ interface SimulatedFault {
   off?: true
 }
 
-/**
- * Simulates a drill's scripts for faults and test clients.
- * Undo timers run on virtual time, even while runbook is disconnected.
- */
+/** Simulates a drill's fault injection and test clients. Undo timers run on simulated time, even while runbook is disconnected. */
 export const drillModel: CommandModel = (line, host, estate) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
   fireExpiredTimers(estate)
@@ -48,7 +45,7 @@ export const drillModel: CommandModel = (line, host, estate) => {
   if (scriptName === 'runbook-drill-look') return simulateListFaults(estate, host)
   if (scriptName === 'runbook-drill-strike') return simulateInjectScript(estate, host, args)
   if (scriptName === 'runbook-drill-undo') return simulateUndoScript(estate, host, args)
-  if (scriptName === 'runbook-drill-give-up') return simulateGiveUpScript(estate, host, args)
+  if (scriptName === 'runbook-drill-give-up') return simulateAbandonHostScript(estate, host, args)
   return undefined
 }
 
@@ -64,29 +61,36 @@ function fireExpiredTimers(estate: Estate): void {
 
 function simulateListFaults(estate: Estate, host: string): Exit {
   const lines = Object.entries(getHostFaults(estate, host)).map(
-    ([id, fault]) =>
-      `${id} ${fault.state}${fault.by === undefined ? '' : ` ${fault.by}`}${fault.off ? ' off' : ''}\n`,
+    ([id, { state, by: undoneBy, off: staysOff }]) =>
+      `${id} ${state}${undoneBy === undefined ? '' : ` ${undoneBy}`}${staysOff ? ' off' : ''}`,
   )
-  return exit(0, `${lines.join('')}end\n`)
+  return exitWithLines([...lines, 'end'])
 }
 
 const finishAfter = (tookMs: number, finish: (estate: Estate) => Exit): PendingCommand => ({ tookMs, finish })
 
 function simulateInjectScript(estate: Estate, host: string, args: readonly string[]): Exit | PendingCommand {
   const [id = '', seconds = '', kind = '', ...faultArgs] = args
-  const known = getHostFaults(estate, host)[id]
-  if (known?.state === 'on') return exit(0)
-  if (known) return exit(4, '', `runbook: fault ${id} was undone already\n`)
-  const hostState = estate.hosts[host]
-  if (!hostState) return exit(1)
-  return finishAfter(1_000, now => {
-    const kept = injectFault(now, host, kind, faultArgs)
-    updateAddressHeldSince(now)
+  const earlierFault = getHostFaults(estate, host)[id]
+  if (earlierFault?.state === 'on') return exit(0)
+  if (earlierFault) return exit(4, '', `runbook: fault ${id} was undone already\n`)
+  if (!estate.hosts[host]) return exit(1)
+  return finishAfter(1_000, laterEstate => {
+    const kept = injectFault(laterEstate, host, kind, faultArgs)
+    updateAddressHeldSince(laterEstate)
     if (typeof kept === 'string') return exit(4, '', `runbook: ${kept}\n`)
-    const fault: SimulatedFault = { kind, state: 'on', undoMs: now.clockMs + Number(seconds) * 1000, kept }
-    const state = now.hosts[host]?.state
+    const fault: SimulatedFault = {
+      kind,
+      state: 'on',
+      undoMs: laterEstate.clockMs + Number(seconds) * 1000,
+      kept,
+    }
+    const state = laterEstate.hosts[host]?.state
     if (state)
-      state['drill'] = { ...(getHostFaults(now, host) as object), [id]: fault } as unknown as MutableJson
+      state['drill'] = {
+        ...(getHostFaults(laterEstate, host) as object),
+        [id]: fault,
+      } as unknown as MutableJson
     return exit(0)
   })
 }
@@ -94,21 +98,20 @@ function simulateInjectScript(estate: Estate, host: string, args: readonly strin
 function simulateUndoScript(
   estate: Estate,
   host: string,
-  [id = '', by = '']: readonly string[],
+  [faultId = '', undoneBy = '']: readonly string[],
 ): Exit | PendingCommand {
-  const known = getHostFaults(estate, host)[id]
-  if (known?.state !== 'on') return exit(0)
-  return finishAfter(1_000, now => {
-    const fault = getHostFaults(now, host)[id]
-    if (fault?.state === 'on') undoFault(now, host, fault, by)
+  if (getHostFaults(estate, host)[faultId]?.state !== 'on') return exit(0)
+  return finishAfter(1_000, laterEstate => {
+    const fault = getHostFaults(laterEstate, host)[faultId]
+    if (fault?.state === 'on') undoFault(laterEstate, host, fault, undoneBy)
     return exit(0)
   })
 }
 
-function simulateGiveUpScript(estate: Estate, host: string, [id = '']: readonly string[]): Exit {
+function simulateAbandonHostScript(estate: Estate, host: string, [id = '']: readonly string[]): Exit {
   const fault = getHostFaults(estate, host)[id]
-  if (!fault || (fault.state === 'undone' && !fault.off))
-    return exit(4, '', `runbook: fault ${id} is undone, so this host is back\n`)
+  const isHostRunningAgain = !fault || (fault.state === 'undone' && !fault.off)
+  if (isHostRunningAgain) return exit(4, '', `runbook: fault ${id} is undone, so this host is back\n`)
   fault.givenUp = true
   return exit(0)
 }
@@ -167,7 +170,7 @@ function injectFault(estate: Estate, host: string, kind: string, args: readonly 
     case 'lose-data':
       return wipeEngineData(estate, host)
     case 'lose-images':
-      return removeStoredImages(estate, host, args)
+      return removeStoredImages(estate, host, args[0] ?? '')
     case 'expire-certificate': {
       const ucp = getSimulatedUcp(estate)
       if (!ucp) return 'there is no cert.pem and key.pem here'
@@ -182,30 +185,33 @@ function injectFault(estate: Estate, host: string, kind: string, args: readonly 
 
 function wipeEngineData(estate: Estate, host: string): MutableJson {
   if (!isEngineUp(estate, host)) return 'the engine does not say where it keeps its data'
-  const before = ensureEngineState(estate, host)
-  const known = findNodeOfHost(estate, host)?.node
+  const oldEngineState = ensureEngineState(estate, host)
+  const swarmNode = findNodeOfHost(estate, host)?.node
   const state = estate.hosts[host]?.state
   if (state) state['docker'] = { swarm: null, containers: {}, volumes: {} }
-  if (known) known.silentMs = estate.clockMs
+  if (swarmNode) swarmNode.silentMs = estate.clockMs
   markHostSilent(estate, host)
   // UCP's data lives on the managers, so losing the last manager loses UCP.
   const { ucp } = estate.shared
   const hasManager = Object.keys(estate.hosts).some(
     other => findNodeOfHost(estate, other)?.node.role === 'manager',
   )
-  if (hasManager || ucp === undefined) return [before as unknown as MutableJson]
+  if (hasManager || ucp === undefined) return [oldEngineState as unknown as MutableJson]
   Reflect.deleteProperty(estate.shared, 'ucp')
-  return [before as unknown as MutableJson, ucp]
+  return [oldEngineState as unknown as MutableJson, ucp]
 }
 
-function removeStoredImages(estate: Estate, host: string, args: readonly string[]): MutableJson {
-  const name = resolveFolderStore(estate, host, args[0] ?? '')
-  const { files, ...store } = getStore(estate, name)
-  const isLost = ([path, content]: readonly [string, string]): boolean =>
+function removeStoredImages(estate: Estate, host: string, folder: string): MutableJson {
+  const storeName = resolveFolderStore(estate, host, folder)
+  const { files, ...store } = getStore(estate, storeName)
+  const isImageFile = ([path, content]: readonly [string, string]): boolean =>
     content.startsWith('sha256:') || content === 'image' || path.startsWith('.runbook-restore-')
-  const all = Object.entries(files)
-  setStore(estate, name, { ...store, files: Object.fromEntries(all.filter(file => !isLost(file))) })
-  return [name, Object.fromEntries(all.filter(isLost))]
+  const allFiles = Object.entries(files)
+  setStore(estate, storeName, {
+    ...store,
+    files: Object.fromEntries(allFiles.filter(file => !isImageFile(file))),
+  })
+  return [storeName, Object.fromEntries(allFiles.filter(isImageFile))]
 }
 
 /** Undoes a fault on a host that a recovery has given up as lost. Returns true if the host's services stay off. */
@@ -223,7 +229,7 @@ function keepServicesOff(estate: Estate, host: string, { kind, kept }: Simulated
     case 'lose-data':
       return swarm === null && Object.keys(containers).length === 0
     case 'partition':
-      // The services kept running during the partition, so they must be stopped now.
+      // The network partition did not stop Docker on the abandoned host, so stop it before the host is reconnected.
       if (docker) docker.active = false
       setPartitioned(estate, host, false)
       markHostSilent(estate, host)
@@ -235,14 +241,14 @@ function keepServicesOff(estate: Estate, host: string, { kind, kept }: Simulated
 
 function undoFault(estate: Estate, host: string, fault: SimulatedFault, by: string): void {
   const os = getOsState(estate, host)
-  const kept = Array.isArray(fault.kept) ? fault.kept : []
+  const saved = Array.isArray(fault.kept) ? fault.kept : []
   if (fault.givenUp && keepServicesOff(estate, host, fault)) {
     Object.assign(fault, { state: 'undone', by, off: true })
     return
   }
   switch (fault.kind) {
     case 'stop-containers':
-      restartContainers(estate, host, new Set(kept.map(String)))
+      restartContainers(estate, host, new Set(saved.map(String)))
       break
     case 'stop-engine':
       // If the Docker engine was restarted in the meantime, leave it and its containers alone.
@@ -253,7 +259,7 @@ function undoFault(estate: Estate, host: string, fault: SimulatedFault, by: stri
       break
     case 'stop-balancer':
     case 'stop-service':
-      for (const name of kept.map(String)) Object.assign(os.services[name] ?? {}, { active: true })
+      for (const name of saved.map(String)) Object.assign(os.services[name] ?? {}, { active: true })
       break
     case 'partition':
       setPartitioned(estate, host, false)
@@ -262,33 +268,33 @@ function undoFault(estate: Estate, host: string, fault: SimulatedFault, by: stri
       updateStorageHost(estate, host, { cutOff: false })
       break
     case 'fill-disk':
-      os.freeDiskMb = Number(kept[0])
+      os.freeDiskMb = Number(saved[0])
       break
     case 'skew-clock':
-      os.skewMs -= Number(kept[0])
+      os.skewMs -= Number(saved[0])
       break
     case 'lose-data': {
       const { swarm, containers } = peekEngine(estate, host)
       const state = estate.hosts[host]?.state
       // Do not overwrite containers or a swarm membership created since the fault.
       if (!state || swarm !== null || Object.keys(containers).length > 0) break
-      state['docker'] = kept[0] ?? {}
-      if (kept[1] !== undefined) estate.shared['ucp'] ??= kept[1]
+      state['docker'] = saved[0] ?? {}
+      if (saved[1] !== undefined) estate.shared['ucp'] ??= saved[1]
       restartContainers(estate, host)
       break
     }
     case 'lose-images': {
-      const [name] = kept
+      const [name] = saved
       if (typeof name !== 'string') break
       const store = getStore(estate, name)
       // Do not overwrite images that were restored from a backup since the fault.
       if (Object.keys(store.files).some(path => path.startsWith('.runbook-restore-'))) break
-      setStore(estate, name, { ...store, files: { ...(kept[1] as typeof store.files), ...store.files } })
+      setStore(estate, name, { ...store, files: { ...(saved[1] as typeof store.files), ...store.files } })
       break
     }
     case 'expire-certificate': {
       const ucp = getSimulatedUcp(estate)
-      if (ucp && typeof kept[0] === 'string') ucp.certificateEnds = kept[0]
+      if (ucp && typeof saved[0] === 'string') ucp.certificateEnds = saved[0]
       else if (ucp) Reflect.deleteProperty(ucp, 'certificateEnds')
     }
   }
@@ -308,22 +314,22 @@ function setPartitioned(estate: Estate, host: string, isPartitioned: boolean): v
 export function markHostSilent(estate: Estate, host: string): void {
   const swarmNode = findNodeOfHost(estate, host)
   if (swarmNode && !isNodeUp(estate, swarmNode.node)) swarmNode.node.silentMs = estate.clockMs
-  for (const member of Object.values(twinDtr(estate)?.members ?? {}))
-    if (member.host === host) member.downFromMs ??= estate.clockMs
+  for (const replica of Object.values(twinDtr(estate)?.members ?? {}))
+    if (replica.host === host) replica.downFromMs ??= estate.clockMs
 }
 
-/** Restarts the named containers. Without names, simulates an engine restart, which restarts all that have not exited. */
+/** Starts the named containers if they have exited. Without names, simulates a Docker restart, which restarts all running containers. */
 export function restartContainers(estate: Estate, host: string, names?: ReadonlySet<string>): void {
   for (const [name, container] of Object.entries(peekEngine(estate, host).containers)) {
-    // Skip named containers that already run. On an engine restart, skip containers that have exited.
-    if (names === undefined ? container.exitCode !== null : container.exitCode === null || !names.has(name))
-      continue
+    const isRunning = container.exitCode === null
+    const shouldRestart = names === undefined ? isRunning : !isRunning && names.has(name)
+    if (!shouldRestart) continue
     container.exitCode = null
     container.startsMs = estate.clockMs
     if (container.healthyMs !== null) container.healthyMs = estate.clockMs + 20_000
   }
   const swarmNode = findNodeOfHost(estate, host)
   if (swarmNode) Reflect.deleteProperty(swarmNode.node, 'silentMs')
-  for (const member of Object.values(twinDtr(estate)?.members ?? {}))
-    if (member.host === host) Reflect.deleteProperty(member, 'downFromMs')
+  for (const replica of Object.values(twinDtr(estate)?.members ?? {}))
+    if (replica.host === host) Reflect.deleteProperty(replica, 'downFromMs')
 }

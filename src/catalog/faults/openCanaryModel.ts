@@ -6,18 +6,16 @@ import { registryPaths } from '../registry/paths.ts'
 import { simulateHttpStatus, getLoadedFiles, resolveStoreName } from '../registry/state.ts'
 import { setStore, getStore } from '../storage/state.ts'
 import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
+import { CURL_CANNOT_CONNECT } from '../os/text.ts'
 
-/**
- * Simulates a drill's test client against the open-source registry behind its load balancer.
- * Takes the arguments of `openCanaryScript`.
- */
+/** Simulates the requests of a drill's test client to the open-source registry behind its load balancer. */
 export function simulateRegistryCanary(
   estate: Estate,
   host: string,
   args: readonly string[],
   curlConfig: string,
 ): Exit | PendingCommand {
-  if (estate.hosts[host]?.up !== true) return exit(7)
+  if (estate.hosts[host]?.up !== true) return exit(CURL_CANNOT_CONNECT)
   return {
     tookMs: findServingRegistryHost(estate) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
     finish: laterEstate => answerCanaryRequest(laterEstate, args, curlConfig),
@@ -28,21 +26,21 @@ export function simulateRegistryCanary(
 function answerCanaryRequest(
   estate: Estate,
   [verb = '', registry = '', repository = '', target = '', digest = '']: readonly string[],
-  config: string,
+  curlConfig: string,
 ): Exit {
   if (verb === 'prepare') return exit(0)
-  const member = findServingRegistryHost(estate)
-  if (member === undefined) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  const registryConfig = getLoadedFiles(estate, member)?.[registryPaths.config] ?? ''
-  if (registryConfig.includes('\nauth:\n') && !config.startsWith('user = '))
+  const registryHost = findServingRegistryHost(estate)
+  if (registryHost === undefined) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
+  const registryConfig = getLoadedFiles(estate, registryHost)?.[registryPaths.config] ?? ''
+  if (registryConfig.includes('\nauth:\n') && !curlConfig.startsWith('user = '))
     return exit(22, '', 'status 401\n')
-  const name = resolveStoreName(estate, member, registryConfig)
-  const store = getStore(estate, name)
+  const storeName = resolveStoreName(estate, registryHost, registryConfig)
+  const store = getStore(estate, storeName)
   const markerTag = `${repository.split('/')[0] ?? ''}/${target}:made`
   const push = (tag: string): Exit => {
     if (registryConfig.includes('readonly: { enabled: true }')) return exit(22, '', 'status 405\n')
     const pushedDigest = `sha256:${createHash('sha256').update(tag).digest('hex')}`
-    setStore(estate, name, { ...store, files: { ...store.files, [tag]: pushedDigest } })
+    setStore(estate, storeName, { ...store, files: { ...store.files, [tag]: pushedDigest } })
     return exit(0, `digest ${pushedDigest}\n`)
   }
   const reportPresence = (exists: boolean): Exit =>
@@ -66,7 +64,8 @@ function answerCanaryRequest(
 
 function findServingRegistryHost(estate: Estate): string | undefined {
   const isHealthy = (host: string): boolean => {
-    const port = /^ {2}addr: ':(\d+)'$/m.exec(getLoadedFiles(estate, host)?.[registryPaths.config] ?? '')?.[1]
+    const registryConfig = getLoadedFiles(estate, host)?.[registryPaths.config] ?? ''
+    const [, port] = /^ {2}addr: ':(\d+)'$/m.exec(registryConfig) ?? []
     return port !== undefined && [200, 401].includes(simulateHttpStatus(estate, host, Number(port)))
   }
   return pickBackendHost(estate, 'registry', Object.keys(estate.hosts).filter(isHealthy))

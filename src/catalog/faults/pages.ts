@@ -1,6 +1,5 @@
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Explanations of the errors in a drill file that the schema cannot catch. */
 export const drillPages: readonly RulePage[] = [
   {
     code: 'RB0950',

@@ -231,7 +231,7 @@ strike "$@" || { code=$?; sh "$dir/undo.sh" failed; exit $code; }
 mv "$dir/state.on" "$dir/state"
 [ ! -e "$dir/undone" ] || sh "$dir/undo"`
 
-/** Undoes one fault, unless it is unknown or already undone. Arguments: ID BY. */
+/** Undoes the injected fault $1, unless it is unknown or already undone. $2 records who undid it. */
 export const undoScript = `dir=${FAULTS_DIR}/$1
 [ -s "$dir/undo" ] && [ -s "$dir/undo.sh" ] || rm -f "$dir/state"
 [ -e "$dir/state" ] || exit 0
@@ -240,9 +240,8 @@ systemctl stop "runbook-fault-$1.timer" >/dev/null 2>&1
 exit 0`
 
 /**
- * Changes the undo of fault $1 so that the host's services stay off, because a recovery is about to continue without
- * the host. The original undo is kept as `back`, for manual use if the recovery fails. Exits with 4 if the fault was
- * already undone, since the host is then running again.
+ * Changes the undo script of fault $1 so that the host's services stay stopped, because a recovery is about to continue
+ * without this host. Keeps the original script as `back` for manual use. Exits with 4 if the fault was already undone.
  */
 export const giveUpScript = `dir=${FAULTS_DIR}/$1
 [ ! -e "$dir/undone" ] || [ -e "$dir/stays-off" ] || { echo "runbook: fault $1 is undone, so this host is back" >&2; exit 4; }

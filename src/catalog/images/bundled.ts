@@ -1,7 +1,6 @@
 import type { BundledArchive, Topology } from '../../playbook/topology.ts'
 import { productDisplayNames, type Release } from './release.ts'
 
-/** Advice for an incomplete offline bundle. */
 export const BUNDLE_HELP = 'run `runbook bundle FILE` where there is internet, and copy the folder here'
 
 export function findBundledArchive(
@@ -11,7 +10,7 @@ export function findBundledArchive(
   return bundle?.archives.find(archive => archive.product === product && archive.version === version)
 }
 
-/** Returns why the bundle cannot provide a release; undefined if a quick check finds no problem. */
+/** Returns why the offline bundle cannot provide the images of a UCP or DTR version, or undefined if it can. */
 export function findBundleProblem(
   topology: Topology,
   release: Pick<Release, 'product' | 'version'>,

@@ -19,7 +19,7 @@ export const commands = [
   },
 ] as const
 
-/** Returns the command that lists a release's images. It sets no container name, which would act as a lock. */
+/** Returns the installer command that lists a release's images. The container gets no name, so that it cannot clash with a running installer. */
 export function listImagesCommand({ product, image }: Release, ucp: UcpSpec | undefined): readonly string[] {
   if (product === 'dtr') return ['docker', 'run', '--rm', image, 'images']
   const socket = '/var/run/docker.sock:/var/run/docker.sock'

@@ -16,34 +16,25 @@ const createFinding = createFindingFactory(imageFindingPages)
 /** Reports archives missing from the offline bundle, and hosts without enough disk space for the images. */
 export function checkBundleAgainstHosts(topology: Topology, facts: Facts): readonly Finding[] {
   if (!topology.bundle) return []
-  const wanted = listNeededReleases(topology, facts)
-  const wrong = new Set(wanted.flatMap(needed => findBundleProblem(topology, needed) ?? []))
+  const releases = listNeededReleases(topology, facts)
+  const archiveProblems = new Set(releases.flatMap(release => findBundleProblem(topology, release) ?? []))
+  const bundleProblems = [...archiveProblems, ...listBrokenBundlePackages(topology, facts)]
+  const diskFindings = [...new Set(releases.map(({ host }) => host))].flatMap(host => {
+    const archives = releases
+      .filter(release => release.host === host)
+      .flatMap(release => findBundledArchive(topology, release) ?? [])
+    const unpackedTotal = archives.reduce((sum, archive) => sum + archive.unpackedBytes, 0)
+    const largestLoad = Math.max(0, ...archives.map(archive => archive.bytes + archive.unpackedBytes))
+    const neededBytes = unpackedTotal + largestLoad
+    const freeBytes = (freeDataMb(facts, host) ?? Infinity) * 1024 * 1024
+    if (freeBytes >= neededBytes) return []
+    const message = `${host} has ${formatBytes(freeBytes)} free under /var, and its images take ${formatBytes(neededBytes)} while they are loaded`
+    const help = `make room on ${host}: \`docker system df\` says what fills it`
+    return [{ ...createFinding('RB0232', ['hosts', host], message, help), host }]
+  })
   return applyAcceptances(topology, imageFindingPages, [
-    ...[...wrong, ...listBrokenBundlePackages(topology, facts)].map(message =>
-      createFinding('RB0231', ['bundle'], message, BUNDLE_HELP),
-    ),
-    ...[...new Set(wanted.map(({ host }) => host))].flatMap(host => {
-      const archives = wanted.flatMap(needed =>
-        needed.host === host ? (findBundledArchive(topology, needed) ?? []) : [],
-      )
-      const unpackedTotal = archives.reduce((sum, archive) => sum + archive.unpackedBytes, 0)
-      const needed =
-        unpackedTotal + Math.max(0, ...archives.map(archive => archive.bytes + archive.unpackedBytes))
-      const freeMb = freeDataMb(facts, host)
-      if (freeMb === undefined || freeMb * 1024 * 1024 >= needed) return []
-      const free = formatBytes(freeMb * 1024 * 1024)
-      return [
-        {
-          ...createFinding(
-            'RB0232',
-            ['hosts', host],
-            `${host} has ${free} free under /var, and its images take ${formatBytes(needed)} while they are loaded`,
-            `make room on ${host}: \`docker system df\` says what fills it`,
-          ),
-          host,
-        },
-      ]
-    }),
+    ...bundleProblems.map(message => createFinding('RB0231', ['bundle'], message, BUNDLE_HELP)),
+    ...diskFindings,
   ])
 }
 
@@ -55,5 +46,7 @@ function listBrokenBundlePackages(topology: Topology, facts: Facts): readonly st
     (findOutdatedEngineHosts(topology, facts).length > 0 ||
       docker.hosts.some(host => lookUpAnswer(askEngine(topology, host), facts) === null))
   if (!bundle || !willInstallEngine) return []
-  return bundle.packages.flatMap(({ file, wrong }) => (wrong === undefined ? [] : [`${file} ${wrong}`]))
+  return bundle.packages.flatMap(({ file, wrong: defect }) =>
+    defect === undefined ? [] : [`${file} ${defect}`],
+  )
 }

@@ -2,38 +2,31 @@ import type { Product } from '../product.ts'
 import { releaseImagesFact } from './facts.ts'
 import { checkBundleAgainstHosts } from './findings.ts'
 import { imageFindingPages } from './pages.ts'
-import { bundleRulePages as rulePages, checkBundleHasReleases } from './rules.ts'
+import { bundleRulePages, checkBundleHasReleases } from './rules.ts'
 import { imageStepKinds } from './kinds.ts'
 import { imagesModel } from './model.ts'
 import { fetchImagesAfterEngines, fetchImagesBeforeEngines } from './plays.ts'
+import { emptyProduct } from '../idle.ts'
 
 /** Fetches the UCP and DTR images on all hosts in parallel. During an install, a host waits only for its own images. */
 export const images: Product = {
+  ...emptyProduct,
   name: 'images',
-  // A swarm without UCP has no images to fetch, but the packages in its bundle are checked here.
+  // Also active without UCP if there is an offline bundle, because this product checks the Docker packages in the bundle.
   wanted: ({ ucp, bundle }) => ucp !== undefined || bundle !== undefined,
   facts: [releaseImagesFact],
-  asks: () => [],
   plays: { converge: fetchImagesAfterEngines },
-  quorums: () => [],
-  healthy: () => [],
-  status: () => [],
   rules: checkBundleHasReleases,
   findings: checkBundleAgainstHosts,
-  pages: [...rulePages, ...imageFindingPages],
+  pages: [...bundleRulePages, ...imageFindingPages],
   kinds: imageStepKinds,
   model: imagesModel,
 }
 
 /** Fetches images before an engine upgrade. A separate product, because it must be ordered before Docker. */
 export const imagesAhead: Product = {
-  ...images,
+  ...emptyProduct,
   name: 'imagesAhead',
-  facts: [],
-  rules: () => [],
-  findings: () => [],
-  pages: [],
+  wanted: topology => images.wanted(topology),
   plays: { converge: fetchImagesBeforeEngines },
-  kinds: [],
-  model: () => undefined,
 }

@@ -3,30 +3,28 @@ import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
 import { isEngineUp, ensureEngineState, getEngineVersion, peekEngine } from '../docker/estate.ts'
 import { commandNotFound } from '../docker/model.ts'
 import { exit } from '../os/model.ts'
-
-const NO_DAEMON =
-  'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n'
+import { daemonUnreachable } from '../docker/modelErrors.ts'
 
 /** Typical time to pull all images of a release over a fast connection. */
 const PULL_TAKES_MS = 60_000
 const LOAD_TAKES_MS = 30_000
 
-/** Simulates the image scripts. A host has a release's images if it has stored the release's image list. */
+/** Simulates the scripts that pull, load and list the images of UCP and DTR. */
 export const imagesModel: CommandModel = (line, host, estate) => {
-  const [program, flag, , name, image = ''] = line.argv
-  if (program !== 'sh' || flag !== '-c' || !name?.startsWith('runbook-images-')) return undefined
-  if (name === 'runbook-images-listed') {
+  const [program, flag, , scriptName, image = '', archive = ''] = line.argv
+  if (program !== 'sh' || flag !== '-c' || !scriptName?.startsWith('runbook-images-')) return undefined
+  if (scriptName === 'runbook-images-listed') {
     const images = peekEngine(estate, host).images?.[image]
     if (images === undefined) return exit(3)
     if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
     return isEngineUp(estate, host)
       ? exit(0, `listed=${images.length}\n${images.map(() => 'there\n').join('')}`)
-      : exit(1, `listed=${images.length}\n`, NO_DAEMON)
+      : daemonUnreachable(`listed=${images.length}\n`)
   }
   if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(estate, host)) return exit(1, '', NO_DAEMON)
-  if (name === 'runbook-images-load') return simulateDockerLoad(estate, host, image, line.argv[5] ?? '')
-  if (name !== 'runbook-images-pull') return undefined
+  if (!isEngineUp(estate, host)) return daemonUnreachable()
+  if (scriptName === 'runbook-images-load') return simulateDockerLoad(estate, host, image, archive)
+  if (scriptName !== 'runbook-images-pull') return undefined
   return {
     tookMs: PULL_TAKES_MS,
     finish: laterEstate => {
@@ -36,7 +34,6 @@ export const imagesModel: CommandModel = (line, host, estate) => {
   }
 }
 
-/** Simulates loading an archive, which is deleted afterwards. */
 function simulateDockerLoad(
   estate: Estate,
   host: string,
@@ -55,18 +52,12 @@ function simulateDockerLoad(
   }
 }
 
-/** Records that a simulated host has all images of a release. */
 export function addReleaseImages(estate: Estate, host: string, installerImage: string): void {
   const state = ensureEngineState(estate, host)
   const [repository = '', version = ''] = installerImage.split(/:(?=[^/]*$)/)
   const components = repository.endsWith('/ucp')
     ? ['agent', 'controller', 'etcd']
     : ['api', 'registry', 'rethink']
-  state.images = {
-    ...state.images,
-    [installerImage]: [
-      installerImage,
-      ...components.map(component => `${repository}-${component}:${version}`),
-    ],
-  }
+  const componentImages = components.map(component => `${repository}-${component}:${version}`)
+  state.images = { ...state.images, [installerImage]: [installerImage, ...componentImages] }
 }

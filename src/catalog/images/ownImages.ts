@@ -1,20 +1,8 @@
 import type { HostName, StepId } from '../../plan/step.ts'
 import type { Release } from './release.ts'
 
-/**
- * Splits step ids into three groups:
- * - `of`: steps that fetch this product's images, by host.
- * - `beside`: steps that fetch another product's images, by host.
- * - `others`: all remaining steps.
- */
-export function partitionImageSteps(
-  stepIds: readonly StepId[],
-  product: Release['product'],
-): {
-  readonly of: ReadonlyMap<HostName, readonly StepId[]>
-  readonly beside: ReadonlyMap<HostName, readonly StepId[]>
-  readonly others: readonly StepId[]
-} {
+/** Groups step ids by host into downloads of this product's images (`of`) and of another product's (`beside`). The rest are `others`. */
+export function partitionImageSteps(stepIds: readonly StepId[], product: Release['product']) {
   const of = new Map<HostName, StepId[]>()
   const beside = new Map<HostName, StepId[]>()
   const others: StepId[] = []

@@ -1,6 +1,5 @@
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Help pages for image problems that only host facts reveal. */
 export const imageFindingPages: readonly RulePage[] = [
   {
     code: 'RB0231',

@@ -4,7 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { formatBytes } from '../../plan/size.ts'
 import { askEngine } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
-import { stepDefaults } from '../os/steps.ts'
+import { stepDefaults, execOp } from '../os/steps.ts'
 import type { Play } from '../product.ts'
 import { planInterleavedUpgrade } from '../upgrades/climb.ts'
 import { listImagesCommand } from './commands.ts'
@@ -30,20 +30,16 @@ export const fetchImagesAfterEngines: Play = ({ topology, facts, after }) => {
 /** Fetches images on hosts with a running engine, before any engine is stopped for an upgrade. */
 export const fetchImagesBeforeEngines: Play = ({ topology, facts, after }) => {
   const prefetchHosts = listHostsToPrefetchImages(topology, facts)
-  const steps = buildImageFetchSteps(
-    topology,
-    facts,
-    () => after,
-    host => prefetchHosts.includes(host),
-  )
+  const isPrefetchHost = (host: HostName): boolean => prefetchHosts.includes(host)
+  const steps = buildImageFetchSteps(topology, facts, () => after, isPrefetchHost)
   const [first] = steps
-  // Add one step that waits for all fetches.
-  // Otherwise each engine would depend on every fetch, and the plan would grow quadratically.
-  return first === undefined || steps.length === 1 ? steps : [...steps, buildWaitForImagesStep(first, steps)]
+  // Add one step that waits for all image downloads, so that each Docker upgrade needs only a single dependency.
+  return first === undefined || steps.length === 1
+    ? steps
+    : [...steps, buildWaitForImagesStep(first.host, steps)]
 }
 
-/** Returns an empty step that finishes when all the given steps have finished. */
-function buildWaitForImagesStep({ host }: Step, steps: readonly Step[]): Step {
+function buildWaitForImagesStep(host: HostName, steps: readonly Step[]): Step {
   const dependencyIds = new Set(steps.flatMap(step => step.needs))
   return {
     ...stepDefaults,
@@ -63,11 +59,10 @@ function buildWaitForImagesStep({ host }: Step, steps: readonly Step[]): Step {
 
 /** Returns the hosts that can fetch images before an engine upgrade; none if no upgrade is planned. */
 function listHostsToPrefetchImages(topology: Topology, facts: Facts): readonly HostName[] {
-  if (!planInterleavedUpgrade(topology, facts) && findOutdatedEngineHosts(topology, facts).length === 0)
-    return []
-  return topology.docker.hosts.filter(
-    host => lookUpAnswer(askEngine(topology, host), facts)?.running === true,
-  )
+  const isUpgradePlanned =
+    planInterleavedUpgrade(topology, facts) || findOutdatedEngineHosts(topology, facts).length > 0
+  const isEngineRunning = (host: HostName) => lookUpAnswer(askEngine(topology, host), facts)?.running === true
+  return isUpgradePlanned ? topology.docker.hosts.filter(isEngineRunning) : []
 }
 
 /** Returns one step per release and host. Releases missing from the bundle get no step; a finding reports them. */
@@ -85,7 +80,7 @@ function buildImageFetchSteps(
     .flatMap(release => {
       const needs = getDependencies(release.host)
       return topology.bundle
-        ? (loadStep(topology, release, needs) ?? [])
+        ? (buildLoadStep(topology, release, needs) ?? [])
         : buildPullStep(topology, release, needs)
     })
 }
@@ -110,40 +105,36 @@ function buildImageStepDefaults(
 
 function buildPullStep(topology: Topology, release: NeededRelease, needs: readonly StepId[]): Step {
   const { host, image, mirror, product, version } = release
+  const pullArgv = ['sh', '-c', pullScript, 'runbook-images-pull', image, mirror ?? '']
   const from = mirror === undefined ? '' : ` from ${mirror}`
   return {
     ...buildImageStepDefaults(topology, release, needs),
     id: `images.pull@${host}:${product}-${version}`,
     kind: 'images.pull',
     title: `Pull the images of ${productDisplayNames[product]} ${version}${from} on ${host}`,
-    run: [
-      {
-        exec: {
-          argv: [
-            ...['sh', '-c', pullScript, 'runbook-images-pull', image, mirror ?? ''],
-            ...listImagesCommand(release, topology.ucp),
-          ],
-        },
-        timeoutSeconds: 3600,
-      },
-    ],
+    run: [execOp([...pullArgv, ...listImagesCommand(release, topology.ucp)], 3600)],
     takes: { p50Seconds: 40, p90Seconds: 420 },
   }
 }
 
-/** Staging folder for archives. File names include the digest, so that an interrupted transfer can resume. */
-const SPOOL = '/var/lib/runbook/archives'
-/** Minimum transfer rate in bytes per second, from which the timeout is computed. */
+/** Folder on the host for uploaded image archives. File names include the checksum, so that an interrupted upload can resume. */
+const ARCHIVE_FOLDER = '/var/lib/runbook/archives'
+/** Slowest upload speed that is tolerated. The timeout for uploading an image archive is computed from it. */
 const MIN_BYTES_PER_SECOND = 500_000
-/** A generous timeout: a busy disk was observed to take minutes for 60 MB. */
+/** Timeout for `docker load`. It is generous because a busy disk was seen to take minutes for 60 MB. */
 const LOAD_TIMEOUT_SECONDS = 3600
 
-function loadStep(topology: Topology, release: NeededRelease, needs: readonly StepId[]): Step | undefined {
+function buildLoadStep(
+  topology: Topology,
+  release: NeededRelease,
+  needs: readonly StepId[],
+): Step | undefined {
   const archive = findBundledArchive(topology, release)
   if (!archive) return undefined
   const { host, image, product, version } = release
   const { bytes, file, sha256, unpackedBytes } = archive
-  const to = `${SPOOL}/${product}-${version}-${sha256.slice(0, 16)}`
+  const to = `${ARCHIVE_FOLDER}/${product}-${version}-${sha256.slice(0, 16)}`
+  const loadArgv = ['sh', '-c', loadScript, 'runbook-images-load', image, to, sha256, archive.image]
   return {
     ...buildImageStepDefaults(topology, release, needs),
     id: `images.load@${host}:${product}-${version}`,
@@ -154,15 +145,7 @@ function loadStep(topology: Topology, release: NeededRelease, needs: readonly St
         ...{ send: file, sha256, bytes, to, mode: '0600', continues: true },
         timeoutSeconds: 60 + Math.ceil(bytes / MIN_BYTES_PER_SECOND),
       },
-      {
-        exec: {
-          argv: [
-            ...['sh', '-c', loadScript, 'runbook-images-load', image, to, sha256, archive.image],
-            ...listImagesCommand(release, topology.ucp),
-          ],
-        },
-        timeoutSeconds: LOAD_TIMEOUT_SECONDS,
-      },
+      execOp([...loadArgv, ...listImagesCommand(release, topology.ucp)], LOAD_TIMEOUT_SECONDS),
     ],
     takes: {
       p50Seconds: 5 + Math.ceil(bytes / 50_000_000 + unpackedBytes / 50_000_000),

@@ -6,6 +6,6 @@ export interface Release {
   readonly version: string
   /** The installer image, which lists the release's other images. */
   readonly image: string
-  /** The playbook's own image repository (the part before '/NAME:VERSION'); absent for the vendor's repository. */
+  /** A private mirror of the vendor's image repository, if the playbook names one. */
   readonly mirror?: string
 }

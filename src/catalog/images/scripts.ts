@@ -1,24 +1,19 @@
-/** Shell scripts for images. A release's image list is cached on the host, so later checks start no container. */
-
-/** Sets `list` to the path of the cached image list. Arguments: IMAGE (the installer). */
+/** Shell code that sets `$list` to the file on the host that caches the image names of installer $1, so that checks start no container. */
 const FIND_IMAGE_LIST = `lists=$HOME/.runbook/images
 [ ! -O /var/lib/runbook ] || lists=/var/lib/runbook/images
 list=$lists/$(printf %s "$1" | tr / +)`
 
-/** Prints the number of listed images, then a line per present image. Exits with 3 without a list. Arguments: IMAGE. */
+/** Prints how many images installer $1 needs, then one line for each that the host has. Exits with 3 if the list was never cached. */
 export const listScript = `${FIND_IMAGE_LIST}
 [ -f "$list" ] || exit 3
 echo "listed=$(grep -c . "$list")"
 xargs docker image inspect --format there <"$list"`
 
-/** Runs `"$@"` and sets `names` to the image names in its output, ignoring log lines. */
+/** Shell code that runs the installer's list command (`"$@"`) and stores the image names from its output in `$names`. */
 const READ_IMAGE_NAMES = `said=$("$@") || exit
 names=$(printf '%s\\n' "$said" | tr -d '\\r' | grep -E '^[^ =]+/[^ =]+:[^ /=]+$') || { echo "$image lists no images" >&2; exit 1; }`
 
-/**
- * Shell code that sets `missing` to the images in `names` that the host lacks.
- * If Docker's error names no image, all count as missing.
- */
+/** Shell code that sets `$missing` to those images in `$names` that the host lacks, or to all of them if Docker fails otherwise. */
 const FIND_MISSING_IMAGES = `missing=
 said=$(docker image inspect --format there $names 2>&1 >/dev/null) ||
   missing=$(printf '%s\\n' "$said" | sed -n 's/.*[Nn]o such image: *//p' | grep .) || missing=$names`

@@ -17,19 +17,21 @@ export interface NeededRelease extends Release {
   readonly host: HostName
 }
 
-/** Lists, per host, the releases that the plan will install. Skips running versions and unreachable hosts. */
+/** Lists the UCP and DTR versions whose images each host needs. Skips versions that already run, and unreachable hosts. */
 export function listNeededReleases(topology: Topology, facts: Facts): readonly NeededRelease[] {
-  const upgrades = planInterleavedUpgrade(topology, facts)?.moves
-  const listUpgradeVersions = (part: UpgradeComponent, path: UpgradePath | undefined): readonly string[] =>
-    upgrades?.filter(upgrade => upgrade.part === part).map(upgrade => upgrade.to) ??
-    (path?.kind === 'hops' ? path.versions : [])
+  const interleavedUpgrades = planInterleavedUpgrade(topology, facts)?.moves
+  const listUpgradeVersions: ListUpgradeVersions = (product, upgradePath) => {
+    if (interleavedUpgrades)
+      return interleavedUpgrades.filter(({ part }) => part === product).map(({ to }) => to)
+    return upgradePath?.kind === 'hops' ? upgradePath.versions : []
+  }
   return [
     ...listNeededUcpReleases(topology, facts, listUpgradeVersions),
     ...listNeededDtrReleases(topology, facts, listUpgradeVersions),
   ]
 }
 
-type ListUpgradeVersions = (part: UpgradeComponent, path: UpgradePath | undefined) => readonly string[]
+type ListUpgradeVersions = (product: UpgradeComponent, path: UpgradePath | undefined) => readonly string[]
 
 function listNeededUcpReleases(
   topology: Topology,
@@ -47,7 +49,10 @@ function listNeededUcpReleases(
       node === null
         ? [ucp.version]
         : upgradeVersions.filter(version => compareVersions(version, node.version) > 0)
-    return versions.map(version => ({ host, ...describeUcpRelease(topology, version) }))
+    return versions.map(version => {
+      const { repository } = ucpSpecAtVersion(ucp, version)
+      return { host, ...describeRelease('ucp', version, repository, getUcpImageOrganization(version)) }
+    })
   })
 }
 
@@ -60,14 +65,12 @@ function listNeededDtrReleases(
   if (!dtrTopology) return []
   const { dtr } = dtrTopology
   const { version: running, newest } = observeMembership(dtrTopology, facts)
-  const upcoming = listUpgradeVersions(
-    'dtr',
-    running === undefined ? undefined : dtrUpgradePath(running, dtr.version, newest),
-  )
+  const upgradePath = running === undefined ? undefined : dtrUpgradePath(running, dtr.version, newest)
+  const upcoming = listUpgradeVersions('dtr', upgradePath)
   return dtr.replicas.flatMap(({ host, id }) => {
-    const parts = lookUpAnswer(askReplica({ host }), facts)
-    if (parts === undefined) return []
-    const replica = parts?.[id]
+    const replicasOnHost = lookUpAnswer(askReplica({ host }), facts)
+    if (replicasOnHost === undefined) return []
+    const replica = replicasOnHost?.[id]
     const isInstalled = replica !== undefined && replica.containers > 0
     // A new replica joins at the version that the other replicas run, and is then upgraded with them.
     const versions = isInstalled ? upcoming : [...new Set([running ?? dtr.version, ...upcoming])]
@@ -75,20 +78,11 @@ function listNeededDtrReleases(
       .filter(
         version => !isInstalled || replica.version === '' || compareVersions(version, replica.version) > 0,
       )
-      .map(version => ({ host, ...describeDtrRelease(topology, version) }))
+      .map(version => {
+        const { repository } = withDtrVersion(dtr, version)
+        return { host, ...describeRelease('dtr', version, repository, getDtrImageRepository(version)) }
+      })
   })
-}
-
-function describeUcpRelease({ ucp }: Topology, version: string): Release {
-  const vendorRepository = getUcpImageOrganization(version)
-  const repository = ucp ? ucpSpecAtVersion(ucp, version).repository : vendorRepository
-  return describeRelease('ucp', version, repository, vendorRepository)
-}
-
-function describeDtrRelease({ dtr }: Topology, version: string): Release {
-  const vendorRepository = getDtrImageRepository(version)
-  const repository = dtr ? withDtrVersion(dtr, version).repository : vendorRepository
-  return describeRelease('dtr', version, repository, vendorRepository)
 }
 
 function describeRelease(

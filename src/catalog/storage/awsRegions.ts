@@ -16,14 +16,10 @@ export function isBuiltInRegion(region: string): boolean {
   return BUILT_IN.has(region)
 }
 
-/** Amazon's own S3 endpoint for a region. */
 export function buildAwsS3Endpoint({
   region,
   secure,
-}: {
-  readonly region: string
-  readonly secure: boolean
-}): string {
+}: Readonly<{ region: string; secure: boolean }>): string {
   let domain = 'amazonaws.com'
   if (region.startsWith('cn-')) domain = 'amazonaws.com.cn'
   if (region.startsWith('eusc-')) domain = 'amazonaws.eu'

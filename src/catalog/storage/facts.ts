@@ -2,8 +2,8 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { noMasking } from '../os/text.ts'
-import { buildExpectedMarkers, parseOtherClusters, parseMarkerListing } from './markers.ts'
-import { marksArgs, listMarkersCommand, replicaHosts, type DirectStorage } from './target.ts'
+import { parseOtherClusters, parseMarkerListing, markerText } from './markers.ts'
+import { listMarkersCommand, replicaHosts, type DirectStorage } from './target.ts'
 
 interface MarksArgs {
   readonly cluster: string
@@ -38,7 +38,6 @@ export const markersFact: Fact<
   },
 }
 
-/** The tools that a host has for testing the storage. */
 export const storageToolsFact: Fact<{
   readonly nfs: boolean
   readonly curl: boolean
@@ -51,14 +50,10 @@ export const storageToolsFact: Fact<{
   probe: () => ({ argv: ['sh', '-c', toolsScript, 'runbook-storage-tools'] }),
   parse: exit => {
     if (exit.code !== 0) return undefined
-    const match = /^nfs=(yes|no) curl=(\S*)$/m.exec(exit.stdout)
-    if (match?.[1] === undefined || match[2] === undefined) return undefined
-    const [major = 0, minor = 0] = match[2].split('.').map(Number)
-    return {
-      nfs: match[1] === 'yes',
-      curl: match[2] !== '',
-      sigv4: major > 7 || (major === 7 && minor >= 87),
-    }
+    const [, nfs, curlVersion] = /^nfs=(yes|no) curl=(\S*)$/m.exec(exit.stdout) ?? []
+    if (curlVersion === undefined) return undefined
+    const [major = 0, minor = 0] = curlVersion.split('.').map(Number)
+    return { nfs: nfs === 'yes', curl: curlVersion !== '', sigv4: major > 7 || (major === 7 && minor >= 87) }
   },
 }
 
@@ -69,7 +64,8 @@ echo "nfs=$nfs curl=$(curl --version 2>/dev/null | sed -n '1s/^curl \\([0-9.]*\\
 export const storageFacts: readonly Fact[] = [markersFact, storageToolsFact]
 
 export function askMarkers(topology: Topology, target: DirectStorage, host: HostName) {
-  return factQuery(markersFact, host, marksArgs(topology, target))
+  const args = { cluster: topology.name, hosts: replicaHosts(topology), target: { ...target } }
+  return factQuery(markersFact, host, args)
 }
 
 /** Builds a check that `host` sees the marker files that all `writers` have written to the shared storage. */
@@ -79,10 +75,10 @@ export function seesMarkersCheck(
   host: HostName,
   writers: readonly HostName[],
 ): Check {
-  return {
-    ...askMarkers(topology, target, host),
-    is: { marks: buildExpectedMarkers(topology.name, writers) },
-  }
+  const expectedMarkers = Object.fromEntries(
+    writers.map(writer => [writer, markerText(topology.name, writer)]),
+  )
+  return { ...askMarkers(topology, target, host), is: { marks: expectedMarkers } }
 }
 
 export function askStorageTools(host: HostName) {

@@ -22,15 +22,9 @@ function findOtherClusters(topology: Topology, facts: Facts): readonly Finding[]
   )
   if (others.length === 0) return []
   const names = [...new Set(others)].join(', ')
-  return [
-    {
-      code: 'RB0872',
-      severity: 'error',
-      path: ['storage'],
-      message: `the registry of another cluster (${names}) already keeps its images in this storage`,
-      help: `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its marker files .runbook-${names.split(', ')[0] ?? ''}.* from the storage`,
-    },
-  ]
+  const message = `the registry of another cluster (${names}) already keeps its images in this storage`
+  const help = `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its marker files .runbook-${others[0]}.* from the storage`
+  return [{ code: 'RB0872', severity: 'error', path: ['storage'], message, help }]
 }
 
 function findUnreadableStorage(topology: Topology, facts: Facts): readonly Finding[] {
@@ -38,34 +32,22 @@ function findUnreadableStorage(topology: Topology, facts: Facts): readonly Findi
   if (hosts.length < 2 || topology.storage.kind === 'local') return []
   const target = findDirectStorage(topology.storage)
   if (!target || !canTestStorage({ topology, facts }, target)) {
-    return [
-      {
-        code: 'RB0870',
-        severity: 'note',
-        path: ['storage'],
-        message: `runbook cannot test ${topology.storage.kind} storage directly from the replica hosts`,
-        help: 'runbook will test the storage once the registry is running, by pushing a test image and pulling it from every replica',
-      },
-    ]
+    const message = `runbook cannot test ${topology.storage.kind} storage directly from the replica hosts`
+    const help =
+      'runbook will test the storage once the registry is running, by pushing a test image and pulling it from every replica'
+    return [{ code: 'RB0870', severity: 'note', path: ['storage'], message, help }]
   }
   return hosts.flatMap(host => {
     const listing = lookUpAnswer(askMarkers(topology, target, host), facts)
     // A host without an NFS client cannot read the storage yet; the plan installs the client first.
     if (target.kind === 'nfs' && lookUpAnswer(askStorageTools(host), facts)?.nfs === false) return []
     if (listing?.unreadable === undefined) return []
-    return [
-      {
-        code: 'RB0871',
-        severity: 'warning' as const,
-        path: ['storage'],
-        host,
-        message: `${host} could not read the shared storage: ${listing.unreadable}`,
-        help:
-          target.kind === 'nfs'
-            ? 'try showmount -e SERVER and a trial mount on this host'
-            : 'check the address, the keys and the network path from this host to the storage',
-      },
-    ]
+    const message = `${host} could not read the shared storage: ${listing.unreadable}`
+    const help =
+      target.kind === 'nfs'
+        ? 'try showmount -e SERVER and a trial mount on this host'
+        : 'check the address, the keys and the network path from this host to the storage'
+    return [{ code: 'RB0871', severity: 'warning' as const, path: ['storage'], host, message, help }]
   })
 }
 

@@ -3,8 +3,8 @@ import type { Topology } from '../../playbook/topology.ts'
 import { replicaHosts } from './target.ts'
 
 /**
- * True if all requests of a client must reach the same member, because NFS caching can hide a layer that another member has just stored. Also
- * true for a plain path, whose mount options are unknown.
+ * True if the load balancer must keep each client on one registry host, because NFS caching can hide a layer that
+ * another host has just stored. Also true for storage at a plain path, whose mount options are unknown.
  */
 export function needsStickyClients(topology: Topology): boolean {
   const { storage } = topology

@@ -100,162 +100,90 @@ const createFinding = createFindingFactory(storageRulePages)
 
 /** Checks the storage settings in the playbook, without contacting hosts. */
 export function listStorageRuleFindings(topology: Topology): readonly Finding[] {
+  return applyAcceptances(topology, storageRulePages, checkStorageSpec(topology))
+}
+
+function checkStorageSpec(topology: Topology): readonly Finding[] {
   const { storage, dtr, registry } = topology
-  if (registry !== undefined && storage.kind === 's3') return checkS3Storage(topology, storage)
+  if (storage.kind === 's3' && (dtr || registry)) return checkS3Storage(topology, storage)
   if (dtr === undefined) return []
-  const hasSeveralReplicas = dtr.replicas.length > 1
-  switch (storage.kind) {
-    case 'local':
-      return applyAcceptances(
-        topology,
-        storageRulePages,
-        hasSeveralReplicas
-          ? [
-              createFinding(
-                'RB0501',
-                ['storage', 'kind'],
-                `${dtr.replicas.length} replicas with local storage: pulls would fail at random`,
-                'use nfs, s3, azure, gcs, swift or a shared path',
-              ),
-            ]
-          : [],
-      )
-    case 'path':
-      return hasSeveralReplicas
-        ? [
-            createFinding(
-              'RB0506',
-              ['storage', 'path'],
-              `${storage.path} must be one file system, mounted on all ${dtr.replicas.length} replica hosts`,
-              'runbook tests the path before the first replica joins',
-            ),
-          ]
-        : []
-    case 'nfs':
-      return applyAcceptances(
-        topology,
-        storageRulePages,
-        checkNfsStorage(topology, storage.url, storage.options, dtr.version),
-      )
-    case 's3':
-      return checkS3Storage(topology, storage)
-    case 'swift':
-      return applyAcceptances(
-        topology,
-        storageRulePages,
-        isVersionAtLeast(dtr.version, '2.10.0')
-          ? [
-              createFinding(
-                'RB0508',
-                ['storage', 'kind'],
-                `MSR ${dtr.version} no longer lists Swift`,
-                'use another back end',
-              ),
-            ]
-          : [],
-      )
-    case 'azure':
-    case 'gcs':
-      return []
+  if (storage.kind === 'nfs') return checkNfsStorage(topology, storage.url, storage.options, dtr.version)
+  const replicaCount = dtr.replicas.length
+  if (storage.kind === 'local' && replicaCount > 1) {
+    const message = `${replicaCount} replicas with local storage: pulls would fail at random`
+    const help = 'use nfs, s3, azure, gcs, swift or a shared path'
+    return [createFinding('RB0501', ['storage', 'kind'], message, help)]
   }
+  if (storage.kind === 'path' && replicaCount > 1) {
+    const message = `${storage.path} must be one file system, mounted on all ${replicaCount} replica hosts`
+    const help = 'runbook tests the path before the first replica joins'
+    return [createFinding('RB0506', ['storage', 'path'], message, help)]
+  }
+  if (storage.kind === 'swift' && isVersionAtLeast(dtr.version, '2.10.0')) {
+    const message = `MSR ${dtr.version} no longer lists Swift`
+    return [createFinding('RB0508', ['storage', 'kind'], message, 'use another back end')]
+  }
+  return []
 }
 
 function checkS3Storage(
   topology: Topology,
   storage: Extract<Topology['storage'], { kind: 's3' }>,
 ): readonly Finding[] {
+  const findings = [...checkS3Endpoint(topology, storage)]
   const scheme = storage.endpoint?.split(':')[0]
-  const isSchemeMismatch = scheme !== undefined && (scheme === 'https') !== storage.secure
-  return applyAcceptances(topology, storageRulePages, [
-    ...checkS3Endpoint(topology, storage),
-    ...(isSchemeMismatch
-      ? [
-          createFinding(
-            'RB0507',
-            ['storage', 'endpoint'],
-            `the endpoint is ${scheme}, and 'secure' is ${storage.secure}`,
-            storage.secure ? "write https, or 'secure: false'" : "write http, or delete 'secure: false'",
-          ),
-        ]
-      : []),
-    ...(storage.skipVerify
-      ? [
-          createFinding(
-            'RB0509',
-            ['storage', 'skipVerify'],
-            "'skipVerify' trusts any certificate",
-            'give the store a certificate the hosts trust',
-          ),
-        ]
-      : []),
-  ])
+  if (scheme !== undefined && (scheme === 'https') !== storage.secure) {
+    const message = `the endpoint is ${scheme}, and 'secure' is ${storage.secure}`
+    const help = storage.secure ? "write https, or 'secure: false'" : "write http, or delete 'secure: false'"
+    findings.push(createFinding('RB0507', ['storage', 'endpoint'], message, help))
+  }
+  if (storage.skipVerify) {
+    const message = "'skipVerify' trusts any certificate"
+    const help = 'give the store a certificate the hosts trust'
+    findings.push(createFinding('RB0509', ['storage', 'skipVerify'], message, help))
+  }
+  return findings
 }
 
 function checkNfsStorage(
   { hosts }: Topology,
   url: string,
   options: string | undefined,
-  version: string,
+  dtrVersion: string,
 ): readonly Finding[] {
   const findings: Finding[] = []
-  const match = /^nfs:\/\/([A-Za-z0-9][A-Za-z0-9.-]*)(\/[A-Za-z0-9._/-]*)$/.exec(url)
-  if (match === null)
+  const urlPath = ['storage', 'url']
+  const [, server] = /^nfs:\/\/([A-Za-z0-9][A-Za-z0-9.-]*)\/[A-Za-z0-9._/-]*$/.exec(url) ?? []
+  if (server === undefined)
     findings.push(
-      createFinding(
-        'RB0503',
-        ['storage', 'url'],
-        `'${url}' is not nfs://host/export/path`,
-        suggestNfsUrl(url),
-      ),
+      createFinding('RB0503', urlPath, `'${url}' is not nfs://host/export/path`, suggestNfsUrl(url)),
     )
-  const server = match?.[1]
-  if (
-    /\.efs\.[a-z0-9-]+\.amazonaws\.com(\.cn)?$/i.test(server ?? '') &&
-    !/\b(nfs)?vers=4/.test(options ?? '')
-  )
+  const isAmazonEfs = /\.efs\.[a-z0-9-]+\.amazonaws\.com(\.cn)?$/i.test(server ?? '')
+  if (isAmazonEfs && !/\b(nfs)?vers=4/.test(options ?? '')) {
+    const message = "Amazon EFS speaks only NFS 4, and without options the registry's installer mounts NFS 3"
+    const help = "add 'options: nfsvers=4.1,rsize=1048576,wsize=1048576,hard,timeo=600,retrans=2,noresvport'"
+    findings.push(createFinding('RB0511', urlPath, message, help))
+  }
+  const serverHost = Object.values(hosts).find(host => host.name === server || host.address === server)
+  if (serverHost !== undefined) {
+    const message = `the NFS server is the playbook's host '${serverHost.name}': if it fails, all replicas fail`
+    findings.push(createFinding('RB0510', urlPath, message, 'use a server outside the cluster'))
+  }
+  if (isVersionAtLeast(dtrVersion, '2.6.0') && !isVersionAtLeast(dtrVersion, '2.6.4')) {
+    const message = `DTR ${dtrVersion} erases all tags when NFS storage is set again`
+    findings.push(createFinding('RB0502', ['dtr', 'version'], message, 'use 2.6.4 or later'))
+  }
+  if (options !== undefined && !isVersionAtLeast(dtrVersion, '2.6.0')) {
+    const help = "delete 'options', or use 2.6.4 or later"
     findings.push(
-      createFinding(
-        'RB0511',
-        ['storage', 'url'],
-        "Amazon EFS speaks only NFS 4, and without options the registry's installer mounts NFS 3",
-        "add 'options: nfsvers=4.1,rsize=1048576,wsize=1048576,hard,timeo=600,retrans=2,noresvport'",
-      ),
+      createFinding('RB0504', ['storage', 'options'], `DTR ${dtrVersion} has no NFS options`, help),
     )
-  const member = Object.values(hosts).find(host => host.name === server || host.address === server)
-  if (member !== undefined)
-    findings.push(
-      createFinding(
-        'RB0510',
-        ['storage', 'url'],
-        `the NFS server is the playbook's host '${member.name}': if it fails, all replicas fail`,
-        'use a server outside the cluster',
-      ),
-    )
-  if (isVersionAtLeast(version, '2.6.0') && !isVersionAtLeast(version, '2.6.4'))
-    findings.push(
-      createFinding(
-        'RB0502',
-        ['dtr', 'version'],
-        `DTR ${version} erases all tags when NFS storage is set again`,
-        'use 2.6.4 or later',
-      ),
-    )
-  if (options !== undefined && !isVersionAtLeast(version, '2.6.0'))
-    findings.push(
-      createFinding(
-        'RB0504',
-        ['storage', 'options'],
-        `DTR ${version} has no NFS options`,
-        "delete 'options', or use 2.6.4 or later",
-      ),
-    )
+  }
   return findings
 }
 
 /** Suggests a valid NFS URL, converting the `server:/path` form if possible. */
 export function suggestNfsUrl(url: string): string {
-  const mount = /^([A-Za-z0-9.-]+):(\/(?!\/)\S+)$/.exec(url)
-  return mount === null
-    ? 'as in nfs://198.51.100.40/export/dtr'
-    : `write nfs://${mount[1] ?? ''}${mount[2] ?? ''}`
+  const [, server, exportPath] = /^([A-Za-z0-9.-]+):(\/(?!\/)\S+)$/.exec(url) ?? []
+  return server === undefined ? 'as in nfs://198.51.100.40/export/dtr' : `write nfs://${server}${exportPath}`
 }

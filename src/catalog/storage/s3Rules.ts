@@ -48,52 +48,25 @@ export function checkS3Endpoint({ dtr }: Topology, storage: S3): readonly Findin
   const path = ['storage', 'endpoint']
   if (/^https?:\/\/([^/]+\.)?storage(\.[a-z0-9-]+\.rep)?\.googleapis\.com\b/i.test(endpoint)) {
     const help = dtr === undefined ? 'use nfs, or another S3 store' : "use 'kind: gcs'"
-    return [
-      createFinding(
-        'RB1018',
-        path,
-        'Google Cloud Storage refuses S3 calls that the registry needs for a push',
-        help,
-      ),
-    ]
+    const message = 'Google Cloud Storage refuses S3 calls that the registry needs for a push'
+    return [createFinding('RB1018', path, message, help)]
   }
   if (dtr === undefined || /\.amazonaws\./i.test(endpoint)) return []
-  return [
-    createFinding(
-      'RB1019',
-      path,
-      `DTR sends clients to ${endpoint} for layers`,
-      'check that every client reaches it',
-    ),
-  ]
+  const message = `DTR sends clients to ${endpoint} for layers`
+  return [createFinding('RB1019', path, message, 'check that every client reaches it')]
 }
 
 function checkAwsRegion(storage: S3, isDtr: boolean): readonly Finding[] {
   const { region } = storage
   const path = ['storage', 'region']
   if (isBuiltInRegion(region)) return []
-  if (!isAwsRegion(region))
-    return [
-      createFinding(
-        'RB1016',
-        path,
-        `'${region}' is not an AWS region`,
-        "write it as in eu-central-1, or add the store's 'endpoint'",
-      ),
-    ]
+  if (!isAwsRegion(region)) {
+    const help = "write it as in eu-central-1, or add the store's 'endpoint'"
+    return [createFinding('RB1016', path, `'${region}' is not an AWS region`, help)]
+  }
   const url = buildAwsS3Endpoint(storage)
   const message = `the region ${region} is newer than the registry's list of regions`
-  return isDtr
-    ? [createFinding('RB1017', path, message, `add 'endpoint: ${url}'`)]
-    : [
-        {
-          ...createFinding(
-            'RB1017',
-            path,
-            `${message}, so runbook gives it the endpoint ${url}`,
-            'nothing to do',
-          ),
-          severity: 'note',
-        },
-      ]
+  if (isDtr) return [createFinding('RB1017', path, message, `add 'endpoint: ${url}'`)]
+  const note = `${message}, so runbook gives it the endpoint ${url}`
+  return [{ ...createFinding('RB1017', path, note, 'nothing to do'), severity: 'note' }]
 }

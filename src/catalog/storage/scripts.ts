@@ -1,9 +1,4 @@
-/**
- * Shell scripts that write and list storage markers. A listing has one `mark HOST CONTENT` line per marker, one `other CLUSTER` line per
- * marker of another cluster, and a final `end`.
- */
-
-/** Shell function that lists the markers of other clusters. Files that do not start with 'runbook' are ignored. */
+/** Defines the shell function `others`, which prints `other CLUSTER` for each marker file that another cluster left in the storage. */
 const LIST_OTHER_CLUSTERS = `others() {
   for f in "$dir"/.runbook-*; do
     case \${f##*/} in .runbook-"$name".*) continue ;; esac
@@ -11,6 +6,7 @@ const LIST_OTHER_CLUSTERS = `others() {
   done
 }`
 
+/** Shell code that prints `mark HOST CONTENT` for each marker file of this cluster, then the other clusters, then `end`. */
 const LIST_MARKERS = `${LIST_OTHER_CLUSTERS}
 for f in "$dir/.runbook-$name".*; do
   [ -f "$f" ] || continue
@@ -20,8 +16,8 @@ others
 echo end`
 
 /**
- * Shell code that writes the host's marker file, unless another cluster uses the storage.
- * The check is repeated here because planning cannot make it on a host without an NFS client.
+ * Shell code that writes the host's marker file, unless another cluster uses the storage. Planning also checks for
+ * other clusters, but cannot do so on a host that has no NFS client yet.
  */
 const WRITE_MARKER = `${LIST_OTHER_CLUSTERS}
   if [ "$shared" != yes ] && [ -n "$(others)" ]; then
@@ -31,8 +27,8 @@ const WRITE_MARKER = `${LIST_OTHER_CLUSTERS}
   printf "%s\\n" "$text" > "$dir/.runbook-$name.$host.new" && mv -f "$dir/.runbook-$name.$host.new" "$dir/.runbook-$name.$host"`
 
 /**
- * Lists or writes markers in a directory. Exit 3: the directory is missing, or another cluster uses it and SHARED is not 'yes'.
- * Arguments: MODE (read or write) PATH NAME [HOST TEXT [SHARED]].
+ * Lists or writes marker files in a directory. Exits with 3 if the directory is missing, or if another cluster uses it
+ * and SHARED is not 'yes'. Arguments: MODE (read or write) PATH CLUSTER [HOST TEXT [SHARED]].
  */
 export const pathScript = `set -u
 mode=$1 dir=$2 name=$3 host=\${4-} text=\${5-} shared=\${6-}
@@ -45,9 +41,8 @@ fi
 ${LIST_MARKERS}`
 
 /**
- * Lists or writes markers on an NFS export. The mount is in a private namespace, so it disappears with the process. The output of `showmount`
- * is informational, since it supports only NFSv3. Exit 32: the mount failed.
- * Arguments: MODE (read or write) SERVER EXPORT OPTIONS NAME [HOST TEXT [SHARED]].
+ * Lists or writes marker files on an NFS export. Mounts it in a private namespace, so the mount ends with the script.
+ * Exits with 32 if the mount fails. Arguments: MODE (read or write) SERVER EXPORT OPTIONS CLUSTER [HOST TEXT [SHARED]].
  */
 export const nfsScript = `exec timeout 20 unshare --mount sh -c '
 set -u
@@ -66,9 +61,9 @@ umount "$dir"
 ' "$0" "$@"`
 
 /**
- * Lists or writes markers in an S3 bucket. Needs curl 7.87 or later; the payload header is explicit for curl before 8. The keys reach curl
- * percent-encoded on standard input, which keeps them out of the process list and allows colons.
- * Arguments: MODE (read or write) URL REGION INSECURE NAME HOST [TEXT or HOST…]; standard input: access key and secret key, one per line.
+ * Lists or writes marker files in an S3 bucket, with curl 7.87 or later. Access key and secret key arrive on stdin, one
+ * per line, to keep them out of the process list. Arguments: MODE (read or write) URL REGION INSECURE CLUSTER, then
+ * the hosts whose markers to read, or HOST TEXT to write.
  */
 export const s3Script = `set -u
 LC_ALL=C; export LC_ALL

@@ -5,7 +5,6 @@ import type { StatusRow } from '../product.ts'
 import { askMarkers, seesMarkersCheck } from './facts.ts'
 import { findDirectStorage, replicaHosts } from './target.ts'
 
-/** Returns one status row per replica host, showing whether the host sees all markers. */
 export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { storage } = topology
   if (storage.kind === 'local')

@@ -1,4 +1,4 @@
-import type { Command, HostName, Json, Value } from '../../plan/step.ts'
+import type { Command, HostName } from '../../plan/step.ts'
 import type { StorageSpec, Topology } from '../../playbook/topology.ts'
 import { buildAwsS3Endpoint } from './awsRegions.ts'
 import { markerText } from './markers.ts'
@@ -19,8 +19,8 @@ export type DirectStorage =
     }
 
 /**
- * Returns how hosts access the storage directly. Returns undefined for local storage, which is not shared, and for storage whose requests curl
- * cannot sign: Azure, GCS, Swift, and S3 with an instance role or version 2 signatures.
+ * Returns how a host can access the shared storage without going through the registry. Undefined for local storage and
+ * where curl cannot sign the requests: Azure, GCS, Swift, and S3 with an instance role or version 2 signatures.
  */
 export function findDirectStorage(storage: StorageSpec): DirectStorage | undefined {
   if (storage.kind === 'path') return { kind: 'path', path: storage.path.replace(/\/+$/, '') }
@@ -38,20 +38,13 @@ export function findDirectStorage(storage: StorageSpec): DirectStorage | undefin
 }
 
 export function parseNfsUrl(url: string): { readonly server: string; readonly export: string } | undefined {
-  const match = /^nfs:\/\/(\[[^\]]+\]|[^/]+)(\/.*)$/.exec(url)
-  return match?.[1] !== undefined && match[2] !== undefined
-    ? { server: match[1], export: match[2] }
-    : undefined
+  const [, server, exportPath] = /^nfs:\/\/(\[[^\]]+\]|[^/]+)(\/.*)$/.exec(url) ?? []
+  return server === undefined || exportPath === undefined ? undefined : { server, export: exportPath }
 }
 
 function s3EndpointUrl(storage: Extract<StorageSpec, { kind: 's3' }>): string {
   const given = (storage.endpoint ?? buildAwsS3Endpoint(storage)).replace(/\/+$/, '')
   return given.includes('://') ? given : `${storage.secure ? 'https' : 'http'}://${given}`
-}
-
-/** Builds the arguments of the `storage.marks` query. S3 keys appear only as secret references. */
-export function marksArgs(topology: Topology, target: DirectStorage): Json {
-  return { cluster: topology.name, hosts: replicaHosts(topology), target: { ...target } }
 }
 
 /** Returns the hosts that must share the storage, in playbook order. */
@@ -64,53 +57,30 @@ export function listMarkersCommand(
   cluster: string,
   hosts: readonly HostName[],
 ): Command {
-  if (target.kind === 'path')
-    return { argv: ['sh', '-c', pathScript, 'runbook-storage-path', 'read', target.path, cluster] }
-  if (target.kind === 'nfs') {
-    const { server, options } = target
-    return {
-      argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', 'read', server, target.export, options, cluster],
-    }
-  }
-  return { argv: [...buildS3ScriptArgv('read', target, cluster), ...hosts], stdin: s3KeysInput(target) }
+  return buildMarkerCommand('read', target, [cluster, ...(target.kind === 's3' ? hosts : [])])
 }
 
-/**
- * Builds the command that writes a host's marker. Safe to repeat.
- * @param isShared allows markers of other clusters in the storage
- */
+/** Builds the command that writes a host's marker file. With `isShared`, other clusters may use the same storage. */
 export function writeMarkerCommand(
   target: DirectStorage,
   cluster: string,
   host: HostName,
   isShared = false,
 ): Command {
-  const text = markerText(cluster, host)
-  const shared = isShared ? ['yes'] : []
-  if (target.kind === 'path') {
-    return {
-      argv: [
-        ...['sh', '-c', pathScript, 'runbook-storage-path', 'write', target.path, cluster, host, text],
-        ...shared,
-      ],
-    }
-  }
+  const sharedFlag = isShared && target.kind !== 's3' ? ['yes'] : []
+  return buildMarkerCommand('write', target, [cluster, host, markerText(cluster, host), ...sharedFlag])
+}
+
+function buildMarkerCommand(mode: 'read' | 'write', target: DirectStorage, args: readonly string[]): Command {
+  if (target.kind === 'path')
+    return { argv: ['sh', '-c', pathScript, 'runbook-storage-path', mode, target.path, ...args] }
   if (target.kind === 'nfs') {
-    const args = ['write', target.server, target.export, target.options, cluster, host, text, ...shared]
-    return { argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', ...args] }
+    const nfsMount = [target.server, target.export, target.options]
+    return { argv: ['sh', '-c', nfsScript, 'runbook-storage-nfs', mode, ...nfsMount, ...args] }
   }
-  return { argv: [...buildS3ScriptArgv('write', target, cluster), host, text], stdin: s3KeysInput(target) }
-}
-
-function buildS3ScriptArgv(
-  mode: string,
-  target: Extract<DirectStorage, { kind: 's3' }>,
-  cluster: string,
-): readonly string[] {
-  const { url, region, insecure } = target
-  return ['sh', '-c', s3Script, 'runbook-storage-s3', mode, url, region, insecure ? 'yes' : 'no', cluster]
-}
-
-function s3KeysInput(target: Extract<DirectStorage, { kind: 's3' }>): Value {
-  return { join: [target.accessKey, '\n', target.secretKey, '\n'] }
+  const s3Bucket = [target.url, target.region, target.insecure ? 'yes' : 'no']
+  return {
+    argv: ['sh', '-c', s3Script, 'runbook-storage-s3', mode, ...s3Bucket, ...args],
+    stdin: { join: [target.accessKey, '\n', target.secretKey, '\n'] },
+  }
 }

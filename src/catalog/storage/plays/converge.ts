@@ -10,8 +10,8 @@ import { findDirectStorage, replicaHosts, type DirectStorage, writeMarkerCommand
 const section = 'Shared storage'
 
 /**
- * Plans a test that all replica hosts share one storage: each host writes a marker, then each must see all markers. Plans nothing if hosts
- * cannot access the storage directly; the final push through the registry tests it then.
+ * Tests that all registry hosts share one storage: each host writes a marker file, then each must see all markers.
+ * Plans nothing if hosts cannot access the storage directly. The final test push covers that case.
  */
 export const convergeStorage: Play = context => {
   const { topology } = context
@@ -21,18 +21,8 @@ export const convergeStorage: Play = context => {
   const clients = target.kind === 'nfs' ? hosts.map(host => installNfsClientStep(context, host)) : []
   const needs = clients.length > 0 ? clients.map(step => step.id) : context.after
   const marks = hosts.map(host => writeMarkerStep(context, target, host, needs))
-  return [
-    ...clients,
-    ...marks,
-    ...hosts.map(host =>
-      verifyMarkersStep(
-        context,
-        target,
-        host,
-        marks.map(step => step.id),
-      ),
-    ),
-  ]
+  const markIds = marks.map(step => step.id)
+  return [...clients, ...marks, ...hosts.map(host => verifyMarkersStep(context, target, host, markIds))]
 }
 
 /** False if the storage is S3 and a host's curl is known to be too old to sign requests. */
@@ -43,7 +33,8 @@ export function canTestStorage(
   if (target.kind !== 's3') return true
   return !replicaHosts(topology).some(host => {
     const tools = lookUpAnswer(askStorageTools(host), facts)
-    return tools?.curl && !tools.sigv4
+    const isCurlTooOldForS3 = tools?.curl && !tools.sigv4
+    return isCurlTooOldForS3
   })
 }
 
