@@ -2,7 +2,12 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import { parseKeyValueLines, isObject, getProperty, parseJson, textArg } from '../os/text.ts'
 import { PRINT_STORAGE_STATE } from './openScripts.ts'
-import { NAMES, PART, SET, SETS } from './scripts.ts'
+import {
+  PRINT_BACKUP_NAMES,
+  PRINT_ARCHIVE_STATE,
+  PRINT_BACKUP_RECORD,
+  PRINT_BACKUP_RECORDS,
+} from './scripts.ts'
 
 /** Folder in which every manager records the backup sets, so that any manager can report the newest. */
 export const BACKUP_RECORDS_DIR = '/var/lib/runbook/backups'
@@ -12,13 +17,14 @@ export const backupPartFact: Fact<{ readonly kept: boolean; readonly staged: boo
   about:
     'An archive of a set on the host that makes it, args {folder, file}: null, or {kept: it is in the store, staged: it lies here}.',
   scope: 'host',
-  probe: args => ({
-    argv: ['sh', '-c', PART, 'runbook-backup-part', textArg(args, 'folder'), textArg(args, 'file')],
-  }),
+  probe(args) {
+    const [folder, file] = [textArg(args, 'folder'), textArg(args, 'file')]
+    return { argv: ['sh', '-c', PRINT_ARCHIVE_STATE, 'runbook-backup-part', folder, file] }
+  },
   parse(exit) {
-    const seen = parseKeyValueLines(exit.stdout)
-    if (exit.code !== 0 || seen.get('end') !== '1') return undefined
-    const [kept, staged] = [seen.has('kept'), seen.has('staged')]
+    const fields = parseKeyValueLines(exit.stdout)
+    if (exit.code !== 0 || fields.get('end') !== '1') return undefined
+    const [kept, staged] = [fields.has('kept'), fields.has('staged')]
     return kept || staged ? { kept, staged } : null
   },
 }
@@ -29,25 +35,24 @@ export const backupSetFact: Fact = {
     'A backup set as this host remembers it, args {set}: null, or {set, complete, verified, parts, versions}.',
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', SET, 'runbook-backup-set', BACKUP_RECORDS_DIR, textArg(args, 'set')],
+    argv: ['sh', '-c', PRINT_BACKUP_RECORD, 'runbook-backup-set', BACKUP_RECORDS_DIR, textArg(args, 'set')],
   }),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end=1') return undefined
     const [text] = lines
     if (text === undefined) return null
-    const seen = parseJson(text)
-    return isObject(seen) ? seen : undefined
+    const record = parseJson(text)
+    return isObject(record) ? record : undefined
   },
 }
 
-/** A backup set as recorded on a manager. */
 export type BackupRecord = {
   readonly set: string
   readonly ageSeconds: number
   readonly complete?: boolean
   readonly verified?: boolean
-  /** True if the set was restored on this host rather than created here. */
+  /** True if this backup was restored on the host rather than created there. */
   readonly restored?: boolean
   readonly parts?: readonly string[]
   readonly versions?: { readonly [product: string]: string }
@@ -55,40 +60,35 @@ export type BackupRecord = {
   readonly swarm?: string
 }
 
-/** Ages are computed with the host's own clock, so clock skew does not matter. */
+/** Lists the backups recorded on a host. Their ages come from that host's own clock, so clock skew does not matter. */
 export const backupSetsFact: Fact<readonly BackupRecord[]> = {
   name: 'backup.sets',
   about:
     'All backup sets that this host remembers, newest first: [{set, complete, verified, parts, versions, ageSeconds}]. Changes by itself, so it is used only for findings.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', SETS, 'runbook-backup-sets', BACKUP_RECORDS_DIR] }),
+  probe: () => ({ argv: ['sh', '-c', PRINT_BACKUP_RECORDS, 'runbook-backup-sets', BACKUP_RECORDS_DIR] }),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     const now = Number(/^now=(\d+)$/.exec(lines[0] ?? '')?.[1] ?? Number.NaN)
     if (exit.code !== 0 || lines.at(-1) !== 'end=1' || Number.isNaN(now)) return undefined
-    const found: BackupRecord[] = []
-    for (const line of lines.slice(1, -1)) {
-      const [, at = '', text = ''] = /^set=(\d+) (.*)$/.exec(line) ?? []
-      const seen = parseJson(text)
-      // Skip unreadable records; the other records stay valid.
-      if (isObject(seen))
-        found.push({ ...(seen as Omit<BackupRecord, 'ageSeconds'>), ageSeconds: now - Number(at) })
-    }
-    return found.sort((a, b) => a.ageSeconds - b.ageSeconds)
+    const records = lines.slice(1, -1).flatMap(line => {
+      const [, startedAt = '', json = ''] = /^set=(\d+) (.*)$/.exec(line) ?? []
+      const record = parseJson(json)
+      if (!isObject(record)) return []
+      return [{ ...(record as Omit<BackupRecord, 'ageSeconds'>), ageSeconds: now - Number(startedAt) }]
+    })
+    return records.sort((a, b) => a.ageSeconds - b.ageSeconds)
   },
 }
 
-/**
- * Names of all backup sets ever started.
- * Excluded from a plan's digest (`volatile`), so a new backup does not invalidate a saved plan.
- */
+/** Lists the names of all backups ever started. Marked `volatile`, so that a new backup does not invalidate a saved plan. */
 export const backupNamesFact: Fact<readonly string[]> = {
   name: 'backup.names',
   about: 'The names of all backup sets that were ever begun from here, sorted: a new set takes another.',
   scope: 'host',
   volatile: true,
-  probe: () => ({ argv: ['sh', '-c', NAMES, 'runbook-backup-names', BACKUP_RECORDS_DIR] }),
+  probe: () => ({ argv: ['sh', '-c', PRINT_BACKUP_NAMES, 'runbook-backup-names', BACKUP_RECORDS_DIR] }),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     return exit.code === 0 && lines.pop() === 'end=1' ? lines.sort() : undefined
@@ -101,21 +101,15 @@ export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
   about:
     "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images do not count. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      PRINT_STORAGE_STATE,
-      'runbook-backup-stored',
-      textArg(args, 'at'),
-      textArg(args, 'set'),
-    ],
-  }),
+  probe(args) {
+    const [folder, set] = [textArg(args, 'at'), textArg(args, 'set')]
+    return { argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', folder, set] }
+  },
   parse({ code, stdout }, args) {
-    const found = /^(none|some|begun|restored)\n$/.exec(stdout)?.[1]
-    if (code !== 0 || found === undefined) return undefined
-    if (found === 'some' && getProperty(args, 'keepsImages') === true) return 'restored'
-    return found === 'none' ? null : (found as 'some')
+    const state = /^(none|some|begun|restored)\n$/.exec(stdout)?.[1]
+    if (code !== 0 || state === undefined) return undefined
+    if (state === 'some' && getProperty(args, 'keepsImages') === true) return 'restored'
+    return state === 'none' ? null : (state as 'some')
   },
 }
 

@@ -7,15 +7,14 @@ import { type BackupRecord, backupSetsFact } from './facts.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 
-/** The state of the newest backup set that could be restored. */
 export type BackupFreshness =
   /** Complete, verified, and younger than `backup.maxAgeHours`. */
   | { readonly is: 'fresh'; readonly set: string; readonly ageSeconds: number }
-  /** The newest usable set is older than `backup.maxAgeHours`. */
+  /** The newest verified backup is older than `backup.maxAgeHours`. */
   | { readonly is: 'stale'; readonly set: string; readonly ageSeconds: number }
-  /** The set was made with a version that no longer runs, so it cannot be restored. */
+  /** The backup was made with a product version that no longer runs, so it cannot be restored. */
   | { readonly is: 'outdated'; readonly set: string; readonly of: string }
-  /** Sets exist, but none is complete and verified. */
+  /** Backups exist, but none is complete and verified. */
   | { readonly is: 'unverified'; readonly set: string }
   | { readonly is: 'none' }
   /** No manager answered. */
@@ -33,27 +32,30 @@ export function listBackupRecordQueries(topology: Topology) {
 
 /** Returns the backup records of all managers, newest first; undefined if no manager answered. */
 function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
-  const answers = listBackupRecordQueries(topology).flatMap(question => {
-    const answer = lookUpAnswer(question, facts)
-    return answer ? [answer] : []
-  })
-  return answers.length === 0 ? undefined : answers.flat().sort((a, b) => a.ageSeconds - b.ageSeconds)
+  const recordsPerHost = listBackupRecordQueries(topology).map(query => lookUpAnswer(query, facts))
+  if (!recordsPerHost.some(Boolean)) return undefined
+  return recordsPerHost.flatMap(records => records ?? []).sort((a, b) => a.ageSeconds - b.ageSeconds)
 }
 
-const includesDtr = ({ parts }: BackupRecord): boolean => parts?.includes('dtr') === true
+function includesDtr({ parts }: BackupRecord): boolean {
+  return parts?.includes('dtr') === true
+}
 
-/** Returns the name of the newest complete set that contains the DTR of the running swarm. */
+export function listSwarmIds(topology: Topology, facts: Facts): readonly string[] {
+  const managers = getClusterSpec(topology)?.managers ?? []
+  return managers.flatMap(host => getSwarmField(facts, host, 'clusterId') ?? [])
+}
+
+/** Returns the name of the newest complete backup that includes DTR and was made of the swarm that runs now. */
 export function findDtrBackup(topology: Topology, facts: Facts): string | undefined {
-  const swarmIds = (getClusterSpec(topology)?.managers ?? []).map(host =>
-    getSwarmField(facts, host, 'clusterId'),
-  )
+  const swarmIds = listSwarmIds(topology, facts)
   return listBackupRecords(topology, facts)?.find(
     record =>
       record.complete && includesDtr(record) && record.swarm !== undefined && swarmIds.includes(record.swarm),
   )?.set
 }
 
-/** Returns a version in the set that no longer runs, such as 'UCP 3.2.6'. A restore needs identical versions. */
+/** Returns the backed-up version, such as 'UCP 3.2.6', of a product that now runs another version. A restore needs both to match. */
 function findOutdatedVersion(
   topology: Topology,
   facts: Facts,
@@ -61,25 +63,21 @@ function findOutdatedVersion(
 ): string | undefined {
   const managers = getClusterSpec(topology)?.managers ?? []
   const dtrTopology = asDtrTopology(topology)
-  const running: readonly (readonly [name: string, key: string, now: readonly (string | undefined)[]])[] = [
-    ['engine', 'engine', managers.map(host => lookUpAnswer(askEngine(topology, host), facts)?.version)],
-    ['UCP', 'ucp', managers.map(host => getUcpVersion(host, facts))],
-    [
-      'DTR',
-      'dtr',
-      dtrTopology ? observeMembership(dtrTopology, facts).installed.map(replica => replica.version) : [],
-    ],
-  ]
-  return running.flatMap(([name, key, now]) => {
-    const backedUpVersion = versions?.[key]
-    const runningVersions = now.filter(Boolean)
-    return backedUpVersion && runningVersions.length > 0 && !runningVersions.includes(backedUpVersion)
-      ? [`${name} ${backedUpVersion}`]
-      : []
-  })[0]
+  const replicas = dtrTopology ? observeMembership(dtrTopology, facts).installed : []
+  const versionsByProduct = {
+    engine: managers.map(host => lookUpAnswer(askEngine(topology, host), facts)?.version),
+    UCP: managers.map(host => getUcpVersion(host, facts)),
+    DTR: replicas.map(replica => replica.version),
+  }
+  for (const [product, reportedVersions] of Object.entries(versionsByProduct)) {
+    const backedUp = versions?.[product.toLowerCase()]
+    const running = reportedVersions.filter(Boolean)
+    if (backedUp && running.length > 0 && !running.includes(backedUp)) return `${product} ${backedUp}`
+  }
+  return undefined
 }
 
-/** Rates the newest complete and verified backup set. If the playbook has DTR, the set must include DTR. */
+/** Tells whether a recent, verified backup exists. If the playbook has DTR, only backups that include DTR count. */
 export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshness {
   const records = listBackupRecords(topology, facts)
   if (records === undefined) return { is: 'unknown' }
@@ -90,8 +88,8 @@ export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshn
     record => record.complete && record.verified && (topology.dtr === undefined || includesDtr(record)),
   )
   if (usable === undefined) return { is: 'unverified', set: newest.set }
-  const of = findOutdatedVersion(topology, facts, usable)
-  if (of !== undefined) return { is: 'outdated', set: usable.set, of }
+  const outdatedVersion = findOutdatedVersion(topology, facts, usable)
+  if (outdatedVersion !== undefined) return { is: 'outdated', set: usable.set, of: outdatedVersion }
   const { ageSeconds, set } = usable
   const maxAgeSeconds = topology.backup?.maxAgeSeconds ?? DEFAULT_MAX_AGE_SECONDS
   return { is: ageSeconds <= maxAgeSeconds ? 'fresh' : 'stale', set, ageSeconds }

@@ -13,20 +13,17 @@ import { askMarkers } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { askUcpNode } from '../ucp/facts.ts'
+import { listSwarmIds } from './fresh.ts'
 import { queryStoredImages } from './plays/openImages.ts'
 import type { BackupSet } from './set.ts'
 
-/**
- * A part of the cluster that is missing on the hosts.
- * Whether it was lost or never installed can be told only from the backup store.
- */
+/** A component (swarm, UCP, DTR or images) that is missing on the hosts. Only a backup shows that it was ever installed. */
 export interface Loss {
   readonly recipe: RecipeName
-  /** The finding code to report. RB1122 is only a warning, because it means that the lost part is in use again. */
+  /** The diagnostic code to report. RB1122 is only a warning, because clients already use the wiped storage again. */
   readonly code: 'RB0806' | 'RB1120' | 'RB1122'
-  /** Description of the hosts' state, used as the start of the message. */
+  /** What is missing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
-  /** The part's name in messages. */
   readonly part: 'cluster' | 'registry'
   readonly isRestorableFrom: (set: BackupSet) => boolean
 }
@@ -36,7 +33,7 @@ interface PlanWithFacts {
   readonly facts: Facts
 }
 
-/** Returns the missing parts that the plan would install empty, in restore order. */
+/** Returns the missing components that the plan would reinstall without their data, in the order in which to restore them. */
 export function findLosses(
   topology: Topology,
   planWithFacts: PlanWithFacts,
@@ -50,16 +47,16 @@ export function findLosses(
   ].filter(loss => loss !== undefined)
 }
 
-/** Returns the extra facts that `findLosses` needs; none for a healthy cluster. */
+/** Returns the extra host queries needed to detect that the registry's images were lost. Empty if the registry is healthy. */
 export function listLossQueries(topology: Topology, planWithFacts: PlanWithFacts): readonly FactRef[] {
   const registry = findRegistryMissingTestImages(topology, planWithFacts)
   return registry?.hosts.flatMap(host => queryStoredImages(topology, '', host) ?? []) ?? []
 }
 
-function wouldRunStepOfKind({ plan, facts }: PlanWithFacts, kind: RegExp): boolean {
-  return forecastPlan(plan, facts).some(
-    ({ will }, i) => will !== 'hold' && kind.test(plan.steps[i]?.kind ?? ''),
-  )
+function wouldRunStepOfKind({ plan, facts }: PlanWithFacts, kindPattern: RegExp): boolean {
+  const forecasts = forecastPlan(plan, facts)
+  const stepsToRun = plan.steps.filter((_, index) => forecasts[index]?.will !== 'hold')
+  return stepsToRun.some(step => kindPattern.test(step.kind))
 }
 
 function findSwarmLoss(
@@ -78,12 +75,6 @@ function findSwarmLoss(
     part: 'cluster',
     isRestorableFrom: set => set.parts.includes('swarm'),
   }
-}
-
-function listSwarmIds(topology: Topology, facts: Facts): readonly string[] {
-  return (getClusterSpec(topology)?.managers ?? []).flatMap(
-    host => getSwarmField(facts, host, 'clusterId') ?? [],
-  )
 }
 
 /** Detects a restored swarm without UCP, as left by a restore that stopped after its first step. */
@@ -123,22 +114,16 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
   }
 }
 
-/**
- * Returns the open-source registry if the plan would start its hosts and none of them finds its test image, which
- * suggests lost storage.
- */
+/** Returns the registry's settings if no host finds its test image and the plan changes the registry: its storage may be lost. */
 function findRegistryMissingTestImages(
   topology: Topology,
   planWithFacts: PlanWithFacts,
 ): RegistrySpec | undefined {
   const { registry } = topology
   if (!registry || registry.mirrorOf) return undefined
-  if (
-    registry.hosts.some(host =>
-      checkHolds(buildSeesTestImageCheck(topology, registry, host, host), planWithFacts.facts),
-    )
-  )
-    return undefined
+  const findsTestImage = (host: HostName): boolean =>
+    checkHolds(buildSeesTestImageCheck(topology, registry, host, host), planWithFacts.facts)
+  if (registry.hosts.some(findsTestImage)) return undefined
   return wouldRunStepOfKind(planWithFacts, /^registry\./) ? registry : undefined
 }
 
@@ -157,12 +142,13 @@ function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss |
     }[storage],
     part: 'registry',
     // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
-    isRestorableFrom: ({ registry: kept, images }) =>
-      kept !== undefined && (images?.kind === 'copy' || (images?.kind === 'snapshot' && storage === 'empty')),
+    isRestorableFrom: ({ registry: backedUp, images }) =>
+      backedUp !== undefined &&
+      (images?.kind === 'copy' || (images?.kind === 'snapshot' && storage === 'empty')),
   }
 }
 
-/** Returns undefined if the storage is intact or unreachable; other recovery procedures handle the latter. */
+/** Classifies how the registry's storage has lost its images. Returns undefined if the storage is intact or unreachable. */
 function classifyStorage(
   topology: Topology,
   registry: RegistrySpec,
@@ -173,11 +159,11 @@ function classifyStorage(
       .filter(step => step.kind === 'registry.mount' && step.host === host)
       .every(({ goal }) => goal.every(check => checkHolds(check, facts)))
   const folders = registry.hosts.map(host => {
-    const question = queryStoredImages(topology, '', host)
-    return { isMounted: isMounted(host), has: question && lookUpAnswer(question, facts) }
+    const query = queryStoredImages(topology, '', host)
+    return { isMounted: isMounted(host), images: query && lookUpAnswer(query, facts) }
   })
-  if (folders.some(({ has }) => has === 'begun')) return 'partial'
-  if (folders.some(({ has }) => has)) {
+  if (folders.some(({ images }) => images === 'begun')) return 'partial'
+  if (folders.some(({ images }) => images)) {
     const lacksTestImage = (host: HostName): boolean =>
       checkHolds({ ...buildSeesTestImageCheck(topology, registry, host, host), is: 'absent' }, facts)
     return registry.hosts.every(lacksTestImage) ? 'refilled' : undefined
@@ -190,11 +176,11 @@ function classifyStorage(
   const markerCounts = views.flatMap(view =>
     view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOrEmpty(view.marks)).length] : [],
   )
-  const isBare = registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null)
-  // If installed members cannot reach the storage, the connection is broken and the images may be intact.
-  if (!isBare && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
-  if (folders.some(folder => folder.isMounted && folder.has === null)) return 'empty'
-  // If the storage is not mounted, judge by the marker files that an earlier apply wrote there: no markers means empty.
+  const isUninstalled = registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null)
+  // If installed registry hosts cannot reach the storage, only the connection may be broken and the images intact.
+  if (!isUninstalled && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
+  if (folders.some(folder => folder.isMounted && folder.images === null)) return 'empty'
+  // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.
   if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
-  return isBare && folders.some(({ has }) => has === null) ? 'unseen' : undefined
+  return isUninstalled && folders.some(({ images }) => images === null) ? 'unseen' : undefined
 }

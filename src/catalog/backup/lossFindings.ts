@@ -1,7 +1,6 @@
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Loss } from './loss.ts'
 
-/** Help pages for the findings that stop `apply` from installing an empty cluster when a backup exists. */
 export const lossPages: readonly RulePage[] = [
   {
     code: 'RB1120',
@@ -28,7 +27,6 @@ export const lossPages: readonly RulePage[] = [
   },
 ]
 
-/** Returns the warning for a storage that lost its images and has received new pushes since. */
 export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Finding {
   return {
     code,
@@ -39,24 +37,22 @@ export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Findin
   }
 }
 
-/** Returns the error that blocks a fresh install because a backup set contains the missing part. */
 export function reportRestorableBackup(
   { code, symptom, part }: Loss,
   set: { readonly name: string; readonly keptAt?: string },
   restoreCommand: string,
 ): Finding {
-  const createdNote =
+  const creationTime =
     set.keptAt === undefined ? '' : ` (made ${set.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
   return {
     code,
     severity: 'error',
     path: ['backup'],
-    message: `${symptom}. apply would make a new, empty installation, although backup set ${set.name}${createdNote} can restore the lost ${part}`,
+    message: `${symptom}. apply would make a new, empty installation, although backup set ${set.name}${creationTime} can restore the lost ${part}`,
     help: `to restore the backup, run \`${restoreCommand}\`. To start with an empty ${part} instead, accept ${code} in the playbook`,
   }
 }
 
-/** Returns the error that blocks a fresh install because the backup store cannot be read. */
 export function reportUnreadableBackupStore(
   { symptom, part }: Loss,
   reason: string,

@@ -1,5 +1,7 @@
+import type { CommandLine } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, EstateHost, CommandModel, PendingCommand } from '../../twin/estate.ts'
+import { parseScriptCall } from '../../steps/stepKind.ts'
+import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
 import {
   isEngineUp,
   ensureEngineState,
@@ -13,35 +15,49 @@ import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { findControllerOnHost, getStoredLicense, getSimulatedUcp } from '../ucp/estate.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
-import { buildDtrArchive, buildSwarmArchive, buildUcpArchive } from './modelArchives.ts'
+import {
+  buildDtrArchive,
+  buildSwarmArchive,
+  buildUcpArchive,
+  writeConfigArchive,
+  writePrivateFile,
+} from './modelArchives.ts'
 import { simulateRemovingStaleUcpState, simulateSwarmRestore, simulateUcpRestore } from './modelRestore.ts'
 import { simulateRegistryBackupScript } from './modelOpen.ts'
 import { packTextTar, unpackTextTar } from './pretendTar.ts'
 
 /** Simulates the backup and restore scripts. The archives are real tar files that hold the simulated state. */
 export const backupModel: CommandModel = (line, host, estate) => {
-  const [program, flag, , scriptName = '', ...args] = line.argv
-  if (program !== 'sh' || flag !== '-c') return undefined
-  const hostState = estate.hosts[host]
-  if (!hostState || !/^runbook-(backup|restore|store)-/.test(scriptName)) return undefined
-  const { files } = hostState
-  const [folder = '', file = ''] = args
+  const { name: scriptName = '', words: args = [] } = parseScriptCall(line) ?? {}
+  if (!estate.hosts[host] || !/^runbook-(backup|restore|store)-/.test(scriptName)) return undefined
+  return (
+    simulateFileScript(scriptName, args, host, estate) ??
+    simulateRegistryBackupScript(scriptName, args, host, estate) ??
+    simulateDockerScript(scriptName, args, line, host, estate)
+  )
+}
+
+function simulateFileScript(
+  scriptName: string,
+  [folder = '', file = '']: readonly string[],
+  host: string,
+  estate: Estate,
+): Exit | undefined {
+  const files = estate.hosts[host]?.files ?? {}
   switch (scriptName) {
     case 'runbook-backup-part': {
-      // The marker for restored images is stored in the replica's volume.
+      // A marker file that names a DTR volume counts only while that volume exists, like the real symbolic link.
       const { content: volume = '' } = files[`${folder}/${file}.kept`] ?? {}
       if (volume !== '' && !peekEngine(estate, host).volumes[volume]?.files[folder]) return exit(0, 'end=1\n')
-      return exit(
-        0,
-        `${files[`${folder}/${file}.kept`] ? 'kept=1\n' : ''}${files[`${folder}/${file}`] ? 'staged=1\n' : ''}end=1\n`,
-      )
+      const uploaded = files[`${folder}/${file}.kept`] ? 'kept=1\n' : ''
+      return exit(0, `${uploaded}${files[`${folder}/${file}`] ? 'staged=1\n' : ''}end=1\n`)
     }
     case 'runbook-backup-kept':
       files[`${folder}/${file}.kept`] = { content: '', mode: '0600' }
       Reflect.deleteProperty(files, `${folder}/${file}`)
       return exit(0)
     case 'runbook-backup-sets':
-      return simulateListBackupSets(files, folder, estate, host)
+      return simulateListBackupSets(folder, estate, host)
     case 'runbook-backup-names': {
       const begun = Object.keys(files).filter(
         path => path.startsWith(`${folder}/`) && path.endsWith('.begun'),
@@ -63,15 +79,24 @@ export const backupModel: CommandModel = (line, host, estate) => {
     case 'runbook-restore-room':
       return exit(0)
     case 'runbook-restore-wanted':
-      files[`${folder}/images.wanted.kept`] = { content: '', mode: '0600' }
-      return exit(0)
+      return writePrivateFile(estate, host, `${folder}/images.wanted.kept`, '')
   }
-  const open = simulateRegistryBackupScript(scriptName, args, host, estate)
-  if (open) return open
+  return undefined
+}
+
+function simulateDockerScript(
+  scriptName: string,
+  args: readonly string[],
+  line: CommandLine,
+  host: string,
+  estate: Estate,
+): Exit | PendingCommand | undefined {
+  const files = estate.hosts[host]?.files ?? {}
+  const [folder = '', subject = ''] = args
   if (!isEngineUp(estate, host)) return commandNotFound('docker')
   switch (scriptName) {
     case 'runbook-backup-papers':
-      return simulateConfigBackup(files, folder, file, estate, host)
+      return simulateConfigBackup(folder, subject, estate, host)
     case 'runbook-backup-swarm':
       return simulateSwarmBackup(folder, host, estate)
     case 'runbook-backup-ucp':
@@ -79,15 +104,11 @@ export const backupModel: CommandModel = (line, host, estate) => {
     case 'runbook-backup-printed':
       return simulateStreamedBackup(line, args, host, estate)
     case 'runbook-backup-images': {
-      const tags = twinDtr(estate)?.tags ?? {}
-      return writePrivateFile(
-        files,
-        `${folder}/images.tar`,
-        packTextTar({ 'docker/registry/v2/tags': JSON.stringify(tags) }),
-      )
+      const archive = packTextTar({ 'docker/registry/v2/tags': JSON.stringify(twinDtr(estate)?.tags ?? {}) })
+      return writePrivateFile(estate, host, `${folder}/images.tar`, archive)
     }
     case 'runbook-restore-swarm':
-      return simulateSwarmRestore(folder, file, host, estate)
+      return simulateSwarmRestore(folder, subject, host, estate)
     case 'runbook-restore-clear':
     case 'runbook-restore-nodes':
       return simulateRemovingStaleUcpState(host, estate)
@@ -97,92 +118,58 @@ export const backupModel: CommandModel = (line, host, estate) => {
       if (!unpackTextTar(files[`${folder}/images.tar`]?.content ?? ''))
         return exit(2, '', 'tar: not a tar archive\n')
       Reflect.deleteProperty(files, `${folder}/images.tar`)
-      return markImagesRestored(files, folder, file, estate, host)
+      return markImagesRestored(folder, subject, estate, host)
     }
     case 'runbook-restore-mark':
       Reflect.deleteProperty(files, `${folder}/images.wanted.kept`)
-      return markImagesRestored(files, folder, file, estate, host)
+      return markImagesRestored(folder, subject, estate, host)
   }
   return undefined
 }
 
-/** Marks a replica's images as restored. The marker disappears with the replica's volumes. */
-function markImagesRestored(
-  files: EstateHost['files'],
-  folder: string,
-  id: string,
-  estate: Estate,
-  host: string,
-): Exit {
-  const [name = '', volume] =
-    Object.entries(ensureEngineState(estate, host).volumes).find(([volumeName]) =>
-      volumeName.endsWith(`-${id}`),
-    ) ?? []
-  if (volume) volume.files[folder] = 'restored'
-  return writePrivateFile(files, `${folder}/images.restored.kept`, name)
+/** Writes the "images restored" marker into a volume of the simulated DTR replica, so that it vanishes with the replica. */
+function markImagesRestored(folder: string, replicaId: string, estate: Estate, host: string): Exit {
+  const volumes = Object.entries(ensureEngineState(estate, host).volumes)
+  const [volumeName = '', replicaVolume] = volumes.find(([name]) => name.endsWith(`-${replicaId}`)) ?? []
+  if (replicaVolume) replicaVolume.files[folder] = 'restored'
+  return writePrivateFile(estate, host, `${folder}/images.restored.kept`, volumeName)
 }
 
-function writePrivateFile(files: EstateHost['files'], path: string, content: string): Exit {
-  files[path] = { content, mode: '0600' }
-  return exit(0)
-}
-
-function simulateListBackupSets(
-  files: EstateHost['files'],
-  folder: string,
-  estate: Estate,
-  host: string,
-): Exit {
+function simulateListBackupSets(folder: string, estate: Estate, host: string): Exit {
   const now = hostUnixTime(estate, host)
-  const lines = Object.entries(files)
+  const lines = Object.entries(estate.hosts[host]?.files ?? {})
     .filter(([path]) => path.startsWith(`${folder}/`) && path.endsWith('.json'))
     .map(([, { content }]) => `set=${String(now)} ${content.replaceAll('\n', '')}\n`)
   return exit(0, `now=${String(now)}\n${lines.join('')}end=1\n`)
 }
 
-/** @param port the UCP controller's port; '' without UCP */
-function simulateConfigBackup(
-  files: EstateHost['files'],
-  folder: string,
-  port: string,
-  estate: Estate,
-  host: string,
-): Exit {
-  const found = port === '' ? undefined : findControllerOnHost(estate, host)
-  const swarm = findSwarmOfHost(estate, host)
-  if (!swarm || (port !== '' && !found)) return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
-  const license = getStoredLicense(swarm.swarm)
-  const playbook = files[`${folder}/papers/playbook.yml`]?.content ?? ''
-  Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
-  return writePrivateFile(
-    files,
-    `${folder}/papers.tar`,
-    packTextTar({
-      // Simulated archives are strings, so they may contain only ASCII.
-      'playbook.yml': playbook.replaceAll(/[^\n -~]/g, '?'),
-      'swarm-ca.pem': `-----BEGIN CERTIFICATE-----\n${sha256(swarm.id)}\n-----END CERTIFICATE-----\n`,
-      ...(found && { 'ucp-ca.pem': found.ucp.ca }),
-      ...(license !== undefined && { 'license.lic': license.replaceAll(/[^\n -~]/g, '?') }),
-    }),
-  )
+function simulateConfigBackup(folder: string, ucpPort: string, estate: Estate, host: string): Exit {
+  const hasUcp = ucpPort !== ''
+  const controller = hasUcp ? findControllerOnHost(estate, host) : undefined
+  const membership = findSwarmOfHost(estate, host)
+  if (!membership || (hasUcp && !controller)) return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
+  const license = getStoredLicense(membership.swarm)
+  return writeConfigArchive(estate, host, folder, {
+    'swarm-ca.pem': `-----BEGIN CERTIFICATE-----\n${sha256(membership.id)}\n-----END CERTIFICATE-----\n`,
+    ...(controller && { 'ucp-ca.pem': controller.ucp.ca }),
+    ...(license !== undefined && { 'license.lic': license }),
+  })
 }
 
 const ENGINE_DOWNTIME_MS = 15_000
 
-/** Simulates the swarm backup, during which the Docker engine is stopped. */
 function simulateSwarmBackup(folder: string, host: string, estate: Estate): Exit | PendingCommand {
   const archive = buildSwarmArchive(estate, host)
   if (archive === undefined) return exit(3, '', 'runbook: there is no /var/lib/docker/swarm\n')
-  const { services } = getOsState(estate, host)
-  const unit = services['docker']
+  const dockerService = getOsState(estate, host).services['docker']
   simulateEngineStop(estate, host)
-  if (unit) unit.active = false
+  if (dockerService) dockerService.active = false
   return {
     tookMs: ENGINE_DOWNTIME_MS,
     finish(laterEstate) {
-      const dockerService = getOsState(laterEstate, host).services['docker']
-      if (dockerService) dockerService.active = true
-      return writePrivateFile(laterEstate.hosts[host]?.files ?? {}, `${folder}/swarm.tar`, archive)
+      const stoppedService = getOsState(laterEstate, host).services['docker']
+      if (stoppedService) stoppedService.active = true
+      return writePrivateFile(laterEstate, host, `${folder}/swarm.tar`, archive)
     },
   }
 }
@@ -194,14 +181,14 @@ function simulateUcpApiBackup(
   estate: Estate,
 ): Exit | PendingCommand {
   const [port = '', folder = ''] = args
-  const found = findControllerOnHost(estate, host)
-  if (!found || String(found.ucp.controllerPort) !== port)
+  const controller = findControllerOnHost(estate, host)
+  if (!controller || String(controller.ucp.controllerPort) !== port)
     return exit(7, '', `curl: (7) Failed to connect to 127.0.0.1 port ${port}: Connection refused\n`)
   const [login = '', request = ''] = stdin.split('\n')
   const { username, password } = JSON.parse(login) as { username: string; password: string }
-  if (username !== found.ucp.adminUsername || sha256(password) !== found.ucp.adminPasswordSha256)
+  if (username !== controller.ucp.adminUsername || sha256(password) !== controller.ucp.adminPasswordSha256)
     return exit(22, '', 'UCP refused the login of its administrator\n')
-  if (!found.healthy) return exit(22, '', 'curl: (22) The requested URL returned error: 500\n')
+  if (!controller.healthy) return exit(22, '', 'curl: (22) The requested URL returned error: 500\n')
   const options = JSON.parse(request) as { noPassphrase?: boolean; hostPath?: string; fileName?: string }
   if (options.hostPath !== `${folder}/ucp` || options.fileName !== 'ucp.tar')
     return exit(22, '', 'curl: (22) The requested URL returned error: 400\n')
@@ -210,28 +197,24 @@ function simulateUcpApiBackup(
   return {
     tookMs: 60_000,
     finish: laterEstate => {
-      const after = getSimulatedUcp(laterEstate)
-      if (after) after.backedUpMs = laterEstate.clockMs
-      return writePrivateFile(
-        laterEstate.hosts[host]?.files ?? {},
-        `${folder}/ucp.tar`,
-        buildUcpArchive(laterEstate),
-      )
+      const ucp = getSimulatedUcp(laterEstate)
+      if (ucp) ucp.backedUpMs = laterEstate.clockMs
+      return writePrivateFile(laterEstate, host, `${folder}/ucp.tar`, buildUcpArchive(laterEstate))
     },
   }
 }
 
 /** Simulates a UCP or DTR backup command that writes the archive to stdout. */
 function simulateStreamedBackup(
-  line: Parameters<CommandModel>[0],
+  line: CommandLine,
   args: readonly string[],
   host: string,
   estate: Estate,
 ): Exit | PendingCommand {
   const [folder = '', file = '', ...command] = args
-  const at = command.findIndex(word => /(^|\/)(dtr|ucp):\d/.test(word))
-  const image = command[at] ?? ''
-  const flag = (name: string): string => command[command.indexOf(name, at) + 1] ?? ''
+  const imageIndex = command.findIndex(word => /(^|\/)(dtr|ucp):\d/.test(word))
+  const image = command[imageIndex] ?? ''
+  const flag = (name: string): string => command[command.indexOf(name, imageIndex) + 1] ?? ''
   if (command.some(word => word === '-t' || word === '-it' || word === '--tty'))
     return exit(1, '', 'the input device is not a TTY\n')
   if (command[command.indexOf('--log-driver') + 1] !== 'none')
@@ -242,15 +225,13 @@ function simulateStreamedBackup(
       ? buildUcpArchive(estate)
       : exit(1, '', 'level=fatal msg="the instance id does not match the one of this cluster"\n')
   if (typeof archive !== 'string') return archive
-  if (/(^|\/)ucp:/.test(image) && ensureEngineState(estate, host).containers['ucp'])
-    return exit(
-      125,
-      '',
-      'docker: Error response from daemon: Conflict. The container name "/ucp" is already in use\n',
-    )
+  if (/(^|\/)ucp:/.test(image) && ensureEngineState(estate, host).containers['ucp']) {
+    const stderr =
+      'docker: Error response from daemon: Conflict. The container name "/ucp" is already in use\n'
+    return exit(125, '', stderr)
+  }
   return {
     tookMs: 60_000,
-    finish: laterEstate =>
-      writePrivateFile(laterEstate.hosts[host]?.files ?? {}, `${folder}/${file}`, archive),
+    finish: laterEstate => writePrivateFile(laterEstate, host, `${folder}/${file}`, archive),
   }
 }

@@ -5,6 +5,7 @@ import { NO_NODES_ERROR } from '../dtr/messages.ts'
 import { fatalExit, validateExistingReplica } from '../dtr/modelReplica.ts'
 import { type TwinDtr, twinDtr } from '../dtr/state.ts'
 import { getOsState } from '../os/bareHost.ts'
+import { exit } from '../os/model.ts'
 import { readTomlSetting, getSimulatedUcp } from '../ucp/estate.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
 import { packTextTar } from './pretendTar.ts'
@@ -18,16 +19,16 @@ export interface SwarmState {
 
 export type DtrState = Pick<TwinDtr, 'version' | 'externalHost' | 'repositories' | 'tags' | 'storage' | 'ca'>
 
-/** Builds a swarm archive with the real file names. The raft snapshot file holds the simulated state. */
+/** Builds a simulated swarm backup: a tar with the real file names, whose Raft snapshot holds the simulated swarm as JSON. */
 export function buildSwarmArchive(estate: Estate, host: string): string | undefined {
-  const found = findSwarmOfHost(estate, host)
+  const membership = findSwarmOfHost(estate, host)
   const node = findNodeOfHost(estate, host)
-  if (!found || !node) return undefined
+  if (!membership || !node) return undefined
   const state: SwarmState = {
-    id: found.id,
+    id: membership.id,
     node: node.id,
     address: getOsState(estate, host).address,
-    swarm: found.swarm,
+    swarm: membership.swarm,
   }
   return packTextTar({
     'swarm/docker-state.json': '{"LocalAddr":""}',
@@ -41,26 +42,22 @@ export function buildSwarmArchive(estate: Estate, host: string): string | undefi
 export function buildUcpArchive(estate: Estate): string {
   const ucp = getSimulatedUcp(estate)
   const containers = [
-    'auth-api',
-    'auth-store',
-    'auth-worker',
-    'client-root-ca',
-    'cluster-root-ca',
-    'controller',
-    'kv',
+    ...['auth-api', 'auth-store', 'auth-worker', 'client-root-ca', 'cluster-root-ca', 'controller', 'kv'],
+    ...['kubelet', 'kube-proxy', 'metrics', 'proxy', 'swarm-manager', 'reconcile', 'dsinfo', 'agent'],
   ]
-  const more = ['kubelet', 'kube-proxy', 'metrics', 'proxy', 'swarm-manager', 'reconcile', 'dsinfo', 'agent']
-  const names = ['client-root-ca', 'cluster-root-ca'].flatMap(name => [
+  const caFiles = ['client-root-ca', 'cluster-root-ca'].flatMap(name => [
     `ucp-${name}/cert.pem`,
     `ucp-${name}/key.pem`,
   ])
-  const own = ['ca', 'cert', 'client_ca', 'key'].map(name => `ucp-controller-server-certs/${name}.pem`)
+  const serverFiles = ['ca', 'cert', 'client_ca', 'key'].map(
+    name => `ucp-controller-server-certs/${name}.pem`,
+  )
   return packTextTar({
-    ...Object.fromEntries([...containers, ...more].map(name => [`./ucp-${name}.json`, '{}'])),
+    ...Object.fromEntries(containers.map(name => [`./ucp-${name}.json`, '{}'])),
     './ucp-backup/1/etcd.backup.db': toAsciiJsonWithoutTimes(ucp ?? {}),
     './ucp-backup/1/auth-store.tar.gz': 'auth\n',
-    ...Object.fromEntries([...names, ...own].map(name => [`./${name}`, 'pem\n'])),
-    // The manuals of UCP 3.1 and earlier verify a backup by these files.
+    ...Object.fromEntries([...caFiles, ...serverFiles].map(name => [`./${name}`, 'pem\n'])),
+    // The manuals of UCP 3.1 and earlier say that a valid backup has this key and over 100 files.
     ...(/^3\.[01]\./.test(ucp?.version ?? '') && {
       './ucp-node-certs/key.pem': 'pem\n',
       ...Object.fromEntries(Array.from({ length: 90 }, (_, i) => [`./ucp-kv/${String(i)}`, ''])),
@@ -77,8 +74,8 @@ export function buildDtrArchive(
   const dtr = twinDtr(estate)
   const ucp = getSimulatedUcp(estate)
   if (!dtr) return fatalExit(`Replica ${id} was not found`)
-  const unfit = validateExistingReplica(estate, dtr, id, image)
-  if (unfit !== undefined) return fatalExit(unfit)
+  const refusal = validateExistingReplica(estate, dtr, id, image)
+  if (refusal !== undefined) return fatalExit(refusal)
   if (
     env['UCP_USERNAME'] !== ucp?.adminUsername ||
     sha256(env['UCP_PASSWORD'] ?? '') !== ucp?.adminPasswordSha256
@@ -98,8 +95,28 @@ export function buildDtrArchive(
 
 /** Serializes to ASCII-only JSON without timestamps, so that equal runs produce equal archives. */
 function toAsciiJsonWithoutTimes(value: unknown): string {
-  return JSON.stringify(value, (key, member: unknown) => (/Ms$/.test(key) ? undefined : member)).replaceAll(
-    /[^ -~]/g,
-    char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  const json = JSON.stringify(value, (key, member: unknown) => (key.endsWith('Ms') ? undefined : member))
+  const nonAscii = /[^ -~]/g
+  return json.replaceAll(nonAscii, char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
+
+export function writePrivateFile(estate: Estate, host: string, path: string, content: string): Exit {
+  const files = estate.hosts[host]?.files ?? {}
+  files[path] = { content, mode: '0600' }
+  return exit(0)
+}
+
+/** Simulates moving the playbook and other configuration files into papers.tar. Non-ASCII characters become '?'. */
+export function writeConfigArchive(
+  estate: Estate,
+  host: string,
+  folder: string,
+  otherFiles: { readonly [name: string]: string },
+): Exit {
+  const files = estate.hosts[host]?.files ?? {}
+  const playbook = files[`${folder}/papers/playbook.yml`]?.content ?? ''
+  Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
+  const entries = Object.entries({ 'playbook.yml': playbook, ...otherFiles })
+  const asciiEntries = entries.map(([name, text]) => [name, text.replaceAll(/[^\n -~]/g, '?')] as const)
+  return writePrivateFile(estate, host, `${folder}/papers.tar`, packTextTar(Object.fromEntries(asciiEntries)))
 }

@@ -9,14 +9,13 @@ import { nameConflictMessage, formatLogLine } from '../ucp/logText.ts'
 import type { SwarmState } from './modelArchives.ts'
 import { unpackTextTar } from './pretendTar.ts'
 
-/** Reads the simulated state from the matching entry of an archive on a host. */
 function readJsonFromTar(estate: Estate, host: string, path: string, entryPattern: RegExp): unknown {
   const files = unpackTextTar(estate.hosts[host]?.files[path]?.content ?? '')
   const name = Object.keys(files ?? {}).find(entryName => entryPattern.test(entryName))
   return name === undefined ? undefined : (JSON.parse(files?.[name] ?? 'null') as unknown)
 }
 
-/** Simulates `runbook-restore-swarm`: the host becomes the only manager of the archived swarm. */
+/** Simulates restoring a swarm from its backup: the host becomes the only manager. */
 export function simulateSwarmRestore(
   folder: string,
   address: string,
@@ -24,18 +23,16 @@ export function simulateSwarmRestore(
   estate: Estate,
 ): Exit | PendingCommand {
   const files = estate.hosts[host]?.files ?? {}
-  const mark = `${folder}/.restoring`
-  if (findSwarmOfHost(estate, host) && !files[mark])
+  const marker = `${folder}/.restoring`
+  if (findSwarmOfHost(estate, host) && !files[marker])
     return exit(3, '', 'runbook: this host is in a swarm (active)\n')
   const state = readJsonFromTar(estate, host, `${folder}/swarm.tar`, /raft\/snap/) as SwarmState | undefined
   if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
-  if (state.address !== address || getOsState(estate, host).address !== address)
-    return exit(
-      1,
-      '',
-      'Error response from daemon: could not find the address of this node in the raft log\n',
-    )
-  files[mark] = { content: '', mode: '0600' }
+  if (state.address !== address || getOsState(estate, host).address !== address) {
+    const stderr = 'Error response from daemon: could not find the address of this node in the raft log\n'
+    return exit(1, '', stderr)
+  }
+  files[marker] = { content: '', mode: '0600' }
   return {
     tookMs: 20_000,
     finish(laterEstate) {
@@ -54,13 +51,13 @@ export function simulateSwarmRestore(
       engine.swarm = state.id
       engine.node = state.node
       const hostFiles = laterEstate.hosts[host]?.files ?? {}
-      for (const name of [`${folder}/swarm.tar`, mark]) Reflect.deleteProperty(hostFiles, name)
+      for (const name of [`${folder}/swarm.tar`, marker]) Reflect.deleteProperty(hostFiles, name)
       return exit(0)
     },
   }
 }
 
-/** Simulates `runbook-restore-clear`: removes dead nodes and UCP's leftovers from the restored swarm. */
+/** Simulates removing dead nodes and UCP's old services, containers, volumes and configs from a restored swarm. */
 export function simulateRemovingStaleUcpState(host: string, estate: Estate): Exit {
   const membership = findSwarmOfHost(estate, host)
   if (!membership) return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
@@ -78,26 +75,26 @@ export function simulateRemovingStaleUcpState(host: string, estate: Estate): Exi
   return exit(0)
 }
 
-/** Simulates `runbook-restore-ucp FILE docker … IMAGE restore`. */
+/** Simulates the `restore` command of UCP's installer container, which reads the backup `file` from stdin. */
 export function simulateUcpRestore(
   file: string,
   command: readonly string[],
   host: string,
   estate: Estate,
 ): Exit | PendingCommand {
-  const at = command.findIndex(word => /(^|\/)ucp:\d/.test(word))
-  const image = command[at] ?? ''
+  const imageIndex = command.findIndex(word => /(^|\/)ucp:\d/.test(word))
+  const image = command[imageIndex] ?? ''
   const [repository, version] = splitImageTag(image)
   const fatal = (message: string): Exit => exit(1, '', `${formatLogLine('fatal', message)}\n`)
-  if (command[at + 1] !== 'restore') return fatal(`unknown command ${command[at + 1] ?? ''}`)
+  if (command[imageIndex + 1] !== 'restore') return fatal(`unknown command ${command[imageIndex + 1] ?? ''}`)
   if (command.some(word => ['-t', '-it', '--tty'].includes(word)))
     return exit(1, '', 'the input device is not a TTY\n')
-  if (!command.slice(0, at).includes('-i')) return fatal('unable to read the backup: no input')
+  if (!command.slice(0, imageIndex).includes('-i')) return fatal('unable to read the backup: no input')
   const engine = ensureEngineState(estate, host)
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
-  const found = findSwarmOfHost(estate, host)
-  if (!found) return fatal('not modelled: a restore that makes a swarm')
-  if (found.swarm.agents.length > 0 || estate.shared['ucp'] !== undefined)
+  const membership = findSwarmOfHost(estate, host)
+  if (!membership) return fatal('not modelled: a restore that makes a swarm')
+  if (membership.swarm.agents.length > 0 || estate.shared['ucp'] !== undefined)
     return fatal('UCP is already installed on this cluster: uninstall it first')
   const state = readJsonFromTar(estate, host, file, /etcd\.backup\.db$/) as TwinUcp | undefined
   if (state === undefined) return fatal('unable to parse the backup file')
@@ -117,11 +114,8 @@ export function simulateUcpRestore(
       )
       swarm.swarm.configs['com.docker.ucp.config-1'] = restored.toml
       Reflect.deleteProperty(laterEstate.hosts[host]?.files ?? {}, file)
-      return exit(
-        0,
-        '',
-        `${formatLogLine('info', 'Cluster successfully restored')} ${sha256(swarm.id).slice(0, 8)}\n`,
-      )
+      const stderr = `${formatLogLine('info', 'Cluster successfully restored')} ${sha256(swarm.id).slice(0, 8)}\n`
+      return exit(0, '', stderr)
     },
   }
 }

@@ -11,16 +11,16 @@ import type { BackupSet } from './set.ts'
 
 const createFinding = createFindingFactory([...backupPages, ...restorePages])
 
-/** The part of a backup that covers the open-source registry, and the registry host from which it is read. */
+/** What to back up of the open-source registry, and from which of its hosts. */
 export interface RegistryBackup {
   readonly spec: RegistrySpec
   readonly host: HostName
   readonly images: NonNullable<BackupSpec['images']>
   /** The registry's description in `set.json`. */
-  readonly told: NonNullable<BackupSet['registry']>
+  readonly description: NonNullable<BackupSet['registry']>
 }
 
-/** Returns how images are backed up. Storage in a folder is copied by default. */
+/** Returns how the registry's images are backed up. Images in a folder are copied unless the playbook says otherwise. */
 function imageBackupMethod({ storage, backup }: Topology): BackupSpec['images'] {
   return backup?.images ?? (getStorageFolder(storage) === undefined ? undefined : { kind: 'copy' })
 }
@@ -41,7 +41,7 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
     spec,
     host,
     images,
-    told: {
+    description: {
       host,
       externalUrl: spec.externalUrl,
       storage: storage.kind === 'nfs' ? storage.url : storage.kind === 'path' ? storage.path : storage.kind,
@@ -50,49 +50,30 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
   }
 }
 
-/** Returns the reachable members, each of which records the backup sets. */
 export function listReachableMembers({ spec }: RegistryBackup, facts: Facts): readonly HostName[] {
-  return spec.hosts.filter(
-    host => facts.size === 0 || lookUpAnswer(askMember(spec, host), facts) !== undefined,
-  )
+  const areHostsUnread = facts.size === 0
+  return spec.hosts.filter(host => areHostsUnread || lookUpAnswer(askMember(spec, host), facts) !== undefined)
 }
 
 /** Checks that the registry exists, and that the playbook says how to back up images in object storage. */
 export function checkRegistryBackup(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry, storage, backup } = topology
   if (!registry || registry.mirrorOf) return []
-  if (
-    !getClusterSpec(topology) &&
-    registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null)
-  )
-    return [
-      createFinding(
-        'RB0537',
-        ['backup'],
-        `there is no registry on ${registry.hosts.join(', ')}`,
-        'run `runbook apply` to install the registry, or `runbook restore` to recover a lost registry',
-      ),
-    ]
+  const isUninstalled = registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null)
+  if (!getClusterSpec(topology) && isUninstalled) {
+    const message = `there is no registry on ${registry.hosts.join(', ')}`
+    const help =
+      'run `runbook apply` to install the registry, or `runbook restore` to recover a lost registry'
+    return [createFinding('RB0537', ['backup'], message, help)]
+  }
   if (getStorageFolder(storage) !== undefined) return []
   const kind = backup?.images?.kind
   const help = "write 'snapshot' or 'elsewhere' under 'backup.images'"
-  if (kind === 'copy')
-    return [
-      createFinding(
-        'RB0521',
-        ['backup', 'images', 'copy'],
-        `images in ${storage.kind} cannot be copied, since they are not on a host's disk`,
-        help,
-      ),
-    ]
-  return kind === undefined && !getClusterSpec(topology)
-    ? [
-        createFinding(
-          'RB0520',
-          ['backup'],
-          `the playbook does not say how the images in ${storage.kind} are backed up`,
-          help,
-        ),
-      ]
-    : []
+  if (kind === 'copy') {
+    const message = `images in ${storage.kind} cannot be copied, since they are not on a host's disk`
+    return [createFinding('RB0521', ['backup', 'images', 'copy'], message, help)]
+  }
+  if (kind !== undefined || getClusterSpec(topology)) return []
+  const message = `the playbook does not say how the images in ${storage.kind} are backed up`
+  return [createFinding('RB0520', ['backup'], message, help)]
 }

@@ -55,12 +55,10 @@ while (<STDIN>) { my ($tag, $name) = split; print "$tag\\n" if lacks($name) }
 `
 
 /**
- * Archives the images below AT while clients keep pushing. Arguments: FOLDER AT SECONDS.
- * A push writes layers, then the manifest, then the tag.
- * The script reads in reverse order, so every archived tag is complete.
- * After reading the tags, it waits SECONDS for cached directory listings to expire.
- * Half-written tags are read again, and tags of deleted images are skipped. tar exits with 1 if a file changed
- * while it was read.
+ * Script that archives the registry's images while clients keep pushing. Arguments: OUTPUT-FOLDER STORAGE-FOLDER SECONDS.
+ * A push writes layers, then the manifest, then the tag. Reading them in reverse order keeps every archived tag complete.
+ * After reading the tags, the script waits SECONDS for NFS directory caches to expire.
+ * Half-written tags are read again. tar's exit code 1 only means that a file changed while it was read.
  */
 export const ARCHIVE_REGISTRY_IMAGES = `set -u; umask 077
 folder=$1 at=$2 seconds=$3
@@ -104,8 +102,8 @@ pack -rf "$tmp" ${IMAGES_ROOT}/blobs
 mv -f "$tmp" "$folder/images.tar"`
 
 /**
- * Prints whether the image folder AT is empty, has images, or is being restored from the backup SET.
- * Arguments: AT SET. If SET is empty, an interrupted restore of any backup is reported.
+ * Script that prints whether the registry's storage is empty, has images, or is being restored from a backup.
+ * Arguments: STORAGE-FOLDER BACKUP-NAME. With an empty name, an interrupted restore of any backup is reported.
  */
 export const PRINT_STORAGE_STATE = `at=$1 mark=$1/.runbook-restore-$2
 [ -n "$2" ] || for begun in "$mark"*.begun; do [ ! -e "$begun" ] || { echo begun; exit; }; done
@@ -113,9 +111,8 @@ ${STORAGE_STATE_FUNCTIONS}
 held`
 
 /**
- * Unpacks images into empty storage as the registry's user, since NFS may refuse root. Arguments: FOLDER AT UID.
- * The "restored" marker file is kept in the storage itself, so that a second loss of the storage leads to a
- * second restore.
+ * Script that unpacks backed-up images as the registry's user, since NFS may refuse root. Arguments: FOLDER STORAGE UID.
+ * Success is recorded in the storage itself, so that the restore runs again if the storage is lost again.
  */
 export const RESTORE_OPEN_IMAGES = `set -u
 folder=$1 at=$2 uid=$3

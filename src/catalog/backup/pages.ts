@@ -52,7 +52,6 @@ export const backupPages: readonly RulePage[] = [
   },
 ]
 
-/** Help pages for conflicts between a backup set and the hosts. */
 export const restorePages: readonly RulePage[] = [
   {
     code: 'RB0531',

@@ -11,60 +11,45 @@ import type { BackupSet, PartName } from './set.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 import { askNodes } from '../docker/swarmFacts.ts'
 
-/** Everything needed to build the backup steps: the hosts to read from and the description of the set. */
+/** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */
 export interface BackupContext {
   readonly topology: Topology
   readonly facts: Facts
   readonly spec: BackupSpec
   /** Absent for a swarm without UCP. */
   readonly ucp?: UcpSpec
-  /** The hosts that record the set. */
+  /** The hosts that keep a record of the finished backup: the swarm managers, or else the registry hosts. */
   readonly managers: readonly HostName[]
   readonly registry?: DtrTopology & { readonly replica: ReplicaSpec; readonly version: string }
   readonly open?: RegistryBackup
-  /** The manager that provides the configuration and UCP's archive; without a swarm, a registry member. */
+  /** The host on which the configuration and UCP are backed up: a swarm manager, or else a registry host. */
   readonly manager: HostName
   /** The manager whose Docker engine is stopped for the swarm backup; absent without a swarm. */
   readonly swarmHost?: HostName
   readonly set: BackupSet
-  /** The set's staging folder on every host. */
+  /** Folder on each host in which archives wait until they are uploaded. */
   readonly folder: string
 }
 
-/** Returns undefined if the playbook has no `backup` section, or neither a swarm nor an open registry. */
 export function createBackupContext(
   topology: Topology,
   facts: Facts,
   name: string,
 ): BackupContext | undefined {
   const { ucp, backup: spec } = topology
-  const nodes = findJoinedCluster(topology, facts)
   if (!spec) return undefined
+  const cluster = findJoinedCluster(topology, facts)
   const open = planRegistryBackup(topology, facts)
-  const folder = `${spec.spool}/${name}`
-  if (!nodes)
-    return (
-      open && {
-        ...{ topology, facts, spec, open, folder },
-        managers: listReachableMembers(open, facts),
-        manager: open.host,
-        set: {
-          format: 'runbook.backup/1',
-          set: name,
-          cluster: topology.name,
-          parts: ['papers', ...(open.images.kind === 'copy' ? (['images'] as const) : [])],
-          versions: { engine: '', ucp: '', dtr: '' },
-          swarm: { host: '', address: '', clusterId: '' },
-          ucp: { encrypted: false },
-          registry: open.told,
-          images: open.images,
-        },
-      }
-    )
-  const manager = pickPrimaryManager(nodes, facts)
-  const swarmHost = spec.swarmHost ?? pickNonLeaderManager(nodes, manager, facts)
+  const common = { topology, facts, spec, folder: `${spec.spool}/${name}` }
+  if (!cluster) {
+    if (!open) return undefined
+    const set = describeRegistryOnlyBackup(name, topology, open)
+    return { ...common, open, managers: listReachableMembers(open, facts), manager: open.host, set }
+  }
+  const manager = pickPrimaryManager(cluster, facts)
+  const swarmHost = spec.swarmHost ?? pickNonLeaderManager(cluster, manager, facts)
   const registry = pickDtrReplicaForBackup(topology, facts)
-  const running = getUcpVersion(manager, facts)
+  const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(askEngine(topology, swarmHost), facts)?.version
   const clusterId = getSwarmField(facts, manager, 'clusterId')
   const { images } = spec
@@ -80,12 +65,8 @@ export function createBackupContext(
     set: name,
     cluster: topology.name,
     parts,
-    versions: { engine: engine ?? '', ucp: running ?? '', dtr: registry?.version ?? '' },
-    swarm: {
-      host: swarmHost,
-      address: topology.hosts[swarmHost]?.address ?? '',
-      clusterId: clusterId ?? '',
-    },
+    versions: { engine: engine ?? '', ucp: ucpVersion ?? '', dtr: registry?.version ?? '' },
+    swarm: { host: swarmHost, address: topology.hosts[swarmHost]?.address ?? '', clusterId: clusterId ?? '' },
     ucp: { encrypted: ucp !== undefined && spec.passphrase !== undefined },
     ...(registry && {
       dtr: {
@@ -94,25 +75,28 @@ export function createBackupContext(
         externalUrl: registry.dtr.externalUrl,
       },
     }),
-    ...(open && { registry: open.told }),
+    ...(open && { registry: open.description }),
     ...((registry ?? open) && images && { images }),
   }
+  const products = { ...(ucp && { ucp }), ...(registry && { registry }), ...(open && { open }) }
+  return { ...common, ...products, managers: cluster.managers, manager, swarmHost, set }
+}
+
+function describeRegistryOnlyBackup(name: string, topology: Topology, registry: RegistryBackup): BackupSet {
   return {
-    topology,
-    facts,
-    spec,
-    ...(ucp && { ucp }),
-    managers: nodes.managers,
-    ...(registry && { registry }),
-    ...(open && { open }),
-    manager,
-    swarmHost,
-    set,
-    folder,
+    format: 'runbook.backup/1',
+    set: name,
+    cluster: topology.name,
+    parts: registry.images.kind === 'copy' ? ['papers', 'images'] : ['papers'],
+    versions: { engine: '', ucp: '', dtr: '' },
+    swarm: { host: '', address: '', clusterId: '' },
+    ucp: { encrypted: false },
+    registry: registry.description,
+    images: registry.images,
   }
 }
 
-/** Returns the playbook's swarm without the managers that have yet to join it or to be promoted. */
+/** Returns the swarm's settings without the managers that have not joined or been promoted yet. */
 function findJoinedCluster(topology: Topology, facts: Facts): ClusterSpec | undefined {
   const cluster = getClusterSpec(topology)
   const managers = (cluster?.managers ?? []).filter(
@@ -129,7 +113,7 @@ function pickNonLeaderManager({ managers }: ClusterSpec, manager: HostName, fact
   return managers.findLast(host => host !== manager && !isLeader(host)) ?? managers.at(-1) ?? manager
 }
 
-/** Picks the configured or first healthy replica, with its current version and port, which may not be the playbook's yet. */
+/** Picks the DTR replica to back up, and reads its running version and port, which may differ from the playbook's. */
 function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContext['registry'] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return undefined

@@ -1,24 +1,34 @@
+const BLOCK_BYTES = 512
+
+function roundUpToBlock(bytes: number): number {
+  return Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES
+}
+
 /** Builds a tar archive as a string. The contents must be ASCII, so that characters equal bytes. */
 export function packTextTar(files: { readonly [name: string]: string }): string {
-  const blocks = Object.entries(files).map(([name, text]) => {
-    const padded = text.padEnd(Math.ceil(text.length / 512) * 512, '\0')
-    return buildTarHeader(name, text.length) + (text === '' ? '' : padded)
-  })
-  return `${blocks.join('')}${'\0'.repeat(1024)}`
+  const entries = Object.entries(files).map(
+    ([name, text]) => buildTarHeader(name, text.length) + text.padEnd(roundUpToBlock(text.length), '\0'),
+  )
+  const endOfArchive = '\0'.repeat(2 * BLOCK_BYTES)
+  return entries.join('') + endOfArchive
 }
 
 /** Extracts the files from a tar string. Returns undefined if the string is not a tar archive. */
 export function unpackTextTar(tar: string): { readonly [name: string]: string } | undefined {
   const files: { [name: string]: string } = {}
   for (let offset = 0; ;) {
-    const head = tar.slice(offset, offset + 512)
-    if (head.length < 512) return undefined
-    const name = head.slice(0, 100).replace(/\0.*$/s, '')
+    const contentStart = offset + BLOCK_BYTES
+    const header = tar.slice(offset, contentStart)
+    if (header.length < BLOCK_BYTES) return undefined
+    const nameField = header.slice(0, 100)
+    const sizeField = header.slice(124, 135)
+    const magic = header.slice(257, 262)
+    const name = nameField.replace(/\0.*$/s, '')
     if (name === '') return files
-    const size = Number.parseInt(head.slice(124, 135), 8)
-    if (Number.isNaN(size) || head.slice(257, 262) !== 'ustar') return undefined
-    files[name] = tar.slice(offset + 512, offset + 512 + size)
-    offset += 512 + Math.ceil(size / 512) * 512
+    const size = Number.parseInt(sizeField, 8)
+    if (Number.isNaN(size) || magic !== 'ustar') return undefined
+    files[name] = tar.slice(contentStart, contentStart + size)
+    offset = contentStart + roundUpToBlock(size)
   }
 }
 

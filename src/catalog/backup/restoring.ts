@@ -11,7 +11,7 @@ import { products } from '../index.ts'
 import type { Context, Play, Product } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestore } from './plays/openImages.ts'
-import { restoreFindings } from './restoreFindings.ts'
+import { checkSwarmRestore, createFinding, listRestoreQueries } from './restoreFindings.ts'
 import {
   type RestoreSource,
   buildAttachNfsExportSteps,
@@ -22,67 +22,48 @@ import {
   buildSnapshotPendingCheck,
 } from './plays/restore.ts'
 import { askUcpNode } from '../ucp/facts.ts'
+import { substituteSetName } from './set.ts'
 
-/** Returns the products of `apply`, with the install steps of swarm, UCP and DTR replaced by restore steps. */
+/** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
   return products.map(product => {
+    const { converge } = product.plays
+    const withPlanner = (planner: Play): Product => ({
+      ...product,
+      plays: { ...product.plays, converge: planner },
+    })
     if (product.name === 'ucp' || product.name === 'swarm')
       return {
-        ...product,
-        plays: {
-          ...product.plays,
-          converge: replaceSteps(source, product.plays.converge, replaceClusterInstall),
-        },
+        ...withPlanner(replaceSteps(source, converge, replaceClusterInstall)),
         findings: (topology, facts) =>
-          product.findings(putBackupHostsFirst(topology, source), facts).filter(
-            finding =>
-              // The pod address range is restored from the backup, regardless of the playbook.
-              finding.code !== 'RB0829' &&
-              !(
-                finding.code === 'RB0840' &&
-                finding.host !== undefined &&
-                isWaitingForOldManager(finding.host, source, facts)
-              ),
-          ),
+          product
+            .findings(putBackupHostsFirst(topology, source), facts)
+            .filter(finding => !isClusterFindingResolvedByRestore(finding, source, facts)),
       }
     if (product.name === 'dtr')
       return {
-        ...product,
-        plays: {
-          ...product.plays,
-          converge: replaceSteps(source, product.plays.converge, replaceDtrInstall),
-        },
-        // Until UCP is restored, a surviving DTR refuses logins or appears to have lost its majority.
+        ...withPlanner(replaceSteps(source, converge, replaceDtrInstall)),
         findings: (topology, facts) =>
           product
             .findings(topology, facts)
-            .filter(({ code }) => code !== 'RB0806')
-            .filter(
-              finding =>
-                !['RB0854', 'RB0891'].includes(finding.code) ||
-                lookUpAnswer(askUcpNode(source.set.swarm.host), facts) !== null,
-            ),
+            .filter(finding => !isDtrFindingResolvedByRestore(finding, source, facts)),
       }
     if (product.name === 'registry' && source.set.registry)
-      return { ...product, plays: { converge: withImageRestore(source, product.plays.converge) } }
-    if (product.name === 'acceptance')
-      return {
-        ...product,
-        plays: { ...product.plays, converge: allowRestoreToSatisfyGoals(source, product.plays.converge) },
-      }
+      return { ...product, plays: { converge: withImageRestore(source, converge) } }
+    if (product.name === 'acceptance') return withPlanner(markStepsAsPossiblyDoneByRestore(source, converge))
     if (product.name !== 'backup') return product
     return {
       ...product,
       wanted: () => true,
       asks: topology => [
-        ...restoreFindings.asks(topology),
+        ...listRestoreQueries(topology),
         ...listImageRestoreQueries(topology, source),
         ...(source.set.dtr && topology.hosts[source.set.dtr.host]
           ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]
           : []),
       ],
       findings: (topology, facts) => [
-        ...(includesSwarm(source) ? restoreFindings.findings(topology, source.set, facts) : []),
+        ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
         ...checkRegistryRestore(topology, facts, source),
         ...warnOfSkippedSnapshot(topology, facts, source),
       ],
@@ -90,37 +71,37 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
   })
 }
 
-function includesSwarm({ set }: RestoreSource): boolean {
-  return set.parts.includes('swarm')
+function isClusterFindingResolvedByRestore({ code, host }: Finding, source: RestoreSource, facts: Facts) {
+  // RB0829 is about the Kubernetes pod address range, which a restore takes from the backup instead of the playbook.
+  return (
+    code === 'RB0829' ||
+    (code === 'RB0840' && host !== undefined && isWaitingForOldManager(host, source, facts))
+  )
+}
+
+/** Until UCP is restored, a surviving DTR refuses logins or appears to have lost its quorum, which is no reason to stop. */
+function isDtrFindingResolvedByRestore({ code }: Finding, { set }: RestoreSource, facts: Facts) {
+  const isUcpMissing = lookUpAnswer(askUcpNode(set.swarm.host), facts) === null
+  return code === 'RB0806' || (isUcpMissing && ['RB0854', 'RB0891'].includes(code))
 }
 
 /** True if restoring the snapshot would delete newer images: DTR runs, and this is not a resumed restore. */
 function mustKeepCurrentImages(topology: Topology, facts: Facts, source: RestoreSource): boolean {
   const dtrTopology = asDtrTopology(topology)
   const { dtr, images } = source.set
-  if (
-    !dtrTopology ||
-    !dtr ||
-    images?.kind !== 'snapshot' ||
-    checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
-  )
-    return false
-  return ['healthy', 'degraded', 'unwell', 'ghost'].includes(
-    diagnoseRegistry(observeMembership(dtrTopology, facts)).verdict,
-  )
+  if (!dtrTopology || !dtr || images?.kind !== 'snapshot') return false
+  const isResumedRestore = checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
+  const { verdict } = diagnoseRegistry(observeMembership(dtrTopology, facts))
+  const isDtrRunning = ['healthy', 'degraded', 'unwell', 'ghost'].includes(verdict)
+  return isDtrRunning && !isResumedRestore
 }
 
 function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { images, set } = source.set
   if (images?.kind !== 'snapshot' || !mustKeepCurrentImages(topology, facts, source)) return []
-  return [
-    restoreFindings.find(
-      'RB0535',
-      ['dtr'],
-      `the registry still exists, so its images are kept and snapshot ${set} is not restored`,
-      `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${images.restore.map(word => word.replaceAll('{set}', set)).join(' ')}`,
-    ),
-  ]
+  const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
+  const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, set).join(' ')}`
+  return [createFinding('RB0535', ['dtr'], message, help)]
 }
 
 /** True for a surviving worker that still contacts the old manager address and will rejoin automatically. */
@@ -132,25 +113,22 @@ function isWaitingForOldManager(host: HostName, { set }: RestoreSource, facts: F
   )
 }
 
-/** Matches the kinds of steps whose settings a backup also restores. */
+/** Matches the steps that configure settings which a restored backup already contains. */
 const RESTORED_SETTING_KINDS =
   /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
 
-/** Marks each step as possibly unnecessary after a restore, since the backup may already contain the test image. */
-function allowRestoreToSatisfyGoals(source: RestoreSource, play: Play): Play {
+/** A restored backup may already contain the test image, so the plan shows these steps as possibly unnecessary. */
+function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: Play): Play {
   return context =>
-    play(context).map(step => ({
-      ...step,
-      mayFollow: { checks: step.goal, hosts: [source.set.swarm.host] },
-    }))
+    planSteps(context).map(step => ({ ...step, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } }))
 }
 
 type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
 
-/** Replaces some steps of a play. Dependencies on a replaced step move to the last of its replacements. */
+/** Wraps a step planner so that some of its steps are replaced. Steps that depended on one now depend on its last replacement. */
 function replaceSteps(source: RestoreSource, play: Play, replace: StepReplacer): Play {
-  return given => {
-    const context = { ...given, topology: putBackupHostsFirst(given.topology, source) }
+  return original => {
+    const context = { ...original, topology: putBackupHostsFirst(original.topology, source) }
     const replacementIds = new Map<StepId, StepId>()
     const steps = play(context).flatMap(step => {
       const replacements = replace(context, source, step)
@@ -163,7 +141,7 @@ function replaceSteps(source: RestoreSource, play: Play, replace: StepReplacer):
     return steps.map(step => ({
       ...step,
       needs: step.needs.map(id => replacementIds.get(id) ?? id),
-      // The restore may already bring back these settings.
+      // Show a settings step as possibly unnecessary, since the restored backup may already contain that setting.
       ...(restored.length > 0 &&
         !restored.includes(step.id) &&
         RESTORED_SETTING_KINDS.test(step.kind) && {
@@ -175,12 +153,13 @@ function replaceSteps(source: RestoreSource, play: Play, replace: StepReplacer):
 
 const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) => {
   const { ucp } = topology
-  if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !includesSwarm(source)) return undefined
-  const outlived = (getClusterSpec(topology)?.workers ?? []).filter(host =>
+  if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
+    return undefined
+  const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(host =>
     isWaitingForOldManager(host, source, facts),
   )
-  const swarm = buildRestoreSwarmStep(topology, source, step.needs, outlived)
-  return [swarm, ...(ucp ? [buildRestoreUcpStep(topology, ucp, source, [swarm.id], outlived)] : [])]
+  const swarm = buildRestoreSwarmStep(topology, source, step.needs, survivingWorkers)
+  return [swarm, ...(ucp ? [buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)] : [])]
 }
 
 const replaceDtrInstall: StepReplacer = (context, source, step) => {
@@ -197,25 +176,18 @@ const replaceDtrInstall: StepReplacer = (context, source, step) => {
 }
 
 /** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
-export function putBackupHostsFirst(topology: Topology, { set }: RestoreSource): Topology {
+function putBackupHostsFirst(topology: Topology, { set }: RestoreSource): Topology {
   const { ucp, swarm, dtr } = topology
-  const isBackupHost = (host: string): boolean => host === set.swarm.host
-  const backupHostFirst = (managers: readonly HostName[]): readonly HostName[] => [
-    ...managers.filter(isBackupHost),
-    ...managers.filter(host => !isBackupHost(host)),
-  ]
+  const isBackupHost = (host: HostName): boolean => host === set.swarm.host
+  const replicas = moveToFront(dtr?.replicas ?? [], ({ id }) => id === set.dtr?.replicaId)
   return {
     ...topology,
-    ...(ucp && { ucp: { ...ucp, managers: backupHostFirst(ucp.managers) } }),
-    ...(swarm && { swarm: { ...swarm, managers: backupHostFirst(swarm.managers) } }),
-    ...(dtr && {
-      dtr: {
-        ...dtr,
-        replicas: [
-          ...dtr.replicas.filter(replica => replica.id === set.dtr?.replicaId),
-          ...dtr.replicas.filter(replica => replica.id !== set.dtr?.replicaId),
-        ],
-      },
-    }),
+    ...(ucp && { ucp: { ...ucp, managers: moveToFront(ucp.managers, isBackupHost) } }),
+    ...(swarm && { swarm: { ...swarm, managers: moveToFront(swarm.managers, isBackupHost) } }),
+    ...(dtr && { dtr: { ...dtr, replicas } }),
   }
+}
+
+function moveToFront<Item>(items: readonly Item[], isFirst: (item: Item) => boolean): readonly Item[] {
+  return [...items.filter(isFirst), ...items.filter(item => !isFirst(item))]
 }

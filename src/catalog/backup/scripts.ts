@@ -1,11 +1,6 @@
 import { LOGIN } from '../ucp/scripts.ts'
 
-/**
- * Shell scripts for backup and restore, run as `sh -c SCRIPT NAME ARGS…`. Secrets arrive on stdin. Archives are written
- * to a temporary file that only root can read, and renamed when complete.
- */
-
-/** Stops Docker and its socket unit, which would restart it on demand. Defines `back`, which starts both again. */
+/** Shell code that stops Docker and its socket unit, which would restart it on demand. Both start again when the script exits. */
 const STOP_DOCKER = `sockets=
 systemctl is-active --quiet docker.socket && sockets=docker.socket
 back() { systemctl start $sockets docker; }
@@ -51,7 +46,7 @@ exec "$@"`
  * Backs up UCP through its API. Arguments: PORT FOLDER. Stdin: the login, then the request, one line each. UCP writes
  * the file itself, into a folder that must be owned by the user `nobody`.
  */
-export const UCP = `set -u; umask 077
+export const BACK_UP_UCP_BY_API = `set -u; umask 077
 IFS= read -r body
 IFS= read -r want
 made=$2/ucp
@@ -77,7 +72,7 @@ done
 [ -s "$made/ucp.tar" ] || { echo "runbook: UCP says that its backup is made, and $made/ucp.tar is not there" >&2; exit 1; }
 chown 0:0 "$made/ucp.tar" && chmod 0600 "$made/ucp.tar" && mv -f "$made/ucp.tar" "$2/ucp.tar" && rm -rf "$made"`
 
-/** Sets `at` to the image folder of replica $id: a host path or the mount point of the replica's volume. */
+/** Shell code that sets `$at` to the folder with a DTR replica's images: a host path or the mount point of its volume. */
 const FIND_IMAGE_FOLDER = `case $place in
 /*) at=$place ;;
 *)
@@ -89,11 +84,11 @@ esac
 [ -d "$at" ] || { echo "runbook: no volume of replica $id holds images here" >&2; exit 3; }`
 
 /**
- * Archives a DTR replica's images. Arguments: FOLDER ID PLACE SHARED.
- * If SHARED is set, an empty image folder is an error: shared storage always has marker files, so it is not mounted.
+ * Script that archives a DTR replica's images. Arguments: OUTPUT-FOLDER REPLICA-ID STORAGE-PATH IS-SHARED.
+ * Shared storage always has marker files, so an empty folder means that it is not mounted, and the script fails.
  * tar's exit code 1 (a push changed a folder) is harmless, because blobs are immutable.
  */
-export const IMAGES = `set -u; umask 077
+export const ARCHIVE_DTR_IMAGES = `set -u; umask 077
 folder=$1 id=$2 place=$3
 ${FIND_IMAGE_FOLDER}
 [ -z "$4" ] || [ -n "$(find "$at" -type f 2>/dev/null | head -n 1)" ] ||
@@ -125,7 +120,7 @@ tar -cf ../.papers.tar.tmp * || exit
 cd .. && mv -f .papers.tar.tmp papers.tar && rm -rf papers`
 
 /** Archives the playbook, both CAs, the licence and the swarm's unlock key. Arguments: FOLDER PORT. */
-export const PAPERS =
+export const ARCHIVE_UCP_CONFIG =
   buildConfigArchiveScript(`curl -sSk --fail --max-time 20 "https://127.0.0.1:$2/ca" >ucp-ca.pem || exit
 names=$(docker config ls --format '{{.Name}}') || exit
 name=$(printf '%s\\n' "$names" | grep -E '^com\\.docker\\.license(-[0-9]+)?$' | sort -t - -k 2n | tail -n 1)
@@ -136,19 +131,19 @@ fi
 `)
 
 /** Archives the playbook, CA and unlock key of a swarm without UCP. Arguments: FOLDER. */
-export const SWARM_PAPERS = buildConfigArchiveScript('')
+export const ARCHIVE_SWARM_CONFIG = buildConfigArchiveScript('')
 
-/** Replaces an uploaded archive with a marker file. Arguments: FOLDER FILE. */
+/** Script that deletes an archive after its upload, and leaves an empty FILE.kept as proof. Arguments: FOLDER FILE. */
 export const MARK_UPLOADED = `umask 077
 : >"$1/$2.kept" && rm -f "$1/$2"`
 
 /** Prints whether an archive is uploaded and whether it is staged locally. Arguments: FOLDER FILE. */
-export const PART = `[ ! -e "$1/$2.kept" ] || echo kept=1
+export const PRINT_ARCHIVE_STATE = `[ ! -e "$1/$2.kept" ] || echo kept=1
 [ ! -e "$1/$2" ] || echo staged=1
 echo end=1`
 
 /** Prints the host's time, then each recorded backup set with its start time. Arguments: FOLDER. */
-export const SETS = `echo "now=$(date +%s)"
+export const PRINT_BACKUP_RECORDS = `echo "now=$(date +%s)"
 for one in "$1"/*.json; do
   [ -f "$one" ] || continue
   echo "set=$(stat -c %Y "\${one%.json}.begun" 2>/dev/null || stat -c %Y "$one") $(tr -d '\\n' <"$one")"
@@ -156,14 +151,14 @@ done
 echo end=1`
 
 /** Prints the names of all backup sets ever started, including incomplete sets. Arguments: FOLDER. */
-export const NAMES = `for one in "$1"/*.begun; do
+export const PRINT_BACKUP_NAMES = `for one in "$1"/*.begun; do
   [ -f "$one" ] || continue
   one=\${one##*/}; echo "\${one%.begun}"
 done
 echo end=1`
 
 /** Prints the record of one backup set. Arguments: FOLDER SET. */
-export const SET = `if [ -f "$1/$2.json" ]; then tr -d '\\n' <"$1/$2.json"; echo; fi
+export const PRINT_BACKUP_RECORD = `if [ -f "$1/$2.json" ]; then tr -d '\\n' <"$1/$2.json"; echo; fi
 echo end=1`
 
 /**
@@ -191,7 +186,7 @@ while :; do
 done
 rm -f "$1/swarm.tar" "$1/unlock-key" "$1/.said" "$1/.restoring"`
 
-/** Demotes and removes unreachable nodes. Arguments: the nodes to wait for and never remove. */
+/** Shell code that demotes and removes the unreachable swarm nodes. Arguments: nodes to wait for and never remove. */
 const REMOVE_DEAD_NODES = `tries=0
 while [ $tries -lt 15 ] && docker node ls --format '{{.Status}}' | grep -q Unknown; do sleep 3; tries=$((tries + 1)); done
 away() { for name; do docker node ls --format '{{.Hostname}} {{.Status}}' | grep -qxF "$name Ready" || return 0; done; return 1; }
@@ -209,7 +204,7 @@ export const REMOVE_RESTORED_NODES = `set -u
 ${REMOVE_DEAD_NODES}`
 
 /** Removes UCP's leftovers (except the licence) and dead nodes from a restored swarm. Arguments: nodes to keep. */
-export const CLEAR = `set -u
+export const REMOVE_STALE_UCP = `set -u
 names=$(docker service ls --format '{{.Name}}') || exit
 for name in $(printf '%s\\n' "$names" | grep '^ucp-'); do docker service rm "$name" >/dev/null || exit; done
 ${REMOVE_DEAD_NODES}
@@ -233,14 +228,14 @@ shift
 "$@" <"$file" || exit
 rm -f "$file"`
 
-/** Sets `own` to the restore marker's path. The marker is in a replica volume, so it is lost with the replica. */
+/** Shell code that sets `$own` to the path of the "images restored" marker, in a DTR volume so that it vanishes with the replica. */
 const FIND_RESTORE_MARKER = `own=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-ca-$id" 2>/dev/null)
 [ -d "$own" ] || own=$folder
 own=$own/.runbook-\${folder##*/}`
 
 /**
- * Restores missing image files. Arguments: FOLDER ID PLACE. Files of the right size are skipped: tar deletes a file
- * before rewriting it, which would break running pulls and lose the blob on a full disk.
+ * Script that restores DTR's missing image files. Arguments: ARCHIVE-FOLDER REPLICA-ID STORAGE-PATH.
+ * Files of the right size are skipped: tar deletes a file before rewriting it, which would break running pulls.
  */
 export const RESTORE_IMAGES = `set -u
 folder=$1 id=$2 place=$3
@@ -256,12 +251,12 @@ mark=$at/.runbook-\${folder##*/}
   rm -f "$folder/images.tar" "$folder/.there" "$folder/.kept" "$folder/.whole"`
 
 /** Deletes any partial image archive and fails if an archive of this size would not fit. Arguments: FOLDER MB. */
-export const ROOM = `mkdir -p "$1" && rm -f "$1/images.tar" || exit
+export const REQUIRE_DISK_SPACE = `mkdir -p "$1" && rm -f "$1/images.tar" || exit
 free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
 [ "$free" -gt "$(($2 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the archive takes $2 MB, and $free MB are free in $1: name a larger disk as backup.spool" >&2; exit 3; }`
 
-/** Records that the images still need restoring, in case the run is resumed elsewhere. Arguments: FOLDER. */
+/** Script that records on the host that the image snapshot is yet to be restored, for a run that resumes from another machine. */
 export const MARK_IMAGES_PENDING = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
 
 /** Records that the image snapshot was restored for a replica. Arguments: FOLDER ID. */
@@ -271,6 +266,6 @@ ${FIND_RESTORE_MARKER}
 mkdir -p "$folder" && : >"$own" && ln -sfn "$own" "$folder/images.restored.kept" && rm -f "$folder/images.wanted.kept"`
 
 /** Extracts the swarm's unlock key from papers.tar, if present. Arguments: FOLDER. */
-export const UNLOCK_KEY = `umask 077
+export const EXTRACT_UNLOCK_KEY = `umask 077
 tar -tf "$1/papers.tar" | grep -qx 'unlock-key' && { tar -C "$1" -xf "$1/papers.tar" unlock-key || exit; }
 rm -f "$1/papers.tar"`

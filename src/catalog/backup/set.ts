@@ -2,25 +2,24 @@ import type { ArchiveCriteria } from '../../plan/step.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 
 /** The parts of a backup set, in the order in which they are created. */
-export const partNames = ['papers', 'swarm', 'ucp', 'dtr', 'images'] as const
+const partNames = ['papers', 'swarm', 'ucp', 'dtr', 'images'] as const
 export type PartName = (typeof partNames)[number]
 
-/** The content of `set.json`, which is written first: the planned parts and the details that a restore needs. */
+/** A backup's manifest, stored as `set.json`: the archives that belong to the backup, and what a restore needs to know. */
 export interface BackupSet {
   readonly format: 'runbook.backup/1'
-  /** The name of the set's folder, such as '20261122T223000Z-1c07'. */
+  /** The backup's name, which is also its folder in the store, such as '20261122T223000Z-1c07'. */
   readonly set: string
   /** The playbook's name. */
   readonly cluster: string
   readonly parts: readonly PartName[]
-  /** The versions that were running; '' if unknown. */
+  /** The product versions that ran when the backup was made; '' if unknown. */
   readonly versions: { readonly engine: string; readonly ucp: string; readonly dtr: string }
   /** The manager that was backed up; a restore needs the same address. All fields are '' without a swarm. */
   readonly swarm: { readonly host: string; readonly address: string; readonly clusterId: string }
   /** Whether UCP encrypted its own archive. */
   readonly ucp: { readonly encrypted: boolean }
   readonly dtr?: { readonly host: string; readonly replicaId: string; readonly externalUrl: string }
-  /** The open-source registry: the host that was backed up, and the fields that identify the registry. */
   readonly registry?: {
     readonly host: string
     readonly externalUrl: string
@@ -31,10 +30,14 @@ export interface BackupSet {
   readonly images?: NonNullable<BackupSpec['images']>
 }
 
-/** Returns an id that distinguishes clusters of the same name in one store; '' if the set has none. */
+/** Returns an id that tells apart the backups of different clusters with the same name; '' if the backup has none. */
 export function clusterIdentityOf({ swarm, registry }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
   return registry ? `${registry.externalUrl} ${registry.storage}` : ''
+}
+
+export function substituteSetName(command: readonly string[], setName: string): readonly string[] {
+  return command.map(arg => arg.replaceAll('{set}', setName))
 }
 
 export function archiveFileName(part: PartName): string {
@@ -42,8 +45,8 @@ export function archiveFileName(part: PartName): string {
 }
 
 /**
- * Returns the entries that an archive must contain. The UCP 3.2 manual lists 27 files, but 26 were observed; older
- * manuals expect over 100. The root folder of a DTR archive must name the expected version.
+ * Returns the files that an archive must contain to pass verification.
+ * For UCP 3.2 the minimum is below the 27 files in its manual, since a real backup had 26.
  */
 export function expectedArchiveContents(
   part: PartName,
@@ -95,7 +98,6 @@ export const expectedSetFields: ArchiveCriteria = {
   atLeast: 6,
 }
 
-/** Parses `set.json`. Returns undefined if the text is invalid. */
 export function parseBackupSet(text: string): BackupSet | undefined {
   try {
     const value = JSON.parse(text) as Partial<BackupSet> | null

@@ -6,7 +6,6 @@ import { askMember } from '../registry/facts.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { describeNewestBackup } from './wanted.ts'
 
-/** Returns a status row for the newest backup set; none if the cluster is not installed yet. */
 export function buildBackupStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { registry } = topology
   const managers = getClusterSpec(topology)?.managers
@@ -14,7 +13,7 @@ export function buildBackupStatusRows(topology: Topology, facts: Facts): readonl
     ? managers.some(host => getSwarmField(facts, host, 'state') === 'active')
     : registry?.hosts.some(host => lookUpAnswer(askMember(registry, host), facts))
   if (!isInstalled) return []
-  const { isFresh, is, words } = describeNewestBackup(topology, facts)
-  const state = isFresh ? 'ok' : is === 'unknown' ? 'unknown' : 'degraded'
-  return [{ item: 'backup', state, detail: words }]
+  const { isFresh, is: rating, summary } = describeNewestBackup(topology, facts)
+  const state = isFresh ? 'ok' : rating === 'unknown' ? 'unknown' : 'degraded'
+  return [{ item: 'backup', state, detail: summary }]
 }

@@ -9,7 +9,6 @@ import { planInterleavedUpgrade } from '../upgrades/climb.ts'
 import { listBackupRecordQueries, rateNewestBackup, type BackupFreshness } from './fresh.ts'
 import { lossPages } from './lossFindings.ts'
 
-/** Help pages for the findings that require a backup before a change. */
 export const backupRequiredPages: readonly RulePage[] = [
   {
     code: 'RB0869',
@@ -23,28 +22,26 @@ export const backupRequiredPages: readonly RulePage[] = [
   ...lossPages,
 ]
 
-/** Step kinds of upgrades. They are checked separately, because they need a backup even without a `backup` section. */
+/** Upgrade steps are exempt here, because the upgrade rules of UCP and DTR demand a backup themselves. */
 const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
 
-/** Returns the queries for backup records; none if the playbook has no `backup` section. */
 export function listBackupQueries(topology: Topology): readonly FactRef[] {
   return topology.backup === undefined ? [] : listBackupRecordQueries(topology)
 }
 
-/** Describes the newest backup set. `isFresh` means complete, verified and recent enough. */
 export function describeNewestBackup(
   topology: Topology,
   facts: Facts,
-): { readonly is?: BackupFreshness['is']; readonly isFresh: boolean; readonly words: string } {
-  if (topology.backup === undefined) return { isFresh: false, words: 'the playbook has no `backup:`' }
+): { readonly is?: BackupFreshness['is']; readonly isFresh: boolean; readonly summary: string } {
+  if (topology.backup === undefined) return { isFresh: false, summary: 'the playbook has no `backup:`' }
   const freshness = rateNewestBackup(topology, facts)
   const hostRole = getClusterSpec(topology) ? 'manager' : 'member'
   return {
     is: freshness.is,
     isFresh: freshness.is === 'fresh',
-    words: formatFreshness(freshness, topology.backup.maxAgeSeconds, hostRole),
+    summary: formatFreshness(freshness, topology.backup.maxAgeSeconds, hostRole),
   }
 }
 
@@ -66,7 +63,7 @@ function formatFreshness(freshness: BackupFreshness, maxAgeSeconds: number, host
   }
 }
 
-/** Downgrades a finding to a note if a fresh backup exists. Otherwise adds advice on creating a backup. */
+/** Turns a "backup required" error into a note if a recent backup exists. Otherwise adds advice on how to create one. */
 export function downgradeIfBackedUp(finding: Finding, topology: Topology, facts: Facts): Finding {
   const { help, ...withoutHelp } = finding
   if (topology.backup !== undefined && planInterleavedUpgrade(topology, facts))
@@ -75,49 +72,41 @@ export function downgradeIfBackedUp(finding: Finding, topology: Topology, facts:
       severity: 'note',
       message: `${finding.message} (the plan creates a backup before each upgrade)`,
     }
-  const { isFresh, words } = describeNewestBackup(topology, facts)
-  // Drop the advice to make a backup, since a fresh backup exists.
-  if (isFresh) return { ...withoutHelp, severity: 'note', message: `${finding.message} (${words})` }
+  const { isFresh, summary } = describeNewestBackup(topology, facts)
+  if (isFresh) return { ...withoutHelp, severity: 'note', message: `${finding.message} (${summary})` }
   if (topology.backup === undefined) return finding
   return {
     ...finding,
-    message: `${finding.message}; ${words}`,
+    message: `${finding.message}; ${summary}`,
     help: `run \`runbook backup create FILE\`, then repeat this command${help === undefined ? '' : `; or: ${help}`}`,
   }
 }
 
-/**
- * Returns the recent backup set because of which the plan's irreversible steps are allowed, or undefined if there
- * is none.
- */
+/** Returns the name of the recent backup that allowed the plan's irreversible steps, or undefined if the plan relies on none. */
 export function findReliedOnBackup(
   topology: Topology,
   { findings, facts }: { readonly findings: readonly Finding[]; readonly facts: Facts },
 ): string | undefined {
   const freshness = rateNewestBackup(topology, facts)
   if (topology.backup === undefined || freshness.is !== 'fresh') return undefined
-  const { words } = describeNewestBackup(topology, facts)
+  const { summary } = describeNewestBackup(topology, facts)
   const isAccepted = (code: string): boolean => topology.accepts?.some(entry => entry.code === code) === true
   const wasDowngraded = findings.some(
     finding =>
-      finding.severity === 'note' && finding.message.endsWith(` (${words})`) && !isAccepted(finding.code),
+      finding.severity === 'note' && finding.message.endsWith(` (${summary})`) && !isAccepted(finding.code),
   )
   return wasDowngraded ? freshness.set : undefined
 }
 
 /** Reports irreversible steps that would run without a fresh backup. */
 export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
-  const runs = new Set(
-    forecastPlan(plan, facts)
-      .filter(forecast => forecast.will !== 'hold')
-      .map(forecast => forecast.step),
-  )
+  const stepsToRun = forecastPlan(plan, facts).filter(forecast => forecast.will !== 'hold')
   const steps = plan.steps.filter(
     step =>
       step.risk === 'irreversible' &&
       // Exclude user-defined steps that delete data, because a backup does not cover that data.
       step.inferredRisk !== true &&
-      runs.has(step.id) &&
+      stepsToRun.some(forecast => forecast.step === step.id) &&
       !UPGRADE_KINDS.includes(step.kind) &&
       (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND),
   )

@@ -107,7 +107,7 @@ describe('papers', () => {
       curl,
     )
     one.put('spool/papers/playbook.yml', 'runbook: 1\n')
-    const end = await one.run(scripts.PAPERS, [one.at('spool'), '443'])
+    const end = await one.run(scripts.ARCHIVE_UCP_CONFIG, [one.at('spool'), '443'])
     expect(end).toMatchObject({ code: 0, stderr: '' })
     expect((await one.listed('spool/papers.tar')).slice().sort()).toEqual([
       'license.lic',
@@ -122,10 +122,13 @@ describe('papers', () => {
   it('hold the unlock key of a swarm that is locked, which is taken out again for a restore', async () => {
     const one = host(`${answers}\n"swarm unlock-key"*) echo SWMKEY-1-x ;;`, curl)
     one.put('spool/papers/playbook.yml', 'runbook: 1\n')
-    const end = await one.run(scripts.PAPERS, [one.at('spool'), '443'])
+    const end = await one.run(scripts.ARCHIVE_UCP_CONFIG, [one.at('spool'), '443'])
     expect(end.stdout).not.toContain('SWMKEY')
     expect(await one.listed('spool/papers.tar')).toContain('unlock-key')
-    expect(await one.run(scripts.UNLOCK_KEY, [one.at('spool')])).toMatchObject({ code: 0, stdout: '' })
+    expect(await one.run(scripts.EXTRACT_UNLOCK_KEY, [one.at('spool')])).toMatchObject({
+      code: 0,
+      stdout: '',
+    })
     expect(readFileSync(one.at('spool/unlock-key'), 'utf8')).toBe('SWMKEY-1-x\n')
     expect(existsSync(one.at('spool/papers.tar'))).toBe(false)
   })
@@ -133,7 +136,7 @@ describe('papers', () => {
   it('fail where nobody can tell whether there is a key', async () => {
     const one = host(`${answers}\n"swarm unlock-key"*) echo 'rpc error: no leader' >&2; exit 1 ;;`, curl)
     one.put('spool/papers/playbook.yml', 'runbook: 1\n')
-    const end = await one.run(scripts.PAPERS, [one.at('spool'), '443'])
+    const end = await one.run(scripts.ARCHIVE_UCP_CONFIG, [one.at('spool'), '443'])
     expect(end).toMatchObject({ code: 1, stderr: 'rpc error: no leader\n' })
     expect(existsSync(one.at('spool/papers.tar'))).toBe(false)
   })
@@ -155,7 +158,7 @@ esac`
       curl: curl(`echo tar > $BENCH/spool/ucp/ucp.tar; echo '{"backupState":"SUCCESS"}'`),
       chown: 'exit 0',
     })
-    const end = await one.run(scripts.UCP, ['443', one.at('spool')], `${login}\n${request}\n`)
+    const end = await one.run(scripts.BACK_UP_UCP_BY_API, ['443', one.at('spool')], `${login}\n${request}\n`)
     expect(end).toMatchObject({ code: 0, stderr: '' })
     expect(readFileSync(one.at('asked'), 'utf8')).toBe(request)
     expect(readFileSync(one.at('spool/ucp.tar'), 'utf8')).toBe('tar\n')
@@ -170,7 +173,7 @@ esac`
       curl: curl(`echo '{"backupState":"FAILED","shortError":"disk full"}'`),
       chown: 'exit 0',
     })
-    const end = await one.run(scripts.UCP, ['443', one.at('spool')], `${login}\n${request}\n`)
+    const end = await one.run(scripts.BACK_UP_UCP_BY_API, ['443', one.at('spool')], `${login}\n${request}\n`)
     expect(end.code).toBe(1)
     expect(end.stderr).toContain('disk full')
   })
@@ -226,7 +229,9 @@ it('images are taken from the volume that the replica has, or the folder of the 
     `*"volume inspect"*dtr-registry-nfs-0123456789ab) echo $BENCH/nfs ;;\n*"volume inspect"*) exit 1 ;;`,
   )
   one.put('nfs/docker/registry/v2/blob', 'blob')
-  expect(await one.run(scripts.IMAGES, [one.at('spool'), '0123456789ab', '', 'shared'])).toMatchObject({
+  expect(
+    await one.run(scripts.ARCHIVE_DTR_IMAGES, [one.at('spool'), '0123456789ab', '', 'shared']),
+  ).toMatchObject({
     code: 0,
     stderr: '',
   })
@@ -238,8 +243,10 @@ it('images are taken from the volume that the replica has, or the folder of the 
   expect(existsSync(one.at('spool/images.restored.kept'))).toBe(true)
   // The same again for a registry that is lost again.
   rmSync(one.at('folder'), { recursive: true })
-  expect((await one.run(scripts.PART, [one.at('spool'), 'images.restored'])).stdout).toBe('end=1\n')
-  const none = await one.run(scripts.IMAGES, [one.at('spool'), 'ffffffffffff', '', ''])
+  expect((await one.run(scripts.PRINT_ARCHIVE_STATE, [one.at('spool'), 'images.restored'])).stdout).toBe(
+    'end=1\n',
+  )
+  const none = await one.run(scripts.ARCHIVE_DTR_IMAGES, [one.at('spool'), 'ffffffffffff', '', ''])
   expect(none).toMatchObject({
     code: 3,
     stderr: 'runbook: no volume of replica ffffffffffff holds images here\n',
@@ -250,7 +257,7 @@ it('images are not archived from a shared storage that is not mounted: the archi
   const one = host()
   mkdirSync(one.at('mnt'))
   const archive = (shared: string) =>
-    one.run(scripts.IMAGES, [one.at('spool'), '0123456789ab', one.at('mnt'), shared])
+    one.run(scripts.ARCHIVE_DTR_IMAGES, [one.at('spool'), '0123456789ab', one.at('mnt'), shared])
   expect(await archive('shared')).toMatchObject({
     code: 3,
     stderr: expect.stringContaining('is not mounted') as string,
@@ -264,7 +271,12 @@ describe('an archive of the images', () => {
   const archive = async (programs: { readonly [program: string]: string }) => {
     const one = host('', programs)
     one.put('mnt/docker/registry/v2/blob', 'blob')
-    const end = await one.run(scripts.IMAGES, [one.at('spool'), '0123456789ab', one.at('mnt'), 'shared'])
+    const end = await one.run(scripts.ARCHIVE_DTR_IMAGES, [
+      one.at('spool'),
+      '0123456789ab',
+      one.at('mnt'),
+      'shared',
+    ])
     return { ...end, spool: existsSync(one.at('spool')) ? readdirSync(one.at('spool')) : [] }
   }
   /** Writes something, as the real one does before it ends so. */
@@ -278,18 +290,23 @@ describe('an archive of the images', () => {
 
   it('does not come back to a host whose disk it would fill', async () => {
     const one = host()
-    expect(await one.run(scripts.ROOM, [one.at('spool'), '1'])).toMatchObject({ code: 0, stderr: '' })
-    expect(await one.run(scripts.ROOM, [one.at('spool'), '999999999'])).toMatchObject({ code: 3 })
+    expect(await one.run(scripts.REQUIRE_DISK_SPACE, [one.at('spool'), '1'])).toMatchObject({
+      code: 0,
+      stderr: '',
+    })
+    expect(await one.run(scripts.REQUIRE_DISK_SPACE, [one.at('spool'), '999999999'])).toMatchObject({
+      code: 3,
+    })
   })
 
-  it.each(['IMAGES', 'ROOM'] as const)(
+  it.each(['ARCHIVE_DTR_IMAGES', 'REQUIRE_DISK_SPACE'] as const)(
     'has the room of what an attempt before left there: %s',
     async name => {
       const df = `[ -e "$2/images.tar" ] && free=1000 || free=9999\nprintf 'Filesystem\\nx 9 9 %s\\n' $free`
       const one = host('', { df })
       one.put('mnt/blob', 'blob')
       one.put('spool/images.tar', 'half')
-      const words = name === 'IMAGES' ? ['0123456789ab', one.at('mnt'), 'shared'] : ['1']
+      const words = name === 'ARCHIVE_DTR_IMAGES' ? ['0123456789ab', one.at('mnt'), 'shared'] : ['1']
       expect(await one.run(scripts[name], [one.at('spool'), ...words])).toMatchObject({ code: 0, stderr: '' })
     },
   )
@@ -298,7 +315,12 @@ describe('an archive of the images', () => {
     const one = host()
     one.put('mnt/blob', 'blob')
     for (const path of ['old/images.tar', 'old/dtr.tar.kept', 'mine/images.tar']) one.put(path, 'x')
-    const end = await one.run(scripts.IMAGES, [one.at('spool'), '0123456789ab', one.at('mnt'), 'shared'])
+    const end = await one.run(scripts.ARCHIVE_DTR_IMAGES, [
+      one.at('spool'),
+      '0123456789ab',
+      one.at('mnt'),
+      'shared',
+    ])
     expect(end).toMatchObject({ code: 0, stderr: '' })
     expect(
       ['old/images.tar', 'mine/images.tar', 'spool/images.tar'].map(path => existsSync(one.at(path))),
@@ -324,7 +346,7 @@ it('images that are there whole are left alone, under the hands of whoever uses 
   const blob = (name: string) => one.at(`folder/docker/registry/v2/${name}`)
   for (const name of ['whole', 'cut', 'gone']) one.put(`folder/docker/registry/v2/${name}`, 'blob')
   expect(
-    await one.run(scripts.IMAGES, [one.at('spool'), '0123456789ab', one.at('folder'), '']),
+    await one.run(scripts.ARCHIVE_DTR_IMAGES, [one.at('spool'), '0123456789ab', one.at('folder'), '']),
   ).toMatchObject({
     code: 0,
   })
@@ -351,13 +373,13 @@ const restored = `"service ls"*) printf 'ucp-manager-agent\\nmine\\n' ;;
 
 it('a node that outlived the managers is never struck off, whatever is said of it meanwhile', async () => {
   const one = host(restored)
-  expect(await one.run(scripts.CLEAR, ['w1'])).toMatchObject({ code: 0, stderr: '' })
+  expect(await one.run(scripts.REMOVE_STALE_UCP, ['w1'])).toMatchObject({ code: 0, stderr: '' })
   expect(one.calls(/docker node (rm|demote)/)).toEqual(['docker node demote b', 'docker node rm --force b'])
 })
 
 it('what came back of UCP goes, with the nodes that are no more, managers demoted first', async () => {
   const one = host(restored)
-  expect(await one.run(scripts.CLEAR, [])).toMatchObject({ code: 0, stderr: '' })
+  expect(await one.run(scripts.REMOVE_STALE_UCP, [])).toMatchObject({ code: 0, stderr: '' })
   expect(one.calls(/docker (service rm|node (rm|demote)|rm|volume rm|config rm)/)).toEqual([
     'docker service rm ucp-manager-agent',
     'docker node demote b',
@@ -377,17 +399,23 @@ it('what a host remembers is read by the facts', async () => {
   }
   const args = { folder: one.at('spool'), file: 'dtr.tar' }
   const words = [args.folder, args.file]
-  expect(backupPartFact.parse(await ask(scripts.PART, words), args)).toBeNull()
+  expect(backupPartFact.parse(await ask(scripts.PRINT_ARCHIVE_STATE, words), args)).toBeNull()
   one.put('spool/dtr.tar', 'x')
-  expect(backupPartFact.parse(await ask(scripts.PART, words), args)).toEqual({ kept: false, staged: true })
+  expect(backupPartFact.parse(await ask(scripts.PRINT_ARCHIVE_STATE, words), args)).toEqual({
+    kept: false,
+    staged: true,
+  })
   await ask(scripts.MARK_UPLOADED, words)
-  expect(backupPartFact.parse(await ask(scripts.PART, words), args)).toEqual({ kept: true, staged: false })
+  expect(backupPartFact.parse(await ask(scripts.PRINT_ARCHIVE_STATE, words), args)).toEqual({
+    kept: true,
+    staged: false,
+  })
   const ledger = [one.at('ledger')]
-  expect(backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined)).toEqual([])
+  expect(backupSetsFact.parse(await ask(scripts.PRINT_BACKUP_RECORDS, ledger), undefined)).toEqual([])
   one.put('ledger/a.json', '{"set":"a","complete":true,"verified":true}\n')
   one.put('ledger/b.json', 'torn{')
   await one.run('touch -d "2 hours ago" "$1"', [one.at('ledger/a.json')])
-  const seen = backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined) as readonly {
+  const seen = backupSetsFact.parse(await ask(scripts.PRINT_BACKUP_RECORDS, ledger), undefined) as readonly {
     ageSeconds: number
   }[]
   expect(seen).toMatchObject([{ set: 'a', complete: true }])
@@ -395,11 +423,20 @@ it('what a host remembers is read by the facts', async () => {
   // Begun yesterday, and gone on with today: what is in it is of yesterday.
   one.put('ledger/a.begun', 'a')
   await one.run('touch -d "24 hours ago" "$1"', [one.at('ledger/a.begun')])
-  const [late] = backupSetsFact.parse(await ask(scripts.SETS, ledger), undefined) as typeof seen
+  const [late] = backupSetsFact.parse(
+    await ask(scripts.PRINT_BACKUP_RECORDS, ledger),
+    undefined,
+  ) as typeof seen
   expect(Math.abs((late?.ageSeconds ?? 0) - 86_400)).toBeLessThan(60)
-  expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'a']), { set: 'a' })).toMatchObject({
+  expect(
+    backupSetFact.parse(await ask(scripts.PRINT_BACKUP_RECORD, [...ledger, 'a']), { set: 'a' }),
+  ).toMatchObject({
     verified: true,
   })
-  expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'none']), { set: 'none' })).toBeNull()
-  expect(backupSetFact.parse(await ask(scripts.SET, [...ledger, 'b']), { set: 'b' })).toBeUndefined()
+  expect(
+    backupSetFact.parse(await ask(scripts.PRINT_BACKUP_RECORD, [...ledger, 'none']), { set: 'none' }),
+  ).toBeNull()
+  expect(
+    backupSetFact.parse(await ask(scripts.PRINT_BACKUP_RECORD, [...ledger, 'b']), { set: 'b' }),
+  ).toBeUndefined()
 })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
-import { restoreFindings } from '../../../src/catalog/backup/restoreFindings.ts'
+import { checkSwarmRestore } from '../../../src/catalog/backup/restoreFindings.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
@@ -50,7 +50,7 @@ it('restores no set of a swarm with UCP into one without', () => {
     swarm: { host: 'm1', address: '10.0.0.11', clusterId: '' },
     ucp: { encrypted: false },
   } as const
-  expect(restoreFindings.findings(plainSwarm(), set, new Map()).map(({ message }) => message)).toEqual([
+  expect(checkSwarmRestore(plainSwarm(), set, new Map()).map(({ message }) => message)).toEqual([
     `set ${SET} is of a swarm with UCP, and the playbook declares one without it`,
   ])
 })

@@ -1,6 +1,8 @@
+import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Check, HostName, Op, Step, StepId, Value } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
-import type { UcpSpec } from '../../../playbook/topology.ts'
+import type { UcpSpec, ReplicaSpec } from '../../../playbook/topology.ts'
+import { scriptOp } from '../../../steps/stepKind.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { createUnlockWrapper } from '../../docker/unlock.ts'
 import { engineRestartOutageChecks } from '../../docker/upgrade.ts'
@@ -32,62 +34,47 @@ import type { RegistryBackup } from '../openRegistry.ts'
 import { ARCHIVE_REGISTRY_IMAGES, ARCHIVE_REGISTRY_CONFIG, NFS_CACHE_SECONDS } from '../openScripts.ts'
 import type { BackupContext } from '../plan.ts'
 import {
-  IMAGES,
+  ARCHIVE_DTR_IMAGES,
   MARK_UPLOADED,
   ADD_NO_PASSPHRASE_FLAG,
-  PAPERS,
+  ARCHIVE_UCP_CONFIG,
   SAVE_STDOUT,
   ARCHIVE_SWARM,
-  SWARM_PAPERS,
-  UCP,
+  ARCHIVE_SWARM_CONFIG,
+  BACK_UP_UCP_BY_API,
 } from '../scripts.ts'
-import { archiveFileName, type PartName } from '../set.ts'
+import { archiveFileName, type PartName, substituteSetName } from '../set.ts'
 import { ARCHIVE_TIMEOUT_SECONDS, buildVerifyBackupStep } from './verify.ts'
 
-/** The playbook file, which is stored in the backup set. */
 export interface CreateBackupArgs {
   readonly playbook: { readonly file: string; readonly sha256: string }
 }
 
-/** Returns the backup steps in the order of the vendor's manual, so that no archive is older than the one before it. */
+/** Returns the backup steps in the order that Docker's manual prescribes: swarm, UCP, DTR metadata, images. */
 export function buildBackupSteps(
   backup: BackupContext,
   args: CreateBackupArgs,
   after: readonly StepId[],
 ): readonly Step[] {
-  const { registry, open, swarmHost, spec } = backup
-  const steps: Step[] = []
-  const add = (make: (needs: readonly StepId[]) => Step): void => {
-    const last = steps.at(-1)
-    steps.push(make(last ? [last.id] : after))
-  }
-  add(needs => buildBackUpConfigStep(backup, args, needs))
-  if (swarmHost !== undefined) add(needs => buildBackUpSwarmStep(backup, swarmHost, needs))
-  const wanted = backup.ucp
-  if (wanted) add(needs => buildBackUpUcpStep(backup, wanted, needs))
-  if (registry) add(needs => buildBackUpDtrMetadataStep(backup, registry, needs))
-  if (registry && spec.images?.kind === 'copy')
-    add(needs => buildBackUpDtrImagesStep(backup, registry, needs))
-  if (open?.images.kind === 'copy') add(needs => buildBackUpRegistryImagesStep(backup, open, needs))
-  if ((registry ?? open) && spec.images?.kind === 'snapshot') {
-    const { host, command } = spec.images
-    add(needs => buildTakeSnapshotStep(backup, host, command, needs))
-  }
-  add(needs => buildVerifyBackupStep(backup, needs))
-  return steps
+  const { ucp, registry, open, swarmHost, spec } = backup
+  const steps = [buildBackUpConfigStep(backup, args)]
+  if (swarmHost !== undefined) steps.push(buildBackUpSwarmStep(backup, swarmHost))
+  if (ucp) steps.push(buildBackUpUcpStep(backup, ucp))
+  if (registry) steps.push(buildBackUpDtrMetadataStep(backup, registry))
+  if (registry && spec.images?.kind === 'copy') steps.push(buildBackUpDtrImagesStep(backup, registry.replica))
+  if (open?.images.kind === 'copy') steps.push(buildBackUpRegistryImagesStep(backup, open))
+  if ((registry ?? open) && spec.images?.kind === 'snapshot')
+    steps.push(buildTakeSnapshotStep(backup, spec.images.host, spec.images.command))
+  return chainSteps(after, [...steps, buildVerifyBackupStep(backup)])
 }
 
-/** Uploads an archive to the store. The marker is written last, so that an interrupted upload is repeated. */
+/** Uploads an archive to the backup store, then marks it as uploaded, so that an interrupted upload is repeated. */
 function buildUploadArchiveOps({ spec, set, folder }: BackupContext, part: PartName): readonly Op[] {
   const file = archiveFileName(part)
+  const uploadOp = { keep: `${folder}/${file}`, as: `${set.set}/${file}`, store: spec.store }
   return [
-    {
-      keep: `${folder}/${file}`,
-      as: `${set.set}/${file}`,
-      store: spec.store,
-      timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
-    },
-    { exec: { argv: ['sh', '-c', MARK_UPLOADED, 'runbook-backup-kept', folder, file] }, timeoutSeconds: 60 },
+    { ...uploadOp, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
+    scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, file], 60),
   ]
 }
 
@@ -95,14 +82,13 @@ function buildBackupStep(
   backup: BackupContext,
   part: PartName,
   host: HostName,
-  needs: readonly StepId[],
   fields: Pick<Step, 'title' | 'requires' | 'run' | 'takes'> & Partial<Step> & { readonly kind: string },
 ): Step {
   return {
     ...stepDefaults,
     section: 'Backup',
     host,
-    needs,
+    needs: [],
     goal: [buildArchiveUploadedCheck(host, backup.folder, archiveFileName(part))],
     withinSeconds: 10,
     ...fields,
@@ -110,15 +96,10 @@ function buildBackupStep(
   }
 }
 
-/** Returns the title, preconditions and script of the step that saves the configuration. */
-function describeConfigBackup({
-  manager,
-  ucp,
-  folder,
-  registry,
-  open,
-  swarmHost,
-}: BackupContext): Pick<Step, 'title' | 'requires'> & { readonly script: readonly Value[] } {
+function describeConfigBackup(
+  backup: BackupContext,
+): Pick<Step, 'title' | 'requires'> & { readonly script: readonly Value[] } {
+  const { manager, ucp, folder, registry, open, swarmHost } = backup
   if (swarmHost === undefined)
     return {
       title: 'Save the playbook, the certificate and the users',
@@ -129,14 +110,14 @@ function describeConfigBackup({
     title: ucp
       ? 'Save the playbook, the certificate authorities, the licence and the unlock key'
       : 'Save the playbook, the certificate authority and the unlock key',
-    // Check DTR's precondition now, to avoid stopping a manager for a backup that cannot complete.
+    // DTR's backup needs UCP to let admins schedule containers. Check that first, before any manager is stopped in vain.
     requires: [
       ucp ? buildUcpHealthyCheck(ucp, manager) : buildSeesLeaderCheck(manager),
       ...(registry ? [buildAdminSchedulingCheck(registry.ucp, manager)] : []),
     ],
     script: ucp
-      ? ['sh', '-c', PAPERS, 'runbook-backup-papers', folder, String(ucp.controllerPort)]
-      : ['sh', '-c', SWARM_PAPERS, 'runbook-backup-papers', folder],
+      ? ['sh', '-c', ARCHIVE_UCP_CONFIG, 'runbook-backup-papers', folder, String(ucp.controllerPort)]
+      : ['sh', '-c', ARCHIVE_SWARM_CONFIG, 'runbook-backup-papers', folder],
   }
 }
 
@@ -145,26 +126,16 @@ function buildAcceptsPushesCheck({ spec, host }: RegistryBackup): Check {
   return { ...askMember(spec, host), is: { serves: true, readOnly: false } }
 }
 
-function buildBackUpConfigStep(
-  backup: BackupContext,
-  { playbook }: CreateBackupArgs,
-  needs: readonly StepId[],
-): Step {
+function buildBackUpConfigStep(backup: BackupContext, { playbook }: CreateBackupArgs): Step {
   const { manager, managers, folder, set, spec } = backup
   const { script, ...head } = describeConfigBackup(backup)
-  return buildBackupStep(backup, 'papers', manager, needs, {
+  return buildBackupStep(backup, 'papers', manager, {
     kind: 'backup.papers',
     ...head,
     run: [
       { write: `${folder}/set.json`, content: `${JSON.stringify(set, null, 2)}\n`, mode: '0600' },
-      {
-        keep: `${folder}/set.json`,
-        as: `${set.set}/set.json`,
-        store: spec.store,
-        timeoutSeconds: 600,
-      },
-      // Write a marker file on each manager.
-      // The backup's age is measured from this file, not from the backup's completion.
+      { keep: `${folder}/set.json`, as: `${set.set}/set.json`, store: spec.store, timeoutSeconds: 600 },
+      // Record the start of the backup on each manager. The backup's age is later measured from this file.
       ...managers.map((on): Op => ({
         write: `${BACKUP_RECORDS_DIR}/${set.set}.begun`,
         content: `${set.set}\n`,
@@ -179,7 +150,7 @@ function buildBackUpConfigStep(
   })
 }
 
-function buildBackUpSwarmStep(backup: BackupContext, host: HostName, needs: readonly StepId[]): Step {
+function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
   const { topology, facts, manager, managers, folder, ucp } = backup
   const hasOtherManagers = managers.length > 1
   const isManager: Check = {
@@ -187,13 +158,14 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName, needs: read
     host,
     is: { state: 'active', manager: true, quorum: true },
   }
+  const withUnlock = createUnlockWrapper(topology, facts, host)
   const recovered = [isManager, ...listPassingHealthChecks(topology, facts, host)]
-  return buildBackupStep(backup, 'swarm', host, needs, {
+  return buildBackupStep(backup, 'swarm', host, {
     kind: 'backup.swarm',
     title: `Archive the swarm's state on ${host}, with its engine stopped`,
     requires: [
       isManager,
-      // The manager must not be the leader, unless it is the only manager.
+      // Do not stop the swarm leader, unless it is the only manager.
       ...(hasOtherManagers
         ? [buildNodeByNameCheck(manager, host, { role: 'manager', reachability: 'reachable', leader: false })]
         : []),
@@ -208,13 +180,7 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName, needs: read
     during: engineRestartOutageChecks(topology, host, true),
     run: [
       ...takeOutOfBalancers(topology, facts, host, ['ucp']),
-      ...createUnlockWrapper(
-        topology,
-        facts,
-        host,
-      )([
-        { exec: { argv: ['sh', '-c', ARCHIVE_SWARM, 'runbook-backup-swarm', folder] }, timeoutSeconds: 1800 },
-      ]),
+      ...withUnlock([scriptOp(ARCHIVE_SWARM, 'runbook-backup-swarm', [folder], 1800)]),
       { await: recovered, withinSeconds: 900 },
       ...putBackIntoBalancers(topology, facts, host, ['ucp']),
       ...buildUploadArchiveOps(backup, 'swarm'),
@@ -227,13 +193,13 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName, needs: read
 }
 
 /** Backs up UCP through its API from 3.2 on. Older versions use the installer, which stops UCP on this manager. */
-function buildBackUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: readonly StepId[]): Step {
+function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
   const { topology, facts, manager: host, folder, spec, set } = backup
-  const version = set.versions.ucp === '' ? wanted.version : set.versions.ucp
+  const version = set.versions.ucp === '' ? ucp.version : set.versions.ucp
   const common = {
     kind: 'backup.ucp',
     title: `Let UCP ${version} make its own backup on ${host}`,
-    requires: [buildUcpHealthyCheck(wanted, host), { ...askBootstrapper(host), is: null }],
+    requires: [buildUcpHealthyCheck(ucp, host), { ...askBootstrapper(host), is: null }],
     takes: { p50Seconds: 120, p90Seconds: 900 },
   } as const
   if (isVersionAtLeast(version, '3.2.0')) {
@@ -246,13 +212,13 @@ function buildBackUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: reado
         `,"fileName":"ucp.tar","includeLogs":false,"hostPath":${JSON.stringify(`${folder}/ucp`)}}`,
       ],
     }
-    const login = buildLoginBody({ username: wanted.adminUsername, password: wanted.adminPassword })
-    return buildBackupStep(backup, 'ucp', host, needs, {
+    const login = buildLoginBody({ username: ucp.adminUsername, password: ucp.adminPassword })
+    return buildBackupStep(backup, 'ucp', host, {
       ...common,
       run: [
         {
           exec: {
-            argv: ['sh', '-c', UCP, 'runbook-backup-ucp', String(wanted.controllerPort), folder],
+            argv: ['sh', '-c', BACK_UP_UCP_BY_API, 'runbook-backup-ucp', String(ucp.controllerPort), folder],
             stdin: { join: [login, '\n', request, '\n'] },
           },
           timeoutSeconds: 7200,
@@ -261,9 +227,9 @@ function buildBackUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: reado
       ],
     })
   }
-  const { image } = ucpSpecAtVersion(wanted, version)
-  const healthy = [buildUcpHealthyCheck(wanted, host)]
-  return buildBackupStep(backup, 'ucp', host, needs, {
+  const { image } = ucpSpecAtVersion(ucp, version)
+  const healthy = [buildUcpHealthyCheck(ucp, host)]
+  return buildBackupStep(backup, 'ucp', host, {
     ...common,
     during: [buildDatabasesDownCheck(host)],
     run: [
@@ -294,18 +260,16 @@ function buildBackUpUcpStep(backup: BackupContext, wanted: UcpSpec, needs: reado
 function buildBackUpDtrMetadataStep(
   backup: BackupContext,
   registry: NonNullable<BackupContext['registry']>,
-  needs: readonly StepId[],
 ): Step {
   const { facts, folder } = backup
   const { replica, version } = registry
   const dtr = version === '' ? registry.dtr : withDtrVersion(registry.dtr, version)
   const run = { ...registry, dtr, manager: chooseHealthyManager(registry, facts) }
-  const command = buildBootstrapperCommand(run, 'backup', ['--existing-replica-id', replica.id], undefined, [
-    '--log-driver',
-    'none',
-  ])
+  const replicaFlags = ['--existing-replica-id', replica.id]
+  const command = buildBootstrapperCommand(run, 'backup', replicaFlags, undefined, ['--log-driver', 'none'])
+  const saveStdout = ['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('dtr')]
   const { host } = replica
-  return buildBackupStep(backup, 'dtr', host, needs, {
+  return buildBackupStep(backup, 'dtr', host, {
     kind: 'backup.dtr',
     title: `Archive the registry's metadata through replica ${replica.id} on ${host}`,
     requires: [
@@ -313,18 +277,9 @@ function buildBackUpDtrMetadataStep(
       ...buildReplicaMinVersionChecks(registry, replica, dtr.version),
     ],
     run: [
+      scriptOp(pullImageScript, 'runbook-dtr-image', [dtr.image], 1200),
       {
-        exec: { argv: ['sh', '-c', pullImageScript, 'runbook-dtr-image', dtr.image] },
-        timeoutSeconds: 1200,
-      },
-      {
-        exec: {
-          ...command,
-          argv: [
-            ...['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('dtr')],
-            ...command.argv,
-          ],
-        },
+        exec: { ...command, argv: [...saveStdout, ...command.argv] },
         timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
         failsOn: FATAL_LINE,
       },
@@ -335,93 +290,53 @@ function buildBackUpDtrMetadataStep(
   })
 }
 
-function buildBackUpDtrImagesStep(
-  backup: BackupContext,
-  registry: NonNullable<BackupContext['registry']>,
-  needs: readonly StepId[],
-): Step {
+function buildBackUpDtrImagesStep(backup: BackupContext, replica: ReplicaSpec): Step {
   const { topology, folder } = backup
-  const { replica } = registry
   const { storage } = topology
-  const place = storage.kind === 'path' ? storage.path : ''
-  const shared = storage.kind === 'local' ? '' : 'shared'
-  return buildBackupStep(backup, 'images', replica.host, needs, {
+  const storagePath = storage.kind === 'path' ? storage.path : ''
+  const scriptArgs = [folder, replica.id, storagePath, storage.kind === 'local' ? '' : 'shared']
+  return buildBackupStep(backup, 'images', replica.host, {
     kind: 'backup.images',
     title: `Archive the images as ${replica.host} sees them`,
     requires: [],
     run: [
-      {
-        exec: { argv: ['sh', '-c', IMAGES, 'runbook-backup-images', folder, replica.id, place, shared] },
-        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
-      },
+      scriptOp(ARCHIVE_DTR_IMAGES, 'runbook-backup-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
       ...buildUploadArchiveOps(backup, 'images'),
     ],
     takes: { p50Seconds: 600, p90Seconds: 7200 },
   })
 }
 
-/** Archives the open registry's images from one member while clients keep pushing. */
-function buildBackUpRegistryImagesStep(
-  backup: BackupContext,
-  open: RegistryBackup,
-  needs: readonly StepId[],
-): Step {
+function buildBackUpRegistryImagesStep(backup: BackupContext, open: RegistryBackup): Step {
   const { topology, folder } = backup
   const { storage } = topology
   const seconds = storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS
   const scriptArgs = [folder, getStorageFolder(storage) ?? '', String(seconds)]
-  return buildBackupStep(backup, 'images', open.host, needs, {
+  return buildBackupStep(backup, 'images', open.host, {
     kind: 'backup.images',
     title: `Archive the images as ${open.host} sees them`,
     requires: [buildAcceptsPushesCheck(open)],
     run: [
-      {
-        exec: { argv: ['sh', '-c', ARCHIVE_REGISTRY_IMAGES, 'runbook-backup-open-images', ...scriptArgs] },
-        timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
-      },
+      scriptOp(ARCHIVE_REGISTRY_IMAGES, 'runbook-backup-open-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
       ...buildUploadArchiveOps(backup, 'images'),
     ],
     takes: { p50Seconds: 600, p90Seconds: 7200 },
   })
 }
 
-/**
- * Builds the step that runs the user's snapshot command.
- * A snapshot cannot be inspected, so a marker file records success.
- */
-function buildTakeSnapshotStep(
-  backup: BackupContext,
-  host: HostName,
-  command: readonly string[],
-  needs: readonly StepId[],
-): Step {
+/** Builds the step that runs the user's storage snapshot command. runbook cannot see snapshots, so a marker file records success. */
+function buildTakeSnapshotStep(backup: BackupContext, host: HostName, command: readonly string[]): Step {
   const { folder, set } = backup
-  return {
-    ...buildBackupStep(backup, 'images', host, needs, {
-      kind: 'backup.snapshot',
-      title: 'Take a snapshot of the images',
-      requires: [],
-      run: [
-        {
-          exec: { argv: command.map(word => word.replaceAll('{set}', set.set)) },
-          timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
-        },
-        {
-          exec: {
-            argv: [
-              'sh',
-              '-c',
-              `mkdir -p "$1" && ${MARK_UPLOADED}`,
-              'runbook-backup-kept',
-              folder,
-              archiveFileName('images'),
-            ],
-          },
-          timeoutSeconds: 60,
-        },
-      ],
-      takes: { p50Seconds: 60, p90Seconds: 1800 },
-    }),
+  const markDoneScript = `mkdir -p "$1" && ${MARK_UPLOADED}`
+  return buildBackupStep(backup, 'images', host, {
+    kind: 'backup.snapshot',
+    title: 'Take a snapshot of the images',
+    requires: [],
+    run: [
+      { exec: { argv: substituteSetName(command, set.set) }, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
+      scriptOp(markDoneScript, 'runbook-backup-kept', [folder, archiveFileName('images')], 60),
+    ],
+    takes: { p50Seconds: 60, p90Seconds: 1800 },
     inDoubt: 'ask',
-  }
+  })
 }

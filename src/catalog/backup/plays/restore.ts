@@ -1,6 +1,7 @@
 import type { Check, HostName, Op, Step, StepId, StoreAddress } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { ReplicaSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
+import { scriptOp } from '../../../steps/stepKind.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import {
@@ -21,38 +22,33 @@ import { askBootstrapper, pickExtraFlags, buildInstallerRunArgs } from '../../uc
 import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import {
   MARK_IMAGES_RESTORED,
-  CLEAR,
+  REMOVE_STALE_UCP,
   FEED_ARCHIVE,
   RESTORE_IMAGES,
   RESTORE_SWARM,
-  ROOM,
+  REQUIRE_DISK_SPACE,
   REMOVE_RESTORED_NODES,
-  UNLOCK_KEY,
+  EXTRACT_UNLOCK_KEY,
   MARK_IMAGES_PENDING,
 } from '../scripts.ts'
-import { type BackupSet, archiveFileName, type PartName } from '../set.ts'
+import { type BackupSet, archiveFileName, type PartName, substituteSetName } from '../set.ts'
 import { ARCHIVE_TIMEOUT_SECONDS, buildBackupRecord } from './verify.ts'
 
-/** A verified backup set in its store. */
 export interface RestoreSource {
   readonly set: BackupSet
   readonly store: StoreAddress
-  /** The recorded digest of each part. */
+  /** The checksum that was recorded for each archive of the backup. */
   readonly sha256: { readonly [part in PartName]?: string }
-  /** Size of the image archive, if the set has one. */
   readonly imagesMb?: number
-  /** Passphrase of the UCP archive. */
   readonly passphrase?: { readonly secret: string }
   /** Folder on the hosts in which archives are staged. */
   readonly spool: string
 }
 
-/** Returns the folder on the hosts in which a set is staged for the restore. */
 export function restoreFolderOf({ spool, set }: RestoreSource): string {
   return `${spool}/restore-${set.set}`
 }
 
-/** Returns the operation that downloads one archive of the set to a host. */
 export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   const file = archiveFileName(part)
   return {
@@ -66,15 +62,12 @@ export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   }
 }
 
-/**
- * Restores the swarm on the host it was backed up from, which becomes the only manager.
- * @param outlived surviving workers, which stay in the restored swarm
- */
+/** Builds the step that restores the swarm on the host where it was backed up. That host becomes the only manager. */
 export function buildRestoreSwarmStep(
   topology: Topology,
   source: RestoreSource,
   needs: readonly StepId[],
-  outlived: readonly HostName[],
+  survivingWorkers: readonly HostName[],
 ): Step {
   const { host, address, clusterId } = source.set.swarm
   const folder = restoreFolderOf(source)
@@ -92,13 +85,10 @@ export function buildRestoreSwarmStep(
     ],
     run: [
       buildFetchArchiveOp(source, 'papers'),
-      { exec: { argv: ['sh', '-c', UNLOCK_KEY, 'runbook-restore-key', folder] }, timeoutSeconds: 60 },
+      scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
       buildFetchArchiveOp(source, 'swarm'),
-      {
-        exec: { argv: ['sh', '-c', RESTORE_SWARM, 'runbook-restore-swarm', folder, address] },
-        timeoutSeconds: 900,
-      },
-      // Record the backup set on the manager, so that `apply` does not install an empty DTR before DTR is restored.
+      scriptOp(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address], 900),
+      // Record the backup on the restored manager, so that `apply` refuses to install an empty DTR in the meantime.
       {
         write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
         content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
@@ -106,12 +96,7 @@ export function buildRestoreSwarmStep(
       },
       ...(topology.ucp
         ? []
-        : [
-            {
-              exec: { argv: ['sh', '-c', REMOVE_RESTORED_NODES, 'runbook-restore-nodes', ...outlived] },
-              timeoutSeconds: 900,
-            },
-          ]),
+        : [scriptOp(REMOVE_RESTORED_NODES, 'runbook-restore-nodes', survivingWorkers, 900)]),
     ],
     goal: [
       {
@@ -126,16 +111,13 @@ export function buildRestoreSwarmStep(
   }
 }
 
-/**
- * Restores UCP. The archive is decrypted in transit, so the passphrase never reaches the host.
- * @param outlived surviving workers, which stay in the restored swarm
- */
+/** Builds the step that restores UCP. runbook decrypts the archive while sending it, so the passphrase never reaches the host. */
 export function buildRestoreUcpStep(
   topology: Topology,
   ucp: UcpSpec,
   source: RestoreSource,
   needs: readonly StepId[],
-  outlived: readonly HostName[],
+  survivingWorkers: readonly HostName[],
 ): Step {
   const { host } = source.set.swarm
   const folder = restoreFolderOf(source)
@@ -153,7 +135,7 @@ export function buildRestoreUcpStep(
       { ...askBootstrapper(host), is: null },
     ],
     run: [
-      { exec: { argv: ['sh', '-c', CLEAR, 'runbook-restore-clear', ...outlived] }, timeoutSeconds: 900 },
+      scriptOp(REMOVE_STALE_UCP, 'runbook-restore-clear', survivingWorkers, 900),
       buildFetchArchiveOp(source, 'ucp'),
       {
         exec: {
@@ -188,28 +170,21 @@ export function buildRestoreDtrStep(
     run,
     'restore',
     [
-      '--ucp-node',
-      { fact: { fact: 'os.machine', host: replica.host }, pick: 'hostname' },
-      '--replica-id',
-      replica.id,
-      '--dtr-external-url',
-      dtrTopology.dtr.externalUrl,
-      '--replica-http-port',
-      String(replica.httpPort),
-      '--replica-https-port',
-      String(replica.httpsPort),
+      ...['--ucp-node', { fact: { fact: 'os.machine', host: replica.host }, pick: 'hostname' }],
+      ...['--replica-id', replica.id, '--dtr-external-url', dtrTopology.dtr.externalUrl],
+      ...['--replica-http-port', String(replica.httpPort), '--replica-https-port', String(replica.httpsPort)],
       ...buildRestoreStorageFlags(topology),
       ...buildCertificateFlags(dtrTopology.dtr),
       ...pickExtraFlags(dtrTopology.dtr, ['--replica-rethinkdb-cache-mb', '--debug']),
     ],
-    // It is undocumented whether the archive's certificate is used, so pass the playbook's certificate explicitly.
+    // DTR's manual does not say whether a restore keeps the TLS certificate, so pass the playbook's certificate again.
     dtrTopology.dtr.certificates?.key,
     ['-i', '--log-driver', 'none'],
   )
   const file = `${restoreFolderOf(source)}/${archiveFileName('dtr')}`
   const isInstallCommand = (op: Op): boolean => 'exec' in op && op.exec.argv.includes('install')
-  const at = install.run.findIndex(isInstallCommand)
-  const exec: Op = {
+  const installIndex = install.run.findIndex(isInstallCommand)
+  const restoreOp: Op = {
     exec: {
       ...command,
       argv: [
@@ -221,21 +196,18 @@ export function buildRestoreDtrStep(
     timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
     failsOn: FATAL_LINE,
   }
-  const markPending: Op = {
-    exec: { argv: ['sh', '-c', MARK_IMAGES_PENDING, 'runbook-restore-wanted', restoreFolderOf(source)] },
-    timeoutSeconds: 60,
-  }
+  const markPending = scriptOp(MARK_IMAGES_PENDING, 'runbook-restore-wanted', [restoreFolderOf(source)], 60)
   return {
     ...install,
     id: `restore.dtr@${replica.host}`,
     kind: 'restore.dtr',
     title: `Restore the registry's metadata from set ${source.set.set} as replica ${replica.id} on ${replica.host}`,
     run: [
-      ...install.run.slice(0, at),
+      ...install.run.slice(0, installIndex),
       buildFetchArchiveOp(source, 'dtr'),
       ...(source.set.images?.kind === 'snapshot' ? [markPending] : []),
-      exec,
-      ...install.run.slice(at + 1),
+      restoreOp,
+      ...install.run.slice(installIndex + 1),
     ],
     risk: 'irreversible',
     takes: { p50Seconds: 180, p90Seconds: 1800 },
@@ -247,7 +219,7 @@ export function buildSnapshotPendingCheck(host: HostName, source: RestoreSource)
   return buildArchiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
 }
 
-/** Restores the set's images. This follows the metadata restore, which creates the replica's volume. */
+/** Builds the step that restores DTR's images. It must run after the metadata restore, which creates the replica's volume. */
 export function buildRestoreImageSteps(
   topology: Topology,
   source: RestoreSource,
@@ -262,72 +234,68 @@ export function buildRestoreImageSteps(
     args: { folder, file: 'images.restored' },
     is: { kept: true },
   }
-  const common = {
-    ...stepDefaults,
-    section: 'Restore',
-    needs,
-    requires: [],
-    withinSeconds: 10,
-    takes: { p50Seconds: 600, p90Seconds: 7200 },
-  } as const
-  if (images?.kind === 'copy') {
-    const place = topology.storage.kind === 'path' ? topology.storage.path : ''
+  if (images?.kind === 'snapshot') {
+    const step = buildRestoreSnapshotStep(source, images, needs)
+    const markRestored = scriptOp(MARK_IMAGES_RESTORED, 'runbook-restore-mark', [folder, replica.id], 60)
     return [
-      {
-        ...common,
-        id: `restore.images@${replica.host}`,
-        kind: 'restore.images',
-        title: `Restore missing images from set ${source.set.set} to where ${replica.host} keeps them`,
-        host: replica.host,
-        goal: [done],
-        run: [
-          {
-            exec: {
-              argv: ['sh', '-c', ROOM, 'runbook-restore-room', folder, String(source.imagesMb ?? 0)],
-            },
-            timeoutSeconds: 60,
-          },
-          buildFetchArchiveOp(source, 'images'),
-          {
-            exec: { argv: ['sh', '-c', RESTORE_IMAGES, 'runbook-restore-images', folder, replica.id, place] },
-            timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
-          },
-        ],
-      },
+      { ...step, run: [...step.run, { ...markRestored, on: replica.host }], goal: [done], withinSeconds: 10 },
     ]
   }
-  if (images?.kind !== 'snapshot') return []
-  const { host, restore } = images
+  if (images?.kind !== 'copy') return []
+  const scriptArgs = [folder, replica.id, topology.storage.kind === 'path' ? topology.storage.path : '']
   return [
     {
-      ...common,
-      id: `restore.snapshot@${host}`,
-      kind: 'restore.snapshot',
-      title: `Restore the images from snapshot ${source.set.set}`,
-      host,
+      ...imageRestoreDefaults,
+      id: `restore.images@${replica.host}`,
+      kind: 'restore.images',
+      title: `Restore missing images from set ${source.set.set} to where ${replica.host} keeps them`,
+      host: replica.host,
+      needs,
       goal: [done],
       run: [
-        {
-          exec: { argv: restore.map(word => word.replaceAll('{set}', source.set.set)) },
-          timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
-        },
-        {
-          exec: {
-            argv: ['sh', '-c', MARK_IMAGES_RESTORED, 'runbook-restore-mark', folder, replica.id],
-          },
-          on: replica.host,
-          timeoutSeconds: 60,
-        },
+        buildRequireDiskSpaceOp(source),
+        buildFetchArchiveOp(source, 'images'),
+        scriptOp(RESTORE_IMAGES, 'runbook-restore-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
       ],
-      risk: 'irreversible',
-      inDoubt: 'ask',
+      withinSeconds: 10,
     },
   ]
 }
 
+export const imageRestoreDefaults = {
+  ...stepDefaults,
+  section: 'Restore',
+  takes: { p50Seconds: 600, p90Seconds: 7200 },
+} as const
+
+export function buildRequireDiskSpaceOp(source: RestoreSource): Op {
+  const neededMb = String(source.imagesMb ?? 0)
+  return scriptOp(REQUIRE_DISK_SPACE, 'runbook-restore-room', [restoreFolderOf(source), neededMb], 60)
+}
+
+export function buildRestoreSnapshotStep(
+  { set }: RestoreSource,
+  { host, restore }: { readonly host: HostName; readonly restore: readonly string[] },
+  needs: readonly StepId[],
+): Step {
+  return {
+    ...imageRestoreDefaults,
+    id: `restore.snapshot@${host}`,
+    kind: 'restore.snapshot',
+    title: `Restore the images from snapshot ${set.set}`,
+    host,
+    needs,
+    run: [{ exec: { argv: substituteSetName(restore, set.set) }, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }],
+    goal: [],
+    withinSeconds: 0,
+    risk: 'irreversible',
+    inDoubt: 'ask',
+  }
+}
+
 /**
- * Returns the one storage flag that `dtr restore` requires from 2.6 on. Object stores keep the archive's settings.
- * `restore` takes no NFS mount options, so such an export is attached afterwards by `reconfigure`.
+ * Returns the storage flag for `dtr restore`, which requires one from DTR 2.6 on.
+ * That command takes no NFS mount options, so an export with options is attached afterwards by `dtr reconfigure`.
  */
 function buildRestoreStorageFlags({ storage, dtr }: Topology): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]

@@ -1,4 +1,4 @@
-import type { Check, HostName, Json, Op, Step, StepId } from '../../../plan/step.ts'
+import type { HostName, Json, Op, Step } from '../../../plan/step.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import type { BackupContext } from '../plan.ts'
@@ -13,7 +13,7 @@ import {
 /** Timeout for operations on archives, which can be many gigabytes. */
 export const ARCHIVE_TIMEOUT_SECONDS = 12 * 3600
 
-/** Returns the record that managers keep of a set. A `restored` set does not count as a fresh backup. */
+/** Builds the JSON record of a backup that is saved on each manager. With `restored`, it does not count as a recent backup. */
 export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [key: string]: Json } {
   return {
     set: set.set,
@@ -26,10 +26,11 @@ export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [
   }
 }
 
-/** Returns the step that reads the whole set back, verifies it, and records it on every manager. */
-export function buildVerifyBackupStep(backup: BackupContext, needs: readonly StepId[]): Step {
+/** Builds the step that reads all archives back from the backup store, verifies them, and records the backup on every manager. */
+export function buildVerifyBackupStep(backup: BackupContext): Step {
   const { manager, managers, set, spec, folder, registry, open } = backup
   const record = buildBackupRecord(set)
+  const verified = { complete: true, verified: true }
   const hosts: { readonly [part in PartName]: HostName } = {
     papers: manager,
     swarm: backup.swarmHost ?? manager,
@@ -44,7 +45,7 @@ export function buildVerifyBackupStep(backup: BackupContext, needs: readonly Ste
     title: `Read all of set ${set.set} back, and mark it complete`,
     section: 'Backup',
     host: manager,
-    needs,
+    needs: [],
     requires: set.parts.map(part => buildArchiveUploadedCheck(hosts[part], folder, archiveFileName(part))),
     run: [
       {
@@ -66,12 +67,7 @@ export function buildVerifyBackupStep(backup: BackupContext, needs: readonly Ste
         on,
       })),
     ],
-    goal: managers.map((host): Check => ({
-      fact: 'backup.set',
-      host,
-      args: { set: set.set },
-      is: { complete: true, verified: true },
-    })),
+    goal: managers.map(host => ({ fact: 'backup.set', host, args: { set: set.set }, is: verified })),
     withinSeconds: 10,
     takes: { p50Seconds: 60, p90Seconds: 3600 },
   }
