@@ -8,16 +8,15 @@ import type { RecipePart } from './products.ts'
 import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './narrow.ts'
 import { askNodes } from '../docker/swarmFacts.ts'
 
-/** Finding codes that a recovery ignores: upgrades, settings and members missing from the playbook. */
+/** Diagnostics that must not block a recovery: pending upgrades, changed settings, members missing from the playbook. */
 const IGNORED_FINDING_CODES = [
   ...['RB0822', 'RB0823', 'RB0824', 'RB0830', 'RB0831', 'RB0832', 'RB0833', 'RB0841', 'RB0846', 'RB0849'],
   ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
   // A locked, failed or reconnecting node must not block a registry repair.
   ...['RB0810', 'RB0811', 'RB0812'],
-  // Recipes check for stopped Docker Engines themselves (RB0863), and some must leave them stopped.
+  // Stopped Docker Engines: each recovery procedure checks for them itself, and some must leave them stopped.
   ...['RB1101', 'RB1102'],
-  // Ignore findings about storage and settings.
-  // This is safe: the step that writes the storage's marker file still refuses unknown hosts.
+  // Storage and settings: safe to ignore, because the step that writes to the storage still refuses unknown hosts.
   ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
   // During a recovery, do not report a lost registry host as a former member.
   'RB1054',
@@ -28,8 +27,8 @@ function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts 
   if (lostHosts.length === 0) return facts
   return new Map(
     [...facts].map(([key, value]) => {
-      const { question, host } = parseFactKey(key)
-      const nodes = question === 'docker.nodes' && lookUpAnswer(askNodes(host), facts)
+      const { question: factName, host } = parseFactKey(key)
+      const nodes = factName === 'docker.nodes' && lookUpAnswer(askNodes(host), facts)
       if (!nodes) return [key, value]
       return [key, nodes.map(node => (lostHosts.includes(node.hostname) ? { ...node, state: 'down' } : node))]
     }),
@@ -40,16 +39,16 @@ function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts 
 export function reuseApplySteps(
   kinds: { readonly [product: string]: readonly string[] },
   lostHosts: readonly HostName[],
-  narrow: (topology: Topology, facts: Facts) => Topology = topology => topology,
+  adjustTopology: (topology: Topology, facts: Facts) => Topology = topology => topology,
 ): readonly RecipePart[] {
   const withoutLost = (topology: Topology): Topology => withoutLostHosts(topology, lostHosts)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
-    narrow(withRunningUcpVersion(withoutLost(topology), facts), facts)
+    adjustTopology(withRunningUcpVersion(withoutLost(topology), facts), facts)
   return products.flatMap((product): readonly RecipePart[] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
     const isWanted = (topology: Topology): boolean => product.wanted(topology)
-    // Prefer the procedure named 'present', which starts an outdated Docker Engine without upgrading it.
+    // Docker's step planner 'present' starts an outdated engine without upgrading it, which is what a recovery needs.
     const play = product.plays['present'] ?? product.plays.converge
     return [
       {
@@ -81,7 +80,7 @@ export const hostSetupKinds = {
   docker: ['docker.install', 'docker.start'],
   images: ['images.pull', 'images.load'],
 } as const
-/** Step kinds that restore the registry's membership. */
+/** The kinds of steps that start, remove and join DTR replicas. */
 export const registryMembershipKinds = [
   'dtr.clear',
   'dtr.start',

@@ -1,5 +1,4 @@
 import type { Facts } from '../../plan/fact.ts'
-import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { readRuntimeStates } from '../loadBalancer/facts.ts'
 import { listPools } from '../loadBalancer/pools.ts'
@@ -8,11 +7,10 @@ import { isRolloutUnfinished } from '../registry/rollout.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { buildRecoveryProducts } from './products.ts'
-import { reportRecipeMismatch } from './verdicts.ts'
+import { defineRecipe } from './products.ts'
+import { refuseRecipe } from './verdicts.ts'
 
-/** Recovers a lost load balancer while its back ends still work. */
-export const balancerLoss: Recipe = {
+export const balancerLoss: Recipe = defineRecipe({
   name: 'lb-loss',
   title: 'The load balancer is lost',
   when: 'A balancer of the playbook does not run, has another configuration, or has a member out of its pools.',
@@ -25,48 +23,38 @@ export const balancerLoss: Recipe = {
   source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',
   applies: ({ topology, facts, lost }) => {
     if (!topology.loadBalancer)
-      return [reportRecipeMismatch('lb-loss', 'the playbook has no balancer', ['loadBalancer'])]
+      return refuseRecipe('lb-loss', 'the playbook has no balancer', ['loadBalancer'])
     const remainingTopology = withoutLostHosts(topology, lost)
     const rows = balancerStatus(remainingTopology, facts)
     // A back end that fails its health check is not a fault of the load balancer.
     if (rows.some(row => row.state === 'absent') || hasMissingBackends(remainingTopology, facts)) return []
-    return [
-      reportRecipeMismatch(
-        'lb-loss',
-        rows.length > 0 && rows.every(row => row.state !== 'unknown')
-          ? 'every load balancer is running and excludes only back ends that fail their health checks'
-          : 'no load balancer reports its state',
-        ['loadBalancer'],
-      ),
-    ]
+    const areAllKnown = rows.length > 0 && rows.every(row => row.state !== 'unknown')
+    const reason = areAllKnown
+      ? 'every load balancer is running and excludes only back ends that fail their health checks'
+      : 'no load balancer reports its state'
+    return refuseRecipe('lb-loss', reason, ['loadBalancer'])
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      reuseApplySteps(
-        {
-          os: [],
-          loadBalancer: ['install', 'configure', 'address', 'add'].map(kind => `loadBalancer.${kind}`),
-        },
-        lostHosts,
-      ),
-      balancerLoss.applies,
+  parts: lostHosts =>
+    reuseApplySteps(
+      {
+        os: [],
+        loadBalancer: ['install', 'configure', 'address', 'add'].map(kind => `loadBalancer.${kind}`),
+      },
       lostHosts,
     ),
-}
+})
 
 /** True if a back end is missing or drained, unless an unfinished registry change drained it on purpose. */
 function hasMissingBackends(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
   if (isRolloutUnfinished(topology, facts)) return false
   if (spec?.kind === 'external') return balancerStatus(topology, facts).some(row => row.state === 'degraded')
-  return readRuntimeStates(spec, facts).some(state => {
-    const isMissingOrDrained = (pool: string, server: HostName): boolean =>
-      !['up', 'down'].includes(state?.servers[pool]?.[server] ?? '')
-    return (
-      !!state &&
-      listPools(topology).some(({ name, servers }) =>
-        servers.some(server => isMissingOrDrained(name, server.host)),
-      )
-    )
-  })
+  const isConfiguredAndUndrained = (serverState: string | undefined): boolean =>
+    serverState === 'up' || serverState === 'down'
+  const balancers = readRuntimeStates(spec, facts).filter(balancer => !!balancer)
+  return listPools(topology).some(({ name, servers }) =>
+    servers.some(({ host }) =>
+      balancers.some(balancer => !isConfiguredAndUndrained(balancer.servers[name]?.[host])),
+    ),
+  )
 }

@@ -18,7 +18,7 @@ import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openTotalLoss, registryTotalLoss, swarmTotalLoss } from './totalLoss.ts'
-import { managersHealthState, assessRegistry, withoutUnjoinedMembers } from './verdicts.ts'
+import { getSwarmHealth, assessDtr, withoutUnjoinedMembers } from './verdicts.ts'
 
 /** All recovery recipes, ordered from the smallest loss to the largest. */
 export const recipes: readonly Recipe[] = [
@@ -49,7 +49,6 @@ export function findRecipeByName(name: string): Recipe | undefined {
   return recipes.find(recipe => recipe.name === name)
 }
 
-/** Returns the recipes that concern the products in this playbook. */
 export function listRecipesForTopology({ swarm, ucp, registry }: Topology): readonly Recipe[] {
   const excludedPrefix = swarm ? 'ucp-' : 'swarm-'
   return recipes.filter(({ name }) => {
@@ -62,8 +61,7 @@ export function listRecipesForTopology({ swarm, ucp, registry }: Topology): read
 /** Returns the recipes that match the hosts' state, except those included in another matching recipe. */
 export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[] {
   const hasNoCluster =
-    managersHealthState(context) === 'absent' &&
-    (assessRegistry(context)?.diagnosis.verdict ?? 'none') === 'none'
+    getSwarmHealth(context) === 'absent' && (assessDtr(context)?.diagnosis.verdict ?? 'none') === 'none'
   if (hasNoCluster && !isOpenRegistryInstalled(context)) return []
   const contextWithoutNewHosts = {
     ...context,

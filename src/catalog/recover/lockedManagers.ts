@@ -2,14 +2,13 @@ import type { HostName, Step, Value } from '../../plan/step.ts'
 import { getSwarmOutage } from '../docker/preflight.ts'
 import { findUnlockKey, withSwarmUnlock } from '../docker/unlock.ts'
 import { stepDefaults } from '../os/steps.ts'
-import { getProperty } from '../os/text.ts'
 import type { Play } from '../product.ts'
-import { type getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import type { Recipe, RecoveryContext } from './recipe.ts'
-import { buildRecoveryProducts } from './products.ts'
-import { reportRecipeMismatch, checkRecipeMatchesSection } from './verdicts.ts'
+import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
+import { defineRecipe } from './products.ts'
+import { refuseRecipe, refuseOtherClusterKind } from './verdicts.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 
@@ -17,7 +16,7 @@ const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SW
 function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
-  const swarmHostnames = listSwarmNodes(spec, facts).map(node => getProperty(node, 'hostname'))
+  const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   return spec.managers.filter(
     host =>
       !lost.includes(host) &&
@@ -28,8 +27,9 @@ function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonl
 
 /** Unlocks all managers in parallel, because the first one would otherwise wait for a quorum. */
 function planUnlockManagers(lost: readonly HostName[]): Play {
-  return ({ topology, facts, after }) =>
-    findLockedManagers({ topology, facts, lost }).map((host): Step => ({
+  return ({ topology, facts, after }) => {
+    const unlockKeyOf = (host: HostName) => findUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT
+    return findLockedManagers({ topology, facts, lost }).map((host): Step => ({
       ...stepDefaults,
       id: `docker.unlock@${host}`,
       kind: 'docker.unlock',
@@ -38,24 +38,17 @@ function planUnlockManagers(lost: readonly HostName[]): Play {
       host,
       needs: after,
       goal: [{ fact: 'docker.swarm', host, is: { state: 'active', manager: true } }],
-      run: [
-        {
-          exec: withSwarmUnlock(
-            { argv: ['true'] },
-            findUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT,
-          ),
-          timeoutSeconds: 150,
-        },
-      ],
+      run: [{ exec: withSwarmUnlock({ argv: ['true'] }, unlockKeyOf(host)), timeoutSeconds: 150 }],
       withinSeconds: 60,
       takes: { p50Seconds: 5, p90Seconds: 30 },
     }))
+  }
 }
 
-/** Builds the recipe for managers that autolock has locked after a Docker restart. */
-function lockedManagersRecipe(section: ReturnType<typeof getClusterSectionName>): Recipe {
+/** Builds the recovery procedure for swarm managers that Docker's autolock feature has locked after a restart. */
+function lockedManagersRecipe(section: ClusterSection): Recipe {
   const name = `${section}-locked` as const
-  const recipe: Recipe = {
+  return defineRecipe({
     name,
     title: `Managers${section === 'swarm' ? ' of a swarm without UCP' : ''} are locked because Docker was restarted`,
     when: 'Autolock is on, and a manager waits for its key: its engine was restarted by hand or by itself, or all were, as by a power cut.',
@@ -66,21 +59,16 @@ function lockedManagersRecipe(section: ReturnType<typeof getClusterSectionName>)
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
     applies: context => {
-      const mismatch = checkRecipeMatchesSection(context, section, name)
+      const mismatch = refuseOtherClusterKind(context, section, name)
       return mismatch.length > 0 || findLockedManagers(context).length > 0
         ? mismatch
-        : [reportRecipeMismatch(name, 'no manager says that it is locked', [section, 'managers'])]
+        : refuseRecipe(name, 'no manager says that it is locked', [section, 'managers'])
     },
-    products: lostHosts =>
-      buildRecoveryProducts(
-        reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part =>
-          part.of === 'docker' ? { ...part, play: planUnlockManagers(lostHosts) } : part,
-        ),
-        recipe.applies,
-        lostHosts,
+    parts: lostHosts =>
+      reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part =>
+        part.of === 'docker' ? { ...part, play: planUnlockManagers(lostHosts) } : part,
       ),
-  }
-  return recipe
+  })
 }
 
 export const lockedManagers = lockedManagersRecipe('ucp')

@@ -6,16 +6,10 @@ import { buildRegistryRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { type RecipePart, buildRecoveryProducts } from './products.ts'
-import {
-  isEngineDown,
-  managersHealthState,
-  formatHostList,
-  reportRecipeMismatch,
-  assessRegistry,
-} from './verdicts.ts'
+import { type RecipePart, defineRecipe } from './products.ts'
+import { isEngineDown, getSwarmHealth, formatHostList, refuseRecipe, assessDtr } from './verdicts.ts'
 
-/** Moves DTR's logins to a healthy manager if they fail; plans nothing otherwise. */
+/** If DTR logins fail because the UCP manager that verifies them is down, plans pointing DTR at a healthy manager. */
 export function buildLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
   const { asks } = buildRegistryRepairPart(lostHosts)
   return {
@@ -23,16 +17,17 @@ export function buildLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePa
     ...(asks && { asks }),
     play: ({ topology, facts, after }) => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
-      const context = dtrTopology && createDtrContext(dtrTopology, facts)
-      return context?.changes.membership.database === 'no-login' ? [buildMoveLoginsStep(context, after)] : []
+      const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)
+      const areLoginsFailing = dtrContext?.changes.membership.database === 'no-login'
+      return areLoginsFailing ? [buildMoveLoginsStep(dtrContext, after)] : []
     },
   }
 }
 
 const name = 'dtr-login-loss'
+const managersPath = ['ucp', 'managers']
 
-/** Recovers DTR's logins when the UCP manager that verifies them is down. */
-export const loginLoss: Recipe = {
+export const loginLoss: Recipe = defineRecipe({
   name,
   title: 'The registry is running, but the UCP manager that checks its logins is down',
   when: 'Replicas report a working database and answer every login with a server error, so pushes and private pulls fail.',
@@ -44,35 +39,19 @@ export const loginLoss: Recipe = {
   source: 'docker/docs reference/dtr/2.7/cli/reconfigure.md',
   beyondApply: true,
   applies: context => {
-    const membership = assessRegistry(context)?.census
+    const membership = assessDtr(context)?.membership
     if (membership?.database !== 'no-login')
-      return [reportRecipeMismatch(name, 'no replica has a working database and failing logins', ['dtr'])]
-    if (!['healthy', 'degraded'].includes(managersHealthState(context)))
-      return [
-        reportRecipeMismatch(name, 'the managers have no leader and must be recovered first', [
-          'ucp',
-          'managers',
-        ]),
-      ]
+      return refuseRecipe(name, 'no replica has a working database and failing logins', ['dtr'])
+    if (!['healthy', 'degraded'].includes(getSwarmHealth(context)))
+      return refuseRecipe(name, 'the managers have no leader and must be recovered first', managersPath)
     const { failingManagers } = membership
     const startable = failingManagers.filter(host => isEngineDown(context, host) === true)
-    return startable.length > 0 && startable.length === failingManagers.length
-      ? [
-          reportRecipeMismatch(
-            name,
-            `the engine of ${formatHostList(startable)} is off, and apply starts it`,
-            ['ucp', 'managers'],
-          ),
-        ]
-      : []
+    if (startable.length === 0 || startable.length < failingManagers.length) return []
+    const reason = `the engine of ${formatHostList(startable)} is off, and apply starts it`
+    return refuseRecipe(name, reason, managersPath)
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      [
-        ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
-        { ...buildRegistryRepairPart(lostHosts), ...buildLoginRecoveryPart(lostHosts) },
-      ],
-      loginLoss.applies,
-      lostHosts,
-    ),
-}
+  parts: lostHosts => [
+    ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
+    { ...buildRegistryRepairPart(lostHosts), ...buildLoginRecoveryPart(lostHosts) },
+  ],
+})

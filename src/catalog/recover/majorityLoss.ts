@@ -1,7 +1,8 @@
+import { chainSteps } from '../../plan/dependencies.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import type { HostName, Step } from '../../plan/step.ts'
+import type { HostName } from '../../plan/step.ts'
 import { dtr } from '../dtr/index.ts'
 import { listDtrQueries, listDtrFindings } from '../dtr/findings.ts'
 import { askLastWrite, askDatabaseWorks } from '../dtr/lossFacts.ts'
@@ -10,65 +11,45 @@ import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildJoinReplicaStep } from '../dtr/plays/join.ts'
 import { buildEmergencyRepairStep, buildRepairAndLoginSteps } from '../dtr/plays/repair.ts'
 import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
-import {
-  askCluster,
-  askHelper,
-  askPing as askReplicaPing,
-  getReplicaRunState,
-  asDtrTopology,
-} from '../dtr/questions.ts'
+import { askCluster, askHelper, askPing, getReplicaRunState, asDtrTopology } from '../dtr/questions.ts'
 import type { Play } from '../product.ts'
 import { askUcpPing } from '../ucp/facts.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite } from './survivor.ts'
-import { type RecipePart, buildRecoveryProducts } from './products.ts'
-import {
-  isEngineDown,
-  managersHealthState,
-  formatHostList,
-  reportRecipeMismatch,
-  assessRegistry,
-} from './verdicts.ts'
+import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
+import { type RecipePart, defineRecipe } from './products.ts'
+import { isEngineDown, getSwarmHealth, formatHostList, refuseRecipe, assessDtr } from './verdicts.ts'
 
 const path = ['dtr', 'replicas']
 
-/** Plans an emergency repair from the best surviving replica, then rejoins the remaining replicas one at a time. */
+/** Plans DTR's emergency repair on the replica with the newest data, then rejoins the other replicas one at a time. */
 export function planRegistryRepair(lostHosts: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
-    // The plan is first built without host data, to find out which secrets it needs.
-    // That version must contain every step.
+    // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
     const survivor =
       facts.size === 0
         ? dtrTopology.dtr.replicas[0]
         : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
     if (!survivor) return []
     const context = createDtrContext(dtrTopology, facts, survivor)
-    const steps: Step[] = []
-    const needs = () => {
-      const last = steps.at(-1)
-      return last ? [last.id] : after
-    }
-    for (const host of usedHosts(dtrTopology.topology).sort())
-      if (lookUpAnswer(askHelper({ host }), facts)?.left)
-        steps.push(buildRemoveHelperStep(context, { host }, needs()))
+    const hostsWithHelper = usedHosts(dtrTopology.topology)
+      .sort()
+      .filter(host => lookUpAnswer(askHelper({ host }), facts)?.left)
     const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
-    steps.push(
-      ...(hasLostManager
-        ? buildRepairAndLoginSteps(context, needs())
-        : [buildEmergencyRepairStep(context, needs())]),
-    )
-    for (const replica of context.otherReplicas)
-      steps.push(buildJoinReplicaStep(context, replica, needs(), false, true))
-    return [...steps, buildVerifyClusterStep(context, needs())]
+    return chainSteps(after, [
+      ...hostsWithHelper.map(host => buildRemoveHelperStep(context, { host }, [])),
+      ...(hasLostManager ? buildRepairAndLoginSteps(context, []) : [buildEmergencyRepairStep(context, [])]),
+      ...context.otherReplicas.map(replica => buildJoinReplicaStep(context, replica, [], false, true)),
+      buildVerifyClusterStep(context, []),
+    ])
   }
 }
 
-/** Returns DTR's role in a recovery: the repair steps and the facts and checks that they need. */
+/** Returns the repair steps, host queries and checks that DTR contributes to a recovery procedure. */
 export function buildRegistryRepairPart(lostHosts: readonly HostName[]): RecipePart {
   return {
     of: 'dtr',
@@ -109,18 +90,18 @@ function findStartableHostsRestoringQuorum(context: RecoveryContext): readonly H
   return wouldHaveQuorum ? startable.map(({ host }) => host) : []
 }
 
-/** Returns the errors that forbid an emergency repair, and the warnings about its risks. */
+/** Returns the errors that forbid DTR's `emergency-repair` command, and the warnings about its risks. */
 export function checkRepairPreconditions(
   context: RecoveryContext,
   recipe: Recipe['name'],
 ): readonly Finding[] {
   const { topology, facts, lost } = context
   const dtrTopology = asDtrTopology(withoutLostHosts(topology, lost))
-  const assessment = assessRegistry(context)
+  const assessment = assessDtr(context)
   if (!dtrTopology || !assessment)
     return topology.dtr
       ? [recoveryFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
-      : [reportRecipeMismatch(recipe, 'the playbook has no registry', ['dtr'])]
+      : refuseRecipe(recipe, 'the playbook has no registry', ['dtr'])
   const responses = dtrTopology.dtr.replicas.map(replica =>
     lookUpAnswer(askCluster(dtrTopology, replica), facts),
   )
@@ -128,77 +109,57 @@ export function checkRepairPreconditions(
   const { verdict } = assessment.diagnosis
   const candidates = rankSurvivorsByLastWrite(dtrTopology, facts)
   if (refused !== undefined)
-    return [reportRecipeMismatch(recipe, `the registry answers ${refused} to its administrator`, path)]
+    return refuseRecipe(recipe, `the registry answers ${refused} to its administrator`, path)
   if (verdict === 'none' && candidates.length === 0)
-    return [reportRecipeMismatch(recipe, 'no host that answers carries a part of a registry', path)]
+    return refuseRecipe(recipe, 'no host that answers carries a part of a registry', path)
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
-    return [reportRecipeMismatch(recipe, `the registry has its majority and is ${verdict}`, path)]
+    return refuseRecipe(recipe, `the registry has its majority and is ${verdict}`, path)
   const connected = dtrTopology.dtr.replicas.filter(
-    replica => lookUpAnswer(askReplicaPing(replica), facts)?.database === true,
+    replica => lookUpAnswer(askPing(replica), facts)?.database === true,
   )
-  if (verdict === 'no-login')
-    return [
-      reportRecipeMismatch(
-        recipe,
-        `the database has its majority (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`,
-        path,
-      ),
-    ]
-  if (connected.length > 0 || responses.some(response => response?.writable))
-    return [
-      reportRecipeMismatch(
-        recipe,
-        'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas',
-        path,
-      ),
-    ]
-  if (candidates.length === 0)
-    return [
-      recoveryFinding(
-        'RB0864',
-        path,
-        'no host that answers holds the database of a replica',
-        'bring one back with its disk; else dtr-total-loss restores a backup',
-      ),
-    ]
-  const startable = findStartableHostsRestoringQuorum(context)
-  const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
-  return [
-    ...(startable.length > 0
-      ? [
-          recoveryFinding(
-            'RB0863',
-            path,
-            `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its majority`,
-            'run `runbook apply FILE` to start them; pass permanently lost hosts with --without',
-          ),
-        ]
-      : []),
-    ...(isNewestSurvivorAmbiguous(candidates)
-      ? [
-          recoveryFinding(
-            'RB0867',
-            path,
-            `${formatHostList(candidates.map(({ replica }) => replica.host))} hold the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`,
-            'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST',
-          ),
-        ]
-      : []),
-    ...(gone.length > 0
-      ? [
-          recoveryFinding(
-            'RB0865',
-            path,
-            `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`,
-            'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time',
-          ),
-        ]
-      : []),
-  ]
+  if (verdict === 'no-login') {
+    const reason = `the database has its majority (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`
+    return refuseRecipe(recipe, reason, path)
+  }
+  if (connected.length > 0 || responses.some(response => response?.writable)) {
+    const reason =
+      'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas'
+    return refuseRecipe(recipe, reason, path)
+  }
+  if (candidates.length === 0) {
+    const message = 'no host that answers holds the database of a replica'
+    const help = 'bring one back with its disk; else dtr-total-loss restores a backup'
+    return [recoveryFinding('RB0864', path, message, help)]
+  }
+  return listRepairRisks(context, candidates)
 }
 
-/** Recovers a registry that has lost its quorum while at least one replica still has the data. */
-export const majorityLoss: Recipe = {
+function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor[]): readonly Finding[] {
+  const { topology, lost } = context
+  const startable = findStartableHostsRestoringQuorum(context)
+  const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
+  const findings: Finding[] = []
+  if (startable.length > 0) {
+    const message = `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its majority`
+    const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
+    findings.push(recoveryFinding('RB0863', path, message, help))
+  }
+  if (isNewestSurvivorAmbiguous(candidates)) {
+    const message = `${formatHostList(candidates.map(({ replica }) => replica.host))} hold the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`
+    const help =
+      'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST'
+    findings.push(recoveryFinding('RB0867', path, message, help))
+  }
+  if (gone.length > 0) {
+    const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`
+    const help =
+      'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time'
+    findings.push(recoveryFinding('RB0865', path, message, help))
+  }
+  return findings
+}
+
+export const majorityLoss: Recipe = defineRecipe({
   name: 'dtr-majority-loss',
   title: 'DTR has lost its quorum, but one replica and its data have survived',
   when: 'Every replica that answers does so with an error, or none does; a host that answers still holds the database of one.',
@@ -213,21 +174,15 @@ export const majorityLoss: Recipe = {
   source:
     'docker/docs ee/dtr/admin/disaster-recovery/repair-a-cluster.md, reference/dtr/2.7/cli/emergency-repair.md; which data is newest when no member can report: inferred',
   applies: context => {
-    const state = managersHealthState(context)
-    if (state === 'lost' || state === 'absent')
-      return [
-        reportRecipeMismatch(
-          'dtr-majority-loss',
-          `${state === 'lost' ? 'the managers have no leader' : 'there is no swarm'}: the order is swarm, UCP, registry`,
-          ['ucp', 'managers'],
-        ),
-      ]
+    const state = getSwarmHealth(context)
+    if (state === 'lost' || state === 'absent') {
+      const reason = `${state === 'lost' ? 'the managers have no leader' : 'there is no swarm'}: the order is swarm, UCP, registry`
+      return refuseRecipe('dtr-majority-loss', reason, ['ucp', 'managers'])
+    }
     return checkRepairPreconditions(context, 'dtr-majority-loss')
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      [...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts), buildRegistryRepairPart(lostHosts)],
-      majorityLoss.applies,
-      lostHosts,
-    ),
-}
+  parts: lostHosts => [
+    ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
+    buildRegistryRepairPart(lostHosts),
+  ],
+})

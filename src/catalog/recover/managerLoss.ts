@@ -1,25 +1,24 @@
 import { getSwarmField } from '../docker/preflight.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
-import type { getClusterSectionName } from '../swarm/clusterSpec.ts'
 import { buildLoginRecoveryPart } from './loginLoss.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
-import type { Recipe } from './recipe.ts'
-import { buildRecoveryProducts } from './products.ts'
+import type { Recipe, ClusterSection } from './recipe.ts'
+import { defineRecipe } from './products.ts'
 import { findRemovedManagers } from './siteRejoin.ts'
 import {
   findLostManagers,
-  managersHealthState,
+  getSwarmHealth,
   formatHostList,
-  reportRecipeMismatch,
-  checkRecipeMatchesSection,
+  refuseRecipe,
+  refuseOtherClusterKind,
 } from './verdicts.ts'
 
-/** Builds the recipe for a lost manager while the other managers still have a quorum. */
-function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): Recipe {
+function managerLossRecipe(section: ClusterSection): Recipe {
   const name = `${section}-manager-loss` as const
   const path = [section, 'managers']
+  const stepKinds = ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`)
   const isUcp = section === 'ucp'
-  const recipe: Recipe = {
+  return defineRecipe({
     name,
     title: `A manager${isUcp ? '' : ' of a swarm without UCP'} is lost, but the remaining managers still have a quorum`,
     when: 'The managers have a leader, and one of the playbook is not reachable for them or not among them.',
@@ -31,53 +30,29 @@ function managerLossRecipe(section: ReturnType<typeof getClusterSectionName>): R
     ],
     source: `docker/docs engine/swarm/admin_guide.md${isUcp ? ', ee/ucp/admin/configure/scale-your-cluster.md' : ''}`,
     applies: context => {
-      const mismatch = checkRecipeMatchesSection(context, section, name)
+      const mismatch = refuseOtherClusterKind(context, section, name)
       if (mismatch.length > 0) return mismatch
-      const state = managersHealthState(context)
+      const state = getSwarmHealth(context)
       if (state === 'lost')
-        return [reportRecipeMismatch(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)]
-      if (state === 'absent' || state === 'unknown')
-        return [
-          reportRecipeMismatch(
-            name,
-            state === 'absent' ? 'there is no swarm' : 'no manager reports its state',
-            path,
-          ),
-        ]
+        return refuseRecipe(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)
+      if (state === 'absent') return refuseRecipe(name, 'there is no swarm', path)
+      if (state === 'unknown') return refuseRecipe(name, 'no manager reports its state', path)
       const removed = findRemovedManagers(context).filter(
         host => getSwarmField(context.facts, host, 'state') !== 'inactive',
       )
-      if (removed.length > 0)
-        return [
-          reportRecipeMismatch(
-            name,
-            `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`,
-            path,
-          ),
-        ]
+      if (removed.length > 0) {
+        const reason = `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`
+        return refuseRecipe(name, reason, path)
+      }
       if (findLostManagers(context).length > 0) return []
-      const halted = checkSwarmOutages(context.topology, context.facts)
-      return halted.length > 0
-        ? halted
-        : [reportRecipeMismatch(name, 'every manager is there and reachable', path)]
+      const outages = checkSwarmOutages(context.topology, context.facts)
+      return outages.length > 0 ? outages : refuseRecipe(name, 'every manager is there and reachable', path)
     },
-    products: lostHosts =>
-      buildRecoveryProducts(
-        [
-          ...reuseApplySteps(
-            {
-              ...hostSetupKinds,
-              [section]: ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`),
-            },
-            lostHosts,
-          ),
-          ...(isUcp ? [buildLoginRecoveryPart(lostHosts)] : []),
-        ],
-        recipe.applies,
-        lostHosts,
-      ),
-  }
-  return recipe
+    parts: lostHosts => [
+      ...reuseApplySteps({ ...hostSetupKinds, [section]: stepKinds }, lostHosts),
+      ...(isUcp ? [buildLoginRecoveryPart(lostHosts)] : []),
+    ],
+  })
 }
 
 export const managerLoss = managerLossRecipe('ucp')

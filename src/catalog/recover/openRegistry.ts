@@ -11,43 +11,30 @@ import { findDirectStorage, replicaHosts } from '../storage/target.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe, RecipeName, RecoveryContext } from './recipe.ts'
-import { type RecipePart, buildRecoveryProducts } from './products.ts'
-import { formatHostList, reportRecipeMismatch } from './verdicts.ts'
+import { type RecipePart, defineRecipe } from './products.ts'
+import { formatHostList, refuseRecipe } from './verdicts.ts'
 
 const path = ['registry', 'hosts']
 const SOURCE = 'distribution.github.io/distribution/about/deploying'
 
-/** Hosts of the open-source registry, grouped by state. The members are independent, so there is no quorum. */
-interface HostsByState {
-  /** Hosts on which the registry is not installed. */
-  readonly bare: readonly HostName[]
-  /** Hosts on which the registry is installed but does not respond. */
-  readonly silent: readonly HostName[]
-  /** Hosts that cannot access the storage. */
-  readonly cutOff: readonly HostName[]
-  readonly untold: readonly HostName[]
-  readonly all: readonly HostName[]
-}
-
-/** Groups the registry's hosts by state. Returns undefined if the playbook has no registry host left. */
-function groupHostsByState({ topology, facts, lost }: RecoveryContext): HostsByState | undefined {
+function groupHostsByState({ topology, facts, lost }: RecoveryContext) {
   const remainingTopology = withoutLostHosts(topology, lost)
   const { registry } = remainingTopology
   if (!registry) return undefined
-  const refused = storageStatus(remainingTopology, facts).filter(({ state }) => state === 'degraded')
-  const answers = registry.hosts.map(host => ({ host, is: lookUpAnswer(askMember(registry, host), facts) }))
-  const moving = listMembersInRolloutOrder(remainingTopology, registry, facts).flatMap(
-    ({ host, oldEndpoint }) => (oldEndpoint ? [host] : []),
-  )
-  const hostsWhere = (predicate: (entry: (typeof answers)[number]) => boolean): readonly HostName[] =>
-    answers.filter(predicate).map(({ host }) => host)
+  const storageFailures = storageStatus(remainingTopology, facts).filter(({ state }) => state === 'degraded')
+  const members = listMembersInRolloutOrder(remainingTopology, registry, facts)
+  const usesOldEndpoint = (host: HostName) =>
+    members.some(member => member.host === host && member.oldEndpoint)
+  const stateOf = (host: HostName) => lookUpAnswer(askMember(registry, host), facts)
+  const lacksStorage = (host: HostName): boolean => {
+    const state = stateOf(host)
+    return !!state && ((!state.serves && state.code !== 0) || storageFailures.some(row => row.host === host))
+  }
   return {
-    bare: hostsWhere(({ is }) => is === null),
-    silent: hostsWhere(({ host, is }) => is?.code === 0 && !moving.includes(host)),
-    cutOff: hostsWhere(
-      ({ host, is }) => !!is && ((!is.serves && is.code !== 0) || refused.some(entry => entry.host === host)),
-    ),
-    untold: hostsWhere(({ is }) => is === undefined),
+    uninstalled: registry.hosts.filter(host => stateOf(host) === null),
+    unresponsive: registry.hosts.filter(host => stateOf(host)?.code === 0 && !usesOldEndpoint(host)),
+    withoutStorage: registry.hosts.filter(lacksStorage),
+    unknown: registry.hosts.filter(host => stateOf(host) === undefined),
     all: registry.hosts,
   }
 }
@@ -55,19 +42,16 @@ function groupHostsByState({ topology, facts, lost }: RecoveryContext): HostsByS
 /** True unless the registry is known to be missing from every host. */
 export function isOpenRegistryInstalled(context: RecoveryContext): boolean {
   const members = groupHostsByState(context)
-  return members !== undefined && members.bare.length < members.all.length
+  return members !== undefined && members.uninstalled.length < members.all.length
 }
 
-/** Returns the queries for the storage's marker files, which distinguish a lost member from a new one. */
+/** Each registry host leaves a marker file in the shared storage. These queries read them, to tell a lost host from a new one. */
 function listStorageMarkerQueries(topology: Topology) {
   const target = findDirectStorage(topology.storage)
   return target ? replicaHosts(topology).map(host => askMarkers(topology, target, host)) : []
 }
 
-/**
- * Removes hosts from the topology that were never set up: they have neither the registry nor a marker file in the
- * storage.
- */
+/** Leaves out the registry hosts that were never set up: they have neither the registry nor a marker file in the storage. */
 export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
@@ -89,22 +73,20 @@ export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts
   }
 }
 
-function reportNoRegistryHosts({ topology }: RecoveryContext, recipe: RecipeName) {
-  return reportRecipeMismatch(
-    recipe,
-    topology.registry ? 'all hosts of the registry were declared lost' : "the playbook has no 'registry'",
-    path,
-  )
+function refuseForLackOfRegistryHosts({ topology }: RecoveryContext, recipe: RecipeName) {
+  const reason = topology.registry
+    ? 'all hosts of the registry were declared lost'
+    : "the playbook has no 'registry'"
+  return refuseRecipe(recipe, reason, path)
 }
 
-/** Reuses the given step kinds of `runbook apply`, limited to the members that need a repair. */
+/** Reuses the given kinds of steps from `runbook apply`, limited to the registry hosts that need a repair. */
 function repairUnhealthyMembers(
   kinds: { readonly storage: readonly string[]; readonly registry: readonly string[] },
   lost: readonly HostName[],
 ): readonly RecipePart[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.
-  const all = reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost)
-  return all.map(part => ({
+  return reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(part => ({
     ...part,
     asks: topology => [
       ...(part.asks?.(topology) ?? []),
@@ -114,17 +96,19 @@ function repairUnhealthyMembers(
       const { topology, facts } = context
       const members = groupHostsByState({ topology, facts, lost })
       const steps = part.play(context)
-      // Keep every step if no host data has been read yet.
-      // That first version of the plan is used to find the required secrets.
+      // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
       if (part.of !== 'registry' || !members || facts.size === 0) return steps
-      const unwell = [...members.bare, ...members.silent, ...members.cutOff]
-      const needed = [...unwell, ...findDrainedOrIncompatibleHosts(withoutLostHosts(topology, lost), facts)]
+      const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
+      const needed = [
+        ...unhealthy,
+        ...findDrainedOrIncompatibleHosts(withoutLostHosts(topology, lost), facts),
+      ]
       return filterStepsKeepingDependencies(steps, ({ host }) => needed.includes(host))
     },
   }))
 }
 
-/** Returns members that are drained, or whose secret, scheme or storage would conflict with a repaired member. */
+/** Returns the registry hosts that are out of service, or whose secret, URL scheme or storage is outdated. */
 function findDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
   if (!registry) return []
@@ -133,8 +117,7 @@ function findDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): reado
     .map(member => member.host)
 }
 
-/** Recovers a registry member that is down while the storage works. */
-export const memberLoss: Recipe = {
+export const memberLoss: Recipe = defineRecipe({
   name: 'registry-member-loss',
   title: 'A host of the open registry is lost',
   when: 'The registry does not answer on a host, or is not installed there any more. The others serve the same images.',
@@ -149,45 +132,29 @@ export const memberLoss: Recipe = {
   applies: context => {
     const { name } = memberLoss
     const members = groupHostsByState(context)
-    if (!members) return [reportNoRegistryHosts(context, name)]
-    const { bare, silent, cutOff, untold, all } = members
-    if (cutOff.length > 0)
-      return [
-        reportRecipeMismatch(
-          name,
-          `${formatHostList(cutOff)} cannot use the storage: that is registry-storage-loss`,
-          path,
-        ),
-      ]
-    if (bare.length === all.length)
-      return [reportRecipeMismatch(name, 'the registry is on no host: runbook apply installs it', path)]
-    if (bare.length + silent.length > 0) return []
-    return [
-      reportRecipeMismatch(
-        name,
-        untold.length > 0
-          ? `${formatHostList(untold)} cannot tell`
-          : `${formatHostList(all)} serve, which is enough`,
-        path,
-      ),
-    ]
+    if (!members) return refuseForLackOfRegistryHosts(context, name)
+    const { uninstalled, unresponsive, withoutStorage, unknown, all } = members
+    if (withoutStorage.length > 0) {
+      const reason = `${formatHostList(withoutStorage)} cannot use the storage: that is registry-storage-loss`
+      return refuseRecipe(name, reason, path)
+    }
+    if (uninstalled.length === all.length)
+      return refuseRecipe(name, 'the registry is on no host: runbook apply installs it', path)
+    if (uninstalled.length + unresponsive.length > 0) return []
+    const reason =
+      unknown.length > 0
+        ? `${formatHostList(unknown)} cannot tell`
+        : `${formatHostList(all)} serve, which is enough`
+    return refuseRecipe(name, reason, path)
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      repairUnhealthyMembers(
-        {
-          storage: ['storage.client'],
-          registry: ['registry.mount', 'registry.install', 'registry.member'],
-        },
-        lostHosts,
-      ),
-      memberLoss.applies,
+  parts: lostHosts =>
+    repairUnhealthyMembers(
+      { storage: ['storage.client'], registry: ['registry.mount', 'registry.install', 'registry.member'] },
       lostHosts,
     ),
-}
+})
 
-/** Recovers registry members that run but cannot access their storage. */
-export const openStorageLoss: Recipe = {
+export const openStorageLoss: Recipe = defineRecipe({
   name: 'registry-storage-loss',
   title: 'The storage of the open registry is lost, unreachable or not writable',
   when: 'Members answer that they do not reach their storage, or hosts that look into it are refused.',
@@ -202,23 +169,19 @@ export const openStorageLoss: Recipe = {
   applies: context => {
     const { name } = openStorageLoss
     const members = groupHostsByState(context)
-    if (!members) return [reportNoRegistryHosts(context, name)]
+    if (!members) return refuseForLackOfRegistryHosts(context, name)
     if (context.topology.storage.kind === 'local')
-      return [reportRecipeMismatch(name, 'the images are on the disk of the only member', ['storage'])]
-    return members.cutOff.length > 0
+      return refuseRecipe(name, 'the images are on the disk of the only member', ['storage'])
+    return members.withoutStorage.length > 0
       ? []
-      : [reportRecipeMismatch(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])]
+      : refuseRecipe(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      repairUnhealthyMembers(
-        {
-          storage: ['storage.client', 'storage.mark', 'storage.prove'],
-          registry: ['registry.mount', 'registry.member'],
-        },
-        lostHosts,
-      ),
-      openStorageLoss.applies,
+  parts: lostHosts =>
+    repairUnhealthyMembers(
+      {
+        storage: ['storage.client', 'storage.mark', 'storage.prove'],
+        registry: ['registry.mount', 'registry.member'],
+      },
       lostHosts,
     ),
-}
+})

@@ -1,7 +1,6 @@
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Help pages that `runbook explain` shows for recovery findings. */
 export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0862',
@@ -55,5 +54,4 @@ export const recoverPages: readonly RulePage[] = [
   },
 ]
 
-/** Creates a recovery finding with the severity from its explain page. */
 export const recoveryFinding = createFindingFactory(recoverPages)

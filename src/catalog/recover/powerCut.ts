@@ -16,29 +16,28 @@ import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { findEnginesToStart, findInstalledReplicas } from './stoppedEngines.ts'
-import { buildRecoveryProducts } from './products.ts'
-import { isEngineDown, reportRecipeMismatch, assessRegistry } from './verdicts.ts'
+import { defineRecipe } from './products.ts'
+import { isEngineDown, refuseRecipe, assessDtr } from './verdicts.ts'
 
-const WAIT_SECONDS = 600
+const STARTUP_TIMEOUT_SECONDS = 600
 
 /** Starts the Docker Engines and waits for the managers. Nothing is installed or joined. */
 function startEngines(lost: readonly HostName[]): Play {
   return ({ topology: fullTopology, facts, after }) => {
     const topology = withoutLostHosts(fullTopology, lost)
-    const sleepers = findEnginesToStart(topology, facts)
+    const stoppedEngines = findEnginesToStart(topology, facts)
     const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
-    // Keep a stopped engine's start step until its on-disk state has been read, because that step is what
-    // requests the read.
+    // runbook reads a stopped engine's disk only if a step refers to it, so keep the start step until that disk has been read.
     const isNeeded = (host: HostName): boolean =>
-      sleepers.some(engine => engine.host === host) ||
+      stoppedEngines.some(engine => engine.host === host) ||
       (isOff(host) && !facts.has(factKey(askStoppedEngine(host))))
-    const hosts = [...new Set([...topology.docker.hosts, ...sleepers.map(({ host }) => host)])]
+    const hosts = [...new Set([...topology.docker.hosts, ...stoppedEngines.map(({ host }) => host)])]
     const starts = ensureEnginesRunning({
       topology: { ...topology, docker: { ...topology.docker, hosts } },
       facts,
       after,
     }).filter(step => step.kind === 'docker.start' && isNeeded(step.host))
-    const managers = sleepers.filter(
+    const managers = stoppedEngines.filter(
       ({ host, manager, readable }) =>
         manager || (!readable && getClusterSpec(topology)?.managers.includes(host)),
     )
@@ -50,48 +49,44 @@ function startEngines(lost: readonly HostName[]): Play {
     const [first] = managers
     if (!first || !canElectLeader(fullTopology, lost)) return starts
     const needs = starts.map(({ id }) => id)
-    return [
-      ...starts,
-      buildWaitStep({ kind: 'docker.awake' }, first.host, 'the managers work again', goal, needs),
-    ]
+    return [...starts, buildWaitStep('docker.awake', first.host, 'the managers work again', goal, needs)]
   }
 }
 
-/**
- * Starts every replica that has all its containers, even if the playbook no longer lists it, because the quorum
- * may need it.
- */
+/** Starts every DTR replica that has all its containers, even one that left the playbook, because the quorum may need it. */
 function startReplicas(lostHosts: readonly HostName[]): Play {
   return ({ topology: fullTopology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(fullTopology, lostHosts))
     if (!dtrTopology || !canElectLeader(fullTopology, lostHosts)) return []
-    const found = findInstalledReplicas(dtrTopology.topology, facts).filter(replica => replica.complete)
-    const starts = found
+    const completeReplicas = findInstalledReplicas(dtrTopology.topology, facts).filter(
+      replica => replica.complete,
+    )
+    const starts = completeReplicas
       .filter(replica => !replica.running)
       .map(replica => buildStartContainersStep(replica, after))
-    const planned = found.flatMap(({ id, host, httpsPort }): readonly ReplicaSpec[] => {
+    const planned = completeReplicas.flatMap(({ id, host, httpsPort }): readonly ReplicaSpec[] => {
       const replica = dtrTopology.dtr.replicas.find(replica => replica.id === id && replica.host === host)
       return replica ? [{ ...replica, httpsPort: httpsPort ?? replica.httpsPort }] : []
     })
     const [first] = planned
     if (!first) return starts
-    const members = Object.fromEntries(found.map(({ id }) => [id, { fresh: true, present: true }]))
+    const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
     // Listing DTR's members needs a login, which fails if the UCP manager that verifies logins stays down.
-    const woken = findEnginesToStart(dtrTopology.topology, facts)
+    const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       getSwarmField(facts, host, 'manager') === true ||
-      woken.some(engine => engine.host === host && engine.manager)
-    const mayLackLogin =
+      enginesToStart.some(engine => engine.host === host && engine.manager)
+    const mayLoginFail =
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
       findStoppedSwarmHosts(fullTopology, facts).some(engine => engine.manager && !willManage(engine.host))
     const goal: readonly Check[] = [
       ...planned.map(replica => ({ ...askPing(replica), is: { database: true } })),
-      ...(mayLackLogin ? [] : [{ ...askCluster(dtrTopology, first), is: { members } }]),
+      ...(mayLoginFail ? [] : [{ ...askCluster(dtrTopology, first), is: { members } }]),
     ]
     const needs = [...after, ...starts.map(({ id }) => id)]
     return [
       ...starts,
-      buildWaitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs),
+      buildWaitStep('dtr.awake', first.host, 'the replicas see each other again', goal, needs),
     ]
   }
 }
@@ -103,7 +98,7 @@ function canElectLeader(topology: Topology, lostHosts: readonly HostName[]): boo
 }
 
 function buildWaitStep(
-  { kind }: Pick<Step, 'kind'>,
+  kind: 'docker.awake' | 'dtr.awake',
   host: HostName,
   description: string,
   goal: readonly Check[],
@@ -117,26 +112,24 @@ function buildWaitStep(
     section: kind === 'dtr.awake' ? 'Registry' : 'Docker Engine',
     host,
     needs,
-    run: [{ await: goal, withinSeconds: WAIT_SECONDS }],
+    run: [{ await: goal, withinSeconds: STARTUP_TIMEOUT_SECONDS }],
     goal,
     withinSeconds: 30,
     takes: { p50Seconds: 30, p90Seconds: 180 },
   }
 }
 
-/** True if DTR is down and starting its stopped replicas may bring it back. */
-function hasStoppedRegistry(context: RecoveryContext): boolean {
-  const verdict = assessRegistry(context)?.diagnosis.verdict
+function canStartingReplicasReviveDtr(context: RecoveryContext): boolean {
+  const verdict = assessDtr(context)?.diagnosis.verdict
   const completeReplicas = findInstalledReplicas(context.topology, context.facts).filter(
-    replica => replica.complete,
+    ({ complete }) => complete,
   )
   if (completeReplicas.every(replica => replica.running)) return false
   const isMajority = completeReplicas.length > (context.topology.dtr?.replicas.length ?? 0) / 2
   return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
 }
 
-/** Starts Docker Engines and replicas that stayed down after their hosts rebooted. */
-export const powerCut: Recipe = {
+export const powerCut: Recipe = defineRecipe({
   name: 'power-cut',
   title: 'Docker Engine or DTR replicas did not start again, for example after a power cut',
   when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
@@ -148,26 +141,20 @@ export const powerCut: Recipe = {
   source: 'docker/docs engine/swarm/admin_guide.md, ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
   includes: ['dtr-login-loss', 'dtr-replica-loss', 'dtr-node-loss', 'ucp-manager-loss', 'swarm-manager-loss'],
   applies: context =>
-    findEnginesToStart(context.topology, context.facts).length > 0 || hasStoppedRegistry(context)
+    findEnginesToStart(context.topology, context.facts).length > 0 || canStartingReplicasReviveDtr(context)
       ? []
-      : [reportRecipeMismatch('power-cut', 'no stopped engine or replica keeps the cluster from working')],
-  products: lostHosts =>
-    buildRecoveryProducts(
-      [
-        ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
-          ...part,
-          // Skip the products' preflight checks: they need a running cluster, and starting services changes no
-          // membership.
-          ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
-          ...(part.of === 'docker' && { play: startEngines(lostHosts) }),
-        })),
-        {
-          of: 'dtr',
-          play: startReplicas(lostHosts),
-          asks: topology => listDtrQueries(withoutLostHosts(topology, lostHosts)),
-        },
-      ],
-      powerCut.applies,
-      lostHosts,
-    ),
-}
+      : refuseRecipe('power-cut', 'no stopped engine or replica keeps the cluster from working'),
+  parts: lostHosts => [
+    ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
+      ...part,
+      // Skip the preflight and quorum checks: they need a running cluster, and starting services cannot break a quorum.
+      ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
+      ...(part.of === 'docker' && { play: startEngines(lostHosts) }),
+    })),
+    {
+      of: 'dtr',
+      play: startReplicas(lostHosts),
+      asks: topology => listDtrQueries(withoutLostHosts(topology, lostHosts)),
+    },
+  ],
+})

@@ -9,7 +9,7 @@ import type { Play, Product } from '../product.ts'
 import { recoverPages } from './pages.ts'
 import type { Recipe } from './recipe.ts'
 
-/** Removes Docker Engine version checks from a step. A recovery never upgrades, so they might never pass. */
+/** Removes the Docker Engine version checks from a step. A recovery never upgrades Docker, so they might never pass. */
 function removeEngineVersionChecks(step: Step): Step {
   if (step.kind === 'docker.install') return step
   const omitVersionMatch = (name: string, value: unknown): unknown =>
@@ -26,11 +26,19 @@ export interface RecipePart {
   readonly findings?: (topology: Topology, facts: Facts) => readonly Finding[]
 }
 
-/**
- * Returns all products with their normal steps replaced by the recovery steps in `parts`.
- * The last part also reports whether the recovery applies.
- */
-export function buildRecoveryProducts(
+type RecipeDefinition = Omit<Recipe, 'products'> & {
+  readonly parts: (lostHosts: readonly HostName[]) => readonly RecipePart[]
+}
+
+export function defineRecipe({ parts, ...recipe }: RecipeDefinition): Recipe {
+  return {
+    ...recipe,
+    products: lostHosts => buildRecoveryProducts(parts(lostHosts), recipe.applies, lostHosts),
+  }
+}
+
+/** Replaces each product's normal steps by its recovery steps. The last product also reports whether the recovery applies. */
+function buildRecoveryProducts(
   parts: readonly RecipePart[],
   applies: Recipe['applies'],
   lost: readonly HostName[],

@@ -1,7 +1,8 @@
 import { checkHolds } from '../../plan/check.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import type { HostName, Step } from '../../plan/step.ts'
+import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import { askContainers } from '../docker/facts.ts'
@@ -27,19 +28,19 @@ import { buildLoginRecoveryPart } from './loginLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
-import type { Recipe, RecoveryContext } from './recipe.ts'
-import { type RecipePart, buildRecoveryProducts } from './products.ts'
+import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
+import { type RecipePart, defineRecipe } from './products.ts'
 import {
   isEngineDown,
-  managersHealthState,
+  getSwarmHealth,
   formatHostList,
-  reportRecipeMismatch,
-  checkRecipeMatchesSection,
+  refuseRecipe,
+  refuseOtherClusterKind,
   findSurvivingManagers,
 } from './verdicts.ts'
 
 /** Returns the only reachable manager if old managers are still listed, as after an interrupted quorum recovery. */
-export function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): HostName | undefined {
+function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): HostName | undefined {
   const spec = getClusterSpec(topology)
   if (!spec) return undefined
   const nodes = listSwarmNodes(spec, facts)
@@ -66,15 +67,13 @@ function chooseSurvivingManager(context: RecoveryContext): HostName | undefined 
   )
 }
 
-/** Returns the surviving manager and the topology without lost hosts; undefined if no manager survives. */
 function pickSurvivorToRebuildFrom(
   topology: Topology,
   facts: Facts,
   lost: readonly HostName[],
 ): SurvivingManager | undefined {
   const remainingTopology = withoutLostHosts(topology, lost)
-  // The plan is first built without host data, to find out which secrets it needs.
-  // That version must contain every step.
+  // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
   const host =
     facts.size === 0
       ? getClusterSpec(remainingTopology)?.managers[0]
@@ -82,16 +81,15 @@ function pickSurvivorToRebuildFrom(
   return host === undefined ? undefined : { topology: remainingTopology, host }
 }
 
-/** Describes UCP's databases on the surviving manager; undefined for a swarm without UCP. */
 function buildDatabaseRepairContext(
   survivor: SurvivingManager,
   facts: Facts,
 ): DatabaseRepairContext | undefined {
   const { ucp } = survivor.topology
   if (!ucp) return undefined
-  const node = lookUpAnswer(askUcpNode(survivor.host), facts)
-  const repository = node ? node.image.split('/').slice(0, -1).join('/') : ucp.repository
-  return { ...survivor, ucp, version: node?.version ?? ucp.version, repository }
+  const installedUcp = lookUpAnswer(askUcpNode(survivor.host), facts)
+  const repository = installedUcp ? installedUcp.image.split('/').slice(0, -1).join('/') : ucp.repository
+  return { ...survivor, ucp, version: installedUcp?.version ?? ucp.version, repository }
 }
 
 /** Plans a new cluster on the surviving manager, removes the lost managers and rejoins the others one at a time. */
@@ -101,52 +99,45 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): Play {
     const spec = survivor && getClusterSpec(survivor.topology)
     if (!survivor || !spec) return []
     const { host } = survivor
-    const steps: Step[] = []
-    const needs = () => {
-      const last = steps.at(-1)
-      return last ? [last.id] : after
-    }
     // Reset running managers before starting stopped ones, so that the old cluster can never regain a quorum.
     const isInSwarm = (candidate: HostName): boolean =>
       ['active', 'pending'].includes(getSwarmField(facts, candidate, 'state') ?? '')
     const others = spec.managers
       .filter(manager => manager !== host)
       .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
-    steps.push(buildForceNewClusterStep(survivor, needs()))
     const databases = buildDatabaseRepairContext(survivor, facts)
-    if (databases) {
-      steps.push(buildRebuildEtcdStep(databases, needs()))
-      steps.push(buildRepairAuthStoreStep(databases, needs()))
-    }
     const gone = getClusterSpec(topology)?.managers.filter(manager => lostHosts.includes(manager)) ?? []
-    if (gone.length > 0) steps.push(buildRemoveLostManagersStep(survivor, gone, needs()))
     const workers = spec.workers.filter(isInSwarm)
-    if (workers.length > 0) steps.push(buildWaitForWorkersStep(survivor, workers, needs()))
-    for (const replica of others) steps.push(buildRejoinManagerStep(survivor, replica, needs()))
-    return steps
+    return chainSteps(after, [
+      buildForceNewClusterStep(survivor, []),
+      ...(databases ? [buildRebuildEtcdStep(databases, []), buildRepairAuthStoreStep(databases, [])] : []),
+      ...(gone.length > 0 ? [buildRemoveLostManagersStep(survivor, gone, [])] : []),
+      ...(workers.length > 0 ? [buildWaitForWorkersStep(survivor, workers, [])] : []),
+      ...others.map(manager => buildRejoinManagerStep(survivor, manager, [])),
+    ])
   }
 }
 
-/** Returns each product's role in a quorum recovery. Docker is installed on bare hosts but not started early. */
+/** Returns each product's steps for recovering a swarm without quorum. Stopped Docker Engines stay off until their turn to rejoin. */
 export function buildQuorumRecoveryParts(
   lostHosts: readonly HostName[],
-  section: Section = 'ucp',
+  section: ClusterSection = 'ucp',
 ): readonly RecipePart[] {
   const parts = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
   const noFindings = () => []
   return parts.map(part => {
     if (part.of === section) return { ...part, play: planNewManagerCluster(lostHosts), findings: noFindings }
-    // Drop findings about the missing leader, which is what this recipe repairs.
+    // Drop the diagnostics about the missing swarm leader, since that is what this recovery repairs.
     return part.of === 'os' && part.findings ? part : { ...part, findings: noFindings }
   })
 }
 
 /** True if the managers have no leader, or an earlier quorum recovery was interrupted. */
 export function needsNewManagerCluster(context: RecoveryContext): boolean {
-  return managersHealthState(context) === 'lost' || findSoleActiveManager(context) !== undefined
+  return getSwarmHealth(context) === 'lost' || findSoleActiveManager(context) !== undefined
 }
 
-/** Returns the errors that forbid forcing a new cluster, and the warnings about its risks. */
+/** Returns the errors that forbid `docker swarm init --force-new-cluster`, and the warnings about its risks. */
 export function checkNewClusterPreconditions(
   context: RecoveryContext,
   recipe: Recipe['name'],
@@ -154,72 +145,52 @@ export function checkNewClusterPreconditions(
   const { topology, lost } = context
   const allManagers = getClusterSpec(topology)?.managers ?? []
   const path = [getClusterSectionName(topology), 'managers']
-  const state = managersHealthState(context)
-  if (allManagers.length === 0) return [reportRecipeMismatch(recipe, 'the playbook has no managers', ['ucp'])]
+  const state = getSwarmHealth(context)
+  if (allManagers.length === 0) return refuseRecipe(recipe, 'the playbook has no managers', ['ucp'])
   const isResuming = findSoleActiveManager(context) !== undefined
-  // A visible leader rules out this recovery, even if the node list is unavailable.
+  // If any manager sees a swarm leader, the quorum is intact and forcing a new cluster is refused.
   if (!isResuming && allManagers.some(host => getSwarmField(context.facts, host, 'quorum') === true))
-    return [reportRecipeMismatch(recipe, 'a manager sees a leader', path)]
-  if (state === 'absent') return [reportRecipeMismatch(recipe, 'no host says that it is in a swarm', path)]
+    return refuseRecipe(recipe, 'a manager sees a leader', path)
+  if (state === 'absent') return refuseRecipe(recipe, 'no host says that it is in a swarm', path)
   // Refuse to reset locked or failed managers unless they are declared lost: they may have the newest Raft log.
-  const halted = checkSwarmOutages(topology, context.facts).filter(
+  const outages = checkSwarmOutages(topology, context.facts).filter(
     ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
   )
-  if (halted.length > 0) return halted
+  if (outages.length > 0) return outages
   const survivingManagers = findSurvivingManagers(context)
-  if (survivingManagers.length === 0)
-    return [
-      recoveryFinding(
-        'RB0864',
-        path,
-        'no reachable host is a swarm manager',
-        `start Docker on a manager; if all managers are permanently lost, ${getClusterSectionName(topology)}-total-loss restores a backup`,
-      ),
-    ]
-  const kept = chooseSurvivingManager(context)
-  const carried = kept && lookUpAnswer(askContainers(kept, 'ucp-'), context.facts)
-  const missing = carried ? ['ucp-kv', 'ucp-auth-store'].filter(name => !carried[name]) : []
-  if (missing.length > 0)
-    return [
-      recoveryFinding(
-        'RB0864',
-        path,
-        `${formatHostList([kept ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`,
-        'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup',
-      ),
-    ]
+  if (survivingManagers.length === 0) {
+    const message = 'no reachable host is a swarm manager'
+    const help = `start Docker on a manager; if all managers are permanently lost, ${getClusterSectionName(topology)}-total-loss restores a backup`
+    return [recoveryFinding('RB0864', path, message, help)]
+  }
+  const survivor = chooseSurvivingManager(context)
+  const containers = survivor && lookUpAnswer(askContainers(survivor, 'ucp-'), context.facts)
+  const missing = containers ? ['ucp-kv', 'ucp-auth-store'].filter(name => !containers[name]) : []
+  if (missing.length > 0) {
+    const message = `${formatHostList([survivor ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`
+    const help =
+      'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup'
+    return [recoveryFinding('RB0864', path, message, help)]
+  }
   const startable = allManagers.filter(host => !lost.includes(host) && isEngineDown(context, host) === true)
+  const wouldHaveQuorum = survivingManagers.length + startable.length > allManagers.length / 2
   const gone = allManagers.filter(host => lost.includes(host))
-  return [
-    ...(!isResuming &&
-    startable.length > 0 &&
-    survivingManagers.length + startable.length >= Math.floor(allManagers.length / 2) + 1
-      ? [
-          recoveryFinding(
-            'RB0863',
-            path,
-            `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their majority`,
-            'run `runbook apply FILE` to start them; pass permanently lost hosts with --without',
-          ),
-        ]
-      : []),
-    ...(gone.length > 0
-      ? [
-          recoveryFinding(
-            'RB0865',
-            path,
-            `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'}: ${gone.length === 1 ? 'it still believes' : 'they still believe'} in the old group of managers`,
-            'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time',
-          ),
-        ]
-      : []),
-  ]
+  const findings: Finding[] = []
+  if (!isResuming && startable.length > 0 && wouldHaveQuorum) {
+    const message = `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their majority`
+    const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
+    findings.push(recoveryFinding('RB0863', path, message, help))
+  }
+  if (gone.length > 0) {
+    const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'}: ${gone.length === 1 ? 'it still believes' : 'they still believe'} in the old group of managers`
+    const help =
+      'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time'
+    findings.push(recoveryFinding('RB0865', path, message, help))
+  }
+  return findings
 }
 
-type Section = ReturnType<typeof getClusterSectionName>
-
-/** Recovers a UCP cluster whose managers have lost their quorum. */
-export const quorumLoss: Recipe = {
+export const quorumLoss: Recipe = defineRecipe({
   name: 'ucp-quorum-loss',
   title: 'The managers have lost their quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
@@ -235,19 +206,13 @@ export const quorumLoss: Recipe = {
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
   includes: ['ucp-manager-loss', 'dtr-login-loss'],
   applies: context => {
-    const mismatch = checkRecipeMatchesSection(context, 'ucp', 'ucp-quorum-loss')
+    const mismatch = refuseOtherClusterKind(context, 'ucp', 'ucp-quorum-loss')
     return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'ucp-quorum-loss')
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      [...buildQuorumRecoveryParts(lostHosts), buildLoginRecoveryPart(lostHosts)],
-      quorumLoss.applies,
-      lostHosts,
-    ),
-}
+  parts: lostHosts => [...buildQuorumRecoveryParts(lostHosts), buildLoginRecoveryPart(lostHosts)],
+})
 
-/** Recovers a swarm without UCP whose managers have lost their quorum. */
-export const swarmQuorumLoss: Recipe = {
+export const swarmQuorumLoss: Recipe = defineRecipe({
   name: 'swarm-quorum-loss',
   title: 'A swarm without UCP has lost its quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
@@ -261,9 +226,8 @@ export const swarmQuorumLoss: Recipe = {
   source: 'docker/docs engine/swarm/admin_guide.md',
   includes: ['swarm-manager-loss'],
   applies: context => {
-    const mismatch = checkRecipeMatchesSection(context, 'swarm', 'swarm-quorum-loss')
+    const mismatch = refuseOtherClusterKind(context, 'swarm', 'swarm-quorum-loss')
     return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'swarm-quorum-loss')
   },
-  products: lostHosts =>
-    buildRecoveryProducts(buildQuorumRecoveryParts(lostHosts, 'swarm'), swarmQuorumLoss.applies, lostHosts),
-}
+  parts: lostHosts => buildQuorumRecoveryParts(lostHosts, 'swarm'),
+})

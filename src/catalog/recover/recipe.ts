@@ -4,13 +4,14 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 
-/** Input of a recovery recipe: the topology, the gathered facts and the lost hosts. */
 export interface RecoveryContext {
   readonly topology: Topology
   readonly facts: Facts
   /** Hosts that the operator declared lost. They are never contacted, and their memberships are removed. */
   readonly lost: readonly HostName[]
 }
+
+export type ClusterSection = 'ucp' | 'swarm'
 
 /** Recipe names, as used on the command line, in drills and in reports. */
 export type RecipeName =
@@ -40,26 +41,18 @@ export type RecipeName =
 export interface Recipe {
   readonly name: RecipeName
   readonly title: string
-  /** Symptoms that indicate this kind of loss. */
   readonly when: string
   /** The recovery options to show to the operator, from the first thing to try to the last resort. */
   readonly ladder: readonly string[]
-  /** Documentation that the procedure is based on. */
   readonly source: string
-  /**
-   * Set if the recovery restores a backup.
-   * Such a recovery is never suggested automatically, because a total loss looks like a new cluster.
-   */
+  /** Set if the recovery restores a backup. It is then never suggested, because a total loss looks just like a new cluster. */
   readonly restores?: true
   /** Set if `runbook apply` cannot repair this loss. */
   readonly beyondApply?: true
-  /** Other recovery procedures that this one includes. They are not suggested separately when this one matches. */
+  /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */
   readonly includes?: readonly RecipeName[]
-  /** Returns findings against using this recipe; an empty list if the recipe matches the facts. */
+  /** Returns the errors and warnings against running this recovery procedure; empty if it suits the state of the hosts. */
   readonly applies: (context: RecoveryContext) => readonly Finding[]
-  /**
-   * Returns all products with their normal steps replaced by the recovery's steps.
-   * Uninvolved products only provide host queries.
-   */
+  /** Returns the product definitions for planning this recovery, whose steps replace those of a normal `apply`. */
   readonly products: (lostHosts: readonly HostName[]) => readonly Product[]
 }

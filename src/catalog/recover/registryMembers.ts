@@ -1,49 +1,43 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
 import { describeVerdict } from '../dtr/verdict.ts'
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds, registryMembershipKinds } from './applySteps.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { buildRecoveryProducts } from './products.ts'
+import { defineRecipe } from './products.ts'
 import {
   checkJoinDuringUpgrade,
-  findLostNodes,
+  findLostReplicaHosts,
   formatHostList,
-  reportRecipeMismatch,
-  assessRegistry,
+  refuseRecipe,
+  assessDtr,
 } from './verdicts.ts'
 
 const SOURCE =
   'docker/docs ee/dtr/admin/disaster-recovery/repair-a-single-replica.md; the article "Unhealthy DTR replica" of Docker’s knowledge base'
 
-/** Marks failed replicas as absent, so that the plan removes them and joins them again. */
-function markFailedReplicasAbsent(topology: Topology, facts: Facts): Topology {
-  const assessment = assessRegistry({ topology, facts, lost: [] })
-  const dtrTopology = asDtrTopology(topology)
-  if (!assessment || !dtrTopology || !['degraded', 'ghost'].includes(assessment.diagnosis.verdict))
-    return topology
-  const failedIds = assessment.census.members
-    .filter(
-      member =>
-        member.state === 'failed' && dtrTopology.dtr.replicas.some(replica => replica.id === member.id),
-    )
+/** Lists the failed DTR replicas for removal (`absent`), so that the plan removes them and then joins them again. */
+function markFailedReplicasForRemoval(topology: Topology, facts: Facts): Topology {
+  const assessment = assessDtr({ topology, facts, lost: [] })
+  const replicaIds = topology.dtr?.replicas.map(({ id }) => id) ?? []
+  if (!assessment || !['degraded', 'ghost'].includes(assessment.diagnosis.verdict)) return topology
+  const failedIds = assessment.membership.members
+    .filter(member => member.state === 'failed' && replicaIds.includes(member.id))
     .map(({ id }) => id)
   const { nodes, replicas } = topology.absent ?? { nodes: [], replicas: [] }
   return { ...topology, absent: { nodes, replicas: [...new Set([...replicas, ...failedIds])] } }
 }
 
-/** Reports replica hosts that are inactive in the swarm. Their replicas could be removed but not rejoined. */
+/** Reports DTR hosts whose swarm node is locked, failed or reconnecting. A replica there could be removed, but not joined again. */
 function reportSwarmOutagesOnReplicaHosts({ topology, facts }: RecoveryContext): readonly Finding[] {
   return checkSwarmOutages(topology, facts).filter(({ host }) =>
     topology.dtr?.replicas.some(replica => replica.host === host),
   )
 }
 
-/** Recovers a lost DTR replica whose host is still reachable. */
-export const replicaLoss: Recipe = {
+export const replicaLoss: Recipe = defineRecipe({
   name: 'dtr-replica-loss',
   title: 'A DTR replica is lost, but its host is still reachable',
   when: 'Some replicas are unhealthy, but more than half are still healthy.',
@@ -55,52 +49,33 @@ export const replicaLoss: Recipe = {
   ],
   source: SOURCE,
   applies: context => {
-    const assessment = assessRegistry(context)
-    if (!assessment)
-      return [reportRecipeMismatch('dtr-replica-loss', 'the playbook has no registry', ['dtr'])]
+    const { name } = replicaLoss
+    const assessment = assessDtr(context)
+    if (!assessment) return refuseRecipe(name, 'the playbook has no registry', ['dtr'])
     const { verdict } = assessment.diagnosis
-    const gone = findLostNodes(context, context.topology.dtr?.replicas.map(({ host }) => host) ?? [])
+    const gone = findLostReplicaHosts(context)
     const cutOff = findReplicasWithoutStorage(context.topology, context.facts).map(({ host }) => host)
+    const goneReason = `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`
+    const cutOffReason = `the replica on ${formatHostList(cutOff)} does not reach its storage: that is storage-loss`
     return [
       ...(verdict === 'degraded' || verdict === 'ghost'
         ? []
-        : [reportRecipeMismatch('dtr-replica-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]),
-      ...(gone.length > 0
-        ? [
-            reportRecipeMismatch(
-              'dtr-replica-loss',
-              `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`,
-              ['dtr'],
-            ),
-          ]
-        : []),
+        : refuseRecipe(name, `the registry is ${describeVerdict(verdict)}`, ['dtr'])),
+      ...(gone.length > 0 ? refuseRecipe(name, goneReason, ['dtr']) : []),
       ...reportSwarmOutagesOnReplicaHosts(context),
-      ...(cutOff.length > 0
-        ? [
-            reportRecipeMismatch(
-              'dtr-replica-loss',
-              `the replica on ${formatHostList(cutOff)} does not reach its storage: that is storage-loss`,
-              ['storage'],
-            ),
-          ]
-        : []),
+      ...(cutOff.length > 0 ? refuseRecipe(name, cutOffReason, ['storage']) : []),
       ...checkJoinDuringUpgrade(context),
     ]
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      reuseApplySteps(
-        { docker: ['docker.start'], dtr: registryMembershipKinds },
-        lostHosts,
-        markFailedReplicasAbsent,
-      ),
-      replicaLoss.applies,
+  parts: lostHosts =>
+    reuseApplySteps(
+      { docker: ['docker.start'], dtr: registryMembershipKinds },
       lostHosts,
+      markFailedReplicasForRemoval,
     ),
-}
+})
 
-/** Recovers from a lost replica host, either without the host or on a rebuilt machine with the same name. */
-export const nodeLoss: Recipe = {
+export const nodeLoss: Recipe = defineRecipe({
   name: 'dtr-node-loss',
   title: 'A host that runs a DTR replica is lost',
   when: 'A host of a replica does not answer any more, or answers as a bare machine, while more than half of the members are healthy.',
@@ -112,36 +87,30 @@ export const nodeLoss: Recipe = {
   ],
   source: `${SOURCE}; peers.md F6: a machine that comes back bare under its old address is removed before it joins`,
   applies: context => {
-    const { topology } = context
-    const assessment = assessRegistry(context)
-    if (!assessment) return [reportRecipeMismatch('dtr-node-loss', 'the playbook has no registry', ['dtr'])]
+    const { name } = nodeLoss
+    const assessment = assessDtr(context)
+    if (!assessment) return refuseRecipe(name, 'the playbook has no registry', ['dtr'])
     const { verdict } = assessment.diagnosis
-    const hosts = findLostNodes(context, topology.dtr?.replicas.map(({ host }) => host) ?? [])
+    const hosts = findLostReplicaHosts(context)
     return [
       ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
-        ? [reportRecipeMismatch('dtr-node-loss', `the registry is ${describeVerdict(verdict)}`, ['dtr'])]
+        ? refuseRecipe(name, `the registry is ${describeVerdict(verdict)}`, ['dtr'])
         : []),
-      ...(hosts.length === 0
-        ? [reportRecipeMismatch('dtr-node-loss', 'every host of a replica is a ready node', ['dtr'])]
-        : []),
+      ...(hosts.length === 0 ? refuseRecipe(name, 'every host of a replica is a ready node', ['dtr']) : []),
       ...reportSwarmOutagesOnReplicaHosts(context).filter(
         ({ host }) => host === undefined || !context.lost.includes(host),
       ),
       ...checkJoinDuringUpgrade(context),
     ]
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      reuseApplySteps(
-        {
-          ...hostSetupKinds,
-          ucp: ['ucp.strike', 'ucp.joinWorker'],
-          storage: ['storage.client'],
-          dtr: registryMembershipKinds,
-        },
-        lostHosts,
-      ),
-      nodeLoss.applies,
+  parts: lostHosts =>
+    reuseApplySteps(
+      {
+        ...hostSetupKinds,
+        ucp: ['ucp.strike', 'ucp.joinWorker'],
+        storage: ['storage.client'],
+        dtr: registryMembershipKinds,
+      },
       lostHosts,
     ),
-}
+})

@@ -14,12 +14,12 @@ import {
   checkNewClusterPreconditions,
 } from './quorumLoss.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { buildRecoveryProducts } from './products.ts'
-import { reportRecipeMismatch, assessRegistry } from './verdicts.ts'
+import { defineRecipe } from './products.ts'
+import { refuseRecipe, assessDtr } from './verdicts.ts'
 
-/** True if the registry cannot list its members or has too few healthy ones. */
-function isRegistryLost(context: RecoveryContext): boolean {
-  const verdict = assessRegistry(context)?.diagnosis.verdict
+/** True if DTR cannot list its replicas or has too few healthy ones. */
+function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
+  const verdict = assessDtr(context)?.diagnosis.verdict
   return verdict === 'lost' || verdict === 'unwell' || verdict === 'unknown'
 }
 
@@ -28,19 +28,15 @@ function removeLostHostsKeepingWorkers(topology: Topology, lostHosts: readonly H
   const remainingTopology = withoutLostHosts(topology, lostHosts)
   const lostManagerHosts = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
   const { absent } = remainingTopology
-  return absent === undefined
-    ? remainingTopology
-    : {
-        ...remainingTopology,
-        absent: { ...absent, nodes: [...(topology.absent?.nodes ?? []), ...lostManagerHosts] },
-      }
+  if (absent === undefined) return remainingTopology
+  const nodesToRemove = [...(topology.absent?.nodes ?? []), ...lostManagerHosts]
+  return { ...remainingTopology, absent: { ...absent, nodes: nodesToRemove } }
 }
 
 function planManagerRecovery(lost: readonly HostName[]): Play {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
-    // Plan every step if no host data has been read yet.
-    // That first version of the plan is used to find the required secrets.
+    // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
     if (context.facts.size === 0 || needsNewManagerCluster(recovery))
       return planNewManagerCluster(lost)(context)
     const topology = removeLostHostsKeepingWorkers(context.topology, lost)
@@ -48,10 +44,10 @@ function planManagerRecovery(lost: readonly HostName[]): Play {
   }
 }
 
-function planRegistryRecovery(lost: readonly HostName[]): Play {
+function planDtrRecovery(lost: readonly HostName[]): Play {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
-    if (context.facts.size === 0 || isRegistryLost(recovery)) return planRegistryRepair(lost)(context)
+    if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planRegistryRepair(lost)(context)
     const topology = withoutLostHosts(context.topology, lost)
     return asDtrTopology(topology)
       ? filterStepsByKind(convergeDtr({ ...context, topology }), registryMembershipKinds)
@@ -59,8 +55,7 @@ function planRegistryRecovery(lost: readonly HostName[]): Play {
   }
 }
 
-/** Recovers from the loss of a whole site (data centre). */
-export const siteLoss: Recipe = {
+export const siteLoss: Recipe = defineRecipe({
   name: 'dc-loss',
   title: 'One site (data centre) is lost, and the cluster continues at another site',
   when: 'The hosts of a site are gone (`--without SITE`), and with them managers and members of the registry, a majority of either or not.',
@@ -82,34 +77,28 @@ export const siteLoss: Recipe = {
   ],
   applies: context => {
     const { topology, lost } = context
-    const both =
+    const includesManagerAndReplica =
       lost.some(host => topology.ucp?.managers.includes(host)) &&
       lost.some(host => topology.dtr?.replicas.some(replica => replica.host === host))
-    if (!both)
-      return [
-        reportRecipeMismatch(
-          'dc-loss',
-          lost.length === 0
-            ? 'no site was named with --without'
-            : 'the lost hosts do not include both a manager and a DTR replica',
-        ),
-      ]
-    const lostManagers = needsNewManagerCluster(context)
-    const lostRegistry = isRegistryLost(context)
-    return [
-      ...(lostManagers ? checkNewClusterPreconditions(context, 'dc-loss') : []),
-      ...(lostRegistry ? checkRepairPreconditions(context, 'dc-loss') : []),
-    ].filter((candidate, i, all) => all.findIndex(({ message }) => message === candidate.message) === i)
+    if (!includesManagerAndReplica) {
+      const reason =
+        lost.length === 0
+          ? 'no site was named with --without'
+          : 'the lost hosts do not include both a manager and a DTR replica'
+      return refuseRecipe('dc-loss', reason)
+    }
+    const findings = [
+      ...(needsNewManagerCluster(context) ? checkNewClusterPreconditions(context, 'dc-loss') : []),
+      ...(mayDtrHaveLostQuorum(context) ? checkRepairPreconditions(context, 'dc-loss') : []),
+    ]
+    return findings.filter(
+      (finding, i) => findings.findIndex(({ message }) => message === finding.message) === i,
+    )
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      [
-        ...buildQuorumRecoveryParts(lostHosts).map(part =>
-          part.of === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
-        ),
-        { ...buildRegistryRepairPart(lostHosts), play: planRegistryRecovery(lostHosts) },
-      ],
-      siteLoss.applies,
-      lostHosts,
+  parts: lostHosts => [
+    ...buildQuorumRecoveryParts(lostHosts).map(part =>
+      part.of === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
     ),
-}
+    { ...buildRegistryRepairPart(lostHosts), play: planDtrRecovery(lostHosts) },
+  ],
+})

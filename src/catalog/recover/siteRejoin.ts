@@ -1,3 +1,4 @@
+import { chainSteps } from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -8,7 +9,7 @@ import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildStartReplicaStep } from '../dtr/plays/start.ts'
 import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
-import type { Context, Play } from '../product.ts'
+import type { Play } from '../product.ts'
 import { convergeSwarm } from '../swarm/plays/converge.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../swarm/plays/forceNewCluster.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
@@ -20,27 +21,31 @@ import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { buildRecoveryProducts } from './products.ts'
+import { defineRecipe, type RecipePart } from './products.ts'
 import {
   checkJoinDuringUpgrade,
-  managersHealthState,
+  getSwarmHealth,
   formatHostList,
-  reportRecipeMismatch,
-  assessRegistry,
+  refuseRecipe,
+  assessDtr,
 } from './verdicts.ts'
 
-/** Returns the playbook's managers that were removed from the swarm, except locked or failed ones (RB0840). */
-export function findRemovedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
+/** Returns the hosts that the swarm no longer lists, except lost, locked or failed ones, and those whose join never completed. */
+function findRemovedNodes({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
   const spec = getClusterSpec(topology)
-  const listedNodes = spec ? listSwarmNodes(spec, facts) : []
-  if (!spec || listedNodes.length === 0) return []
-  return spec.managers.filter(
+  const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
+  if (!spec || listedHosts.length === 0) return []
+  return spec[role].filter(
     host =>
       !lost.includes(host) &&
+      !listedHosts.includes(host) &&
       getSwarmOutage(facts, host) === undefined &&
-      !hasStuckJoin(facts, host) &&
-      !listedNodes.some(node => node.hostname === host),
+      !hasStuckJoin(facts, host),
   )
+}
+
+export function findRemovedManagers(context: RecoveryContext): readonly HostName[] {
+  return findRemovedNodes(context, 'managers')
 }
 
 /** True if the host's swarm configuration lists a manager of this playbook. */
@@ -52,29 +57,20 @@ function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts:
 }
 
 /** Returns the playbook's workers that were removed from the swarm but still consider themselves members. */
-function findRemovedWorkers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
-  const spec = getClusterSpec(topology)
-  const listedNodes = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
-  if (!spec || listedNodes.length === 0) return []
-  return spec.workers.filter(
-    host =>
-      !lost.includes(host) &&
-      !listedNodes.includes(host) &&
-      getSwarmOutage(facts, host) === undefined &&
-      // A host whose join never completed is not a removed worker. `runbook apply` joins it instead.
-      !hasStuckJoin(facts, host) &&
-      isConnectedToPlaybookManager(topology, host, facts),
+function findRemovedWorkers(context: RecoveryContext): readonly HostName[] {
+  const { topology, facts } = context
+  return findRemovedNodes(context, 'workers').filter(host =>
+    isConnectedToPlaybookManager(topology, host, facts),
   )
 }
 
-/** Returns the hosts of playbook replicas that are missing from DTR's member list. */
 function findNonMemberReplicaHosts(context: RecoveryContext): readonly HostName[] {
-  const assessment = assessRegistry(context)
-  if (assessment?.census.database !== 'listed') return []
+  const assessment = assessDtr(context)
+  if (assessment?.membership.database !== 'listed') return []
   return (context.topology.dtr?.replicas ?? [])
     .filter(
       ({ id, host }) =>
-        !context.lost.includes(host) && !assessment.census.members.some(member => member.id === id),
+        !context.lost.includes(host) && !assessment.membership.members.some(member => member.id === id),
     )
     .map(({ host }) => host)
 }
@@ -87,77 +83,77 @@ function planNodeRejoin(lost: readonly HostName[]): Play {
     const spec = getClusterSpec(topology)
     if (!spec) return []
     const section = getClusterSectionName(topology)
-    const asDeclared = section === 'ucp' ? convergeUcp : convergeSwarm
+    const planCluster = section === 'ucp' ? convergeUcp : convergeSwarm
     const removed = findRemovedManagers({ topology: context.topology, facts, lost })
-    const through = pickPrimaryManager(spec, facts)
-    const steps: Step[] = []
-    removed.forEach((host, i) => {
-      const step = buildRejoinManagerStep(
-        { topology, host: through },
-        host,
-        i === 0 ? after : [steps.at(-1)?.id ?? ''],
-      )
-      // Stop the other removed managers before the first one rejoins, in case they were started automatically.
-      const off = i === 0 ? removed.slice(1).map(buildStopEngineOp) : []
-      steps.push({ ...step, run: [...off, ...step.run] })
+    const primary = { topology, host: pickPrimaryManager(spec, facts) }
+    const rejoinSteps = removed.map((host, i) => {
+      const step = buildRejoinManagerStep(primary, host, [])
+      // Stop the other removed managers before the first one rejoins, since together they could revive the old swarm.
+      return i === 0 ? { ...step, run: [...removed.slice(1).map(buildStopEngineOp), ...step.run] } : step
     })
-    const last = steps.at(-1)
-    const others = filterStepsByKind(
-      asDeclared({
-        ...context,
-        topology: {
-          ...topology,
-          [section]: { ...spec, managers: spec.managers.filter(host => !removed.includes(host)) },
-        },
-        after: last ? [last.id] : after,
-      }),
-      [`${section}.joinManager`, `${section}.joinWorker`],
+    const lastRejoin = rejoinSteps.at(-1)
+    const clusterSteps = planCluster({
+      ...context,
+      topology: {
+        ...topology,
+        [section]: { ...spec, managers: spec.managers.filter(host => !removed.includes(host)) },
+      },
+      after: lastRejoin ? [lastRejoin.id] : after,
+    })
+    const listedHosts = listSwarmNodes(spec, facts).map(node => node.hostname)
+    const joinKinds = [`${section}.joinManager`, `${section}.joinWorker`]
+    const joinSteps = filterStepsByKind(clusterSteps, joinKinds).map(step =>
+      listedHosts.includes(step.host) ? step : withLeaveOldSwarmFirst(step, topology, facts),
     )
-    // A removed worker must leave its old swarm before it can join again.
-    const listed = listSwarmNodes(spec, facts).map(node => node.hostname)
-    const cleared = (step: Step): Step => {
-      const wasOurs = isConnectedToPlaybookManager(topology, step.host, facts)
-      // Never take a worker away from an unrelated swarm.
-      const atWork: Check = { fact: 'docker.swarm', host: step.host, is: { worker: false } }
-      const others = step.requires.filter(({ fact, host }) => fact !== atWork.fact || host !== step.host)
-      return {
-        ...step,
-        title: `Remove the old swarm from ${step.host}, and join it again`,
-        requires: wasOurs ? others : [...others, atWork],
-        run: [buildLeaveStaleSwarmOp(topology), ...step.run],
-      }
-    }
-    return [...steps, ...others.map(step => (listed.includes(step.host) ? step : cleared(step)))]
+    return [...chainSteps(after, rejoinSteps), ...joinSteps]
   }
 }
 
-/** Starts stopped members. Replicas that are no longer members are wiped and joined again. */
+/** Makes a join step leave the host's old swarm first. The step still refuses a worker of an unrelated swarm. */
+function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts): Step {
+  const wasInThisSwarm = isConnectedToPlaybookManager(topology, joinStep.host, facts)
+  const isNoWorker: Check = { fact: 'docker.swarm', host: joinStep.host, is: { worker: false } }
+  const otherChecks = joinStep.requires.filter(
+    ({ fact, host }) => fact !== isNoWorker.fact || host !== joinStep.host,
+  )
+  return {
+    ...joinStep,
+    title: `Remove the old swarm from ${joinStep.host}, and join it again`,
+    requires: wasInThisSwarm ? otherChecks : [...otherChecks, isNoWorker],
+    run: [buildLeaveStaleSwarmOp(topology), ...joinStep.run],
+  }
+}
+
+/** Starts the stopped DTR replicas. Replicas that DTR no longer lists as members are wiped and joined again. */
 function planReplicaRejoin(lostHosts: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
     const context = createDtrContext(dtrTopology, facts)
     const { membership } = context.changes
-    const steps: Step[] = []
-    const needs = () => {
-      const last = steps.at(-1)
-      return last ? [last.id] : after
-    }
-    for (const replica of dtrTopology.dtr.replicas) {
-      if (replica === context.donor) continue
-      const known = membership.members.some(member => member.id === replica.id)
-      steps.push(
-        known
-          ? buildStartReplicaStep(context, replica, needs())
-          : buildJoinReplicaStep(context, replica, needs(), false, true),
+    const steps = dtrTopology.dtr.replicas
+      .filter(replica => replica !== context.donor)
+      .map(replica =>
+        membership.members.some(member => member.id === replica.id)
+          ? buildStartReplicaStep(context, replica, [])
+          : buildJoinReplicaStep(context, replica, [], false, true),
       )
-    }
-    return [...steps, buildVerifyClusterStep(context, needs())]
+    return chainSteps(after, [...steps, buildVerifyClusterStep(context, [])])
   }
 }
 
-/** Rejoins the hosts of a site that was declared lost and is reachable again. */
-export const siteRejoin: Recipe = {
+function adaptPartToRejoin(part: RecipePart, lost: readonly HostName[]): RecipePart {
+  const planRejoin: Play = context =>
+    getClusterSectionName(context.topology) === part.of ? planNodeRejoin(lost)(context) : []
+  const planWithoutStartingRemovedManagers: Play = context => {
+    const removed = findRemovedManagers({ ...context, lost })
+    return part.play(context).filter(({ kind, host }) => kind !== 'docker.start' || !removed.includes(host))
+  }
+  if (part.of === 'docker') return { ...part, play: planWithoutStartingRemovedManagers }
+  return part.of === 'ucp' || part.of === 'swarm' ? { ...part, play: planRejoin, findings: () => [] } : part
+}
+
+export const siteRejoin: Recipe = defineRecipe({
   name: 'site-rejoin',
   title: 'A data centre that was declared lost is reachable again',
   when: 'Hosts that were removed from the swarm or the registry are reachable again, and the cluster runs without them.',
@@ -171,63 +167,28 @@ export const siteRejoin: Recipe = {
     'dockerpac/dr, 10 to 12, with managers before replicas (inferred: quorum protects the later steps); docker/docs ee/admin/disaster-recovery.md',
   includes: ['ucp-manager-loss', 'dtr-node-loss', 'dtr-replica-loss'],
   applies: context => {
-    const state = managersHealthState(context)
+    const path = ['ucp', 'managers']
+    const state = getSwarmHealth(context)
     if (state !== 'healthy' && state !== 'degraded')
-      return [
-        reportRecipeMismatch('site-rejoin', 'the swarm has no leader, so no host can rejoin it', [
-          'ucp',
-          'managers',
-        ]),
-      ]
+      return refuseRecipe('site-rejoin', 'the swarm has no leader, so no host can rejoin it', path)
     const removed = findRemovedManagers(context)
-    const strangers = findNonMemberReplicaHosts(context)
-    if (removed.length === 0 && strangers.length === 0 && findRemovedWorkers(context).length === 0)
-      return [
-        reportRecipeMismatch('site-rejoin', 'no reachable host was removed from the swarm or the registry'),
-      ]
-    // Two running old managers may form a quorum of the old cluster, so warn the operator.
-    const up = removed.filter(host => getSwarmField(context.facts, host, 'manager') === true)
-    return [
-      ...checkJoinDuringUpgrade(context),
-      ...(up.length > 1
-        ? [
-            recoveryFinding(
-              'RB0865',
-              ['ucp', 'managers'],
-              `${formatHostList(up)} run at once and believe in the old group of managers: the first step stops all but one`,
-              'stop Docker on all but one of these hosts now: systemctl stop docker.socket docker',
-            ),
-          ]
-        : []),
-    ]
+    const removedReplicas = findNonMemberReplicaHosts(context)
+    if (removed.length === 0 && removedReplicas.length === 0 && findRemovedWorkers(context).length === 0)
+      return refuseRecipe('site-rejoin', 'no reachable host was removed from the swarm or the registry')
+    // Two removed managers that both run may form a quorum of the old swarm (split brain), so warn the operator.
+    const running = removed.filter(host => getSwarmField(context.facts, host, 'manager') === true)
+    const findings = [...checkJoinDuringUpgrade(context)]
+    if (running.length > 1) {
+      const message = `${formatHostList(running)} run at once and believe in the old group of managers: the first step stops all but one`
+      const help = 'stop Docker on all but one of these hosts now: systemctl stop docker.socket docker'
+      findings.push(recoveryFinding('RB0865', path, message, help))
+    }
+    return findings
   },
-  products: lost =>
-    buildRecoveryProducts(
-      [
-        ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(part =>
-          part.of === 'docker'
-            ? {
-                ...part,
-                // Do not start a removed manager here. Its rejoin step starts it later.
-                play: (context: Context) => {
-                  const removed = findRemovedManagers({ ...context, lost })
-                  return part
-                    .play(context)
-                    .filter(({ kind, host }) => kind !== 'docker.start' || !removed.includes(host))
-                },
-              }
-            : part.of === 'ucp' || part.of === 'swarm'
-              ? {
-                  ...part,
-                  play: (context: Context) =>
-                    getClusterSectionName(context.topology) === part.of ? planNodeRejoin(lost)(context) : [],
-                  findings: () => [],
-                }
-              : part,
-        ),
-        { ...buildRegistryRepairPart(lost), play: planReplicaRejoin(lost) },
-      ],
-      siteRejoin.applies,
-      lost,
+  parts: lost => [
+    ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(part =>
+      adaptPartToRejoin(part, lost),
     ),
-}
+    { ...buildRegistryRepairPart(lost), play: planReplicaRejoin(lost) },
+  ],
+})

@@ -43,7 +43,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   return databaseState !== undefined && databaseState !== 'listed' && mayHoldReplica ? stoppedSwarmHosts : []
 }
 
-/** Lists all replicas on reachable hosts, including those on the disks of stopped Docker Engines. */
+/** Lists all DTR replicas on reachable hosts, including those found on the disk of a host whose Docker Engine is stopped. */
 export function findInstalledReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
@@ -57,9 +57,8 @@ export function findInstalledReplicas(topology: Topology, facts: Facts): readonl
 }
 
 function findReplicasOnStoppedHost({ host, containers }: StoppedEngineHost): readonly FoundReplica[] {
-  const replicaIds = new Set(
-    Object.keys(containers).flatMap(name => /^dtr-.*-([0-9a-f]{12})$/.exec(name)?.[1] ?? []),
-  )
+  const replicaIdInName = /^dtr-.*-([0-9a-f]{12})$/
+  const replicaIds = new Set(Object.keys(containers).flatMap(name => replicaIdInName.exec(name)?.[1] ?? []))
   return [...replicaIds].map(id => {
     const nginxContainer = containers[`dtr-nginx-${id}`] ?? { version: '' }
     const complete = requiredComponents(nginxContainer.version).every(
@@ -74,26 +73,19 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
   const stoppedHosts = findEnginesToStart(topology, facts)
   if (stoppedHosts.length === 0) return []
   const [playbookMismatch] = [
-    ...compareNodes(topology, facts, stoppedHosts),
-    ...compareReplicas(topology, facts),
+    ...listNodeDifferences(topology, facts, stoppedHosts),
+    ...listReplicaDifferences(topology, facts),
   ]
   const stoppedMessage = `Docker Engine is off on ${stoppedHosts.map(({ host }) => host).join(', ')}, so the cluster cannot list its members`
   const help =
     '`runbook apply FILE` first starts the stopped services, then plans again; `runbook recover power-cut FILE` only starts them'
-  return [
-    playbookMismatch === undefined
-      ? { code: 'RB1102', severity: 'warning', path: ['docker'], message: stoppedMessage, help }
-      : {
-          code: 'RB1101',
-          severity: 'error',
-          path: ['docker'],
-          message: `${stoppedMessage}, and ${playbookMismatch}`,
-          help,
-        },
-  ]
+  if (playbookMismatch === undefined)
+    return [{ code: 'RB1102', severity: 'warning', path: ['docker'], message: stoppedMessage, help }]
+  const message = `${stoppedMessage}, and ${playbookMismatch}`
+  return [{ code: 'RB1101', severity: 'error', path: ['docker'], message, help }]
 }
 
-function compareNodes(
+function listNodeDifferences(
   topology: Topology,
   facts: Facts,
   stoppedHosts: readonly StoppedEngineHost[],
@@ -102,17 +94,18 @@ function compareNodes(
   const { ucp, prune, absent } = topology
   const describe = (host: HostName): string | undefined => {
     const engine = lookUpAnswer(askEngine(topology, host), facts)
-    const sleeper = stoppedHosts.find(engine => engine.host === host)
+    const stoppedEngine = stoppedHosts.find(engine => engine.host === host)
     if (engine === undefined) return undefined
-    if (!sleeper) {
+    if (!stoppedEngine) {
       const isOutside = engine?.running !== true || getSwarmField(facts, host, 'state') === 'inactive'
       return isOutside ? `${host} would have to join` : undefined
     }
-    if (!sleeper.readable) return `the engine's data folder on ${host} cannot be read`
-    if (sleeper.manager !== managers.includes(host)) return `${host} has another role than in the playbook`
+    if (!stoppedEngine.readable) return `the engine's data folder on ${host} cannot be read`
+    if (stoppedEngine.manager !== managers.includes(host))
+      return `${host} has another role than in the playbook`
     if (engine?.asWanted === false) return `${host} has Docker Engine ${engine.version}`
-    const version = sleeper.containers['ucp-controller']?.version
-    return ucp && sleeper.manager && version !== ucp.version
+    const version = stoppedEngine.containers['ucp-controller']?.version
+    return ucp && stoppedEngine.manager && version !== ucp.version
       ? `${host} has ${version === undefined ? 'no UCP' : `UCP ${version}`}`
       : undefined
   }
@@ -120,11 +113,11 @@ function compareNodes(
   return [...[...managers, ...workers].flatMap(host => describe(host) ?? []), ...removals]
 }
 
-function compareReplicas(topology: Topology, facts: Facts): readonly string[] {
+function listReplicaDifferences(topology: Topology, facts: Facts): readonly string[] {
   const { dtr } = topology
   if (!dtr) return []
-  const found = findInstalledReplicas(topology, facts)
-  const others = found.flatMap(({ id, host, version, httpsPort, complete }) => {
+  const installed = findInstalledReplicas(topology, facts)
+  const others = installed.flatMap(({ id, host, version, httpsPort, complete }) => {
     const planned = dtr.replicas.find(replica => replica.id === id && replica.host === host)
     if (!planned) return [`${host} has replica ${id}, which the playbook does not name`]
     if (!complete) return [`${host} has only a part of replica ${id}`]
@@ -136,12 +129,12 @@ function compareReplicas(topology: Topology, facts: Facts): readonly string[] {
   const missing = dtr.replicas.filter(
     ({ id, host }) =>
       lookUpAnswer(askEngine(topology, host), facts) !== undefined &&
-      !found.some(replica => replica.id === id),
+      !installed.some(replica => replica.id === id),
   )
   return [...others, ...missing.map(({ id, host }) => `${host} does not have replica ${id}`)]
 }
 
-const fix =
+const startEnginesAdvice =
   '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
 
 export const stoppedEnginePages: readonly RulePage[] = [
@@ -150,13 +143,13 @@ export const stoppedEnginePages: readonly RulePage[] = [
     title: 'Docker is stopped on the hosts, and the data on their disks does not match the playbook',
     severity: 'error',
     why: 'Docker is stopped, so runbook cannot list the members of the swarm or of DTR. The data on the disks also differs from the playbook. A plan made now could install a second cluster beside the stopped one.',
-    fix,
+    fix: startEnginesAdvice,
   },
   {
     code: 'RB1102',
     title: 'Docker is stopped on the hosts, so the plan cannot inspect the cluster',
     severity: 'warning',
     why: "Docker is stopped, but the data on the hosts' disks matches the playbook, so starting Docker should bring the cluster back. runbook can compare the cluster's settings only after that.",
-    fix,
+    fix: startEnginesAdvice,
   },
 ]

@@ -1,5 +1,6 @@
+import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { HostName, Step } from '../../plan/step.ts'
+import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildRestartReplicaStep } from '../dtr/plays/restart.ts'
@@ -12,10 +13,10 @@ import { buildRegistryRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import type { Recipe } from './recipe.ts'
-import { buildRecoveryProducts } from './products.ts'
-import { formatHostList, reportRecipeMismatch } from './verdicts.ts'
+import { defineRecipe } from './products.ts'
+import { formatHostList, refuseRecipe } from './verdicts.ts'
 
-/** Returns the replica hosts that cannot access the storage. New hosts are skipped: they have no client yet. */
+/** Returns the DTR hosts that cannot access the image storage. New hosts do not count, since they lack the storage client. */
 function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
   return storageStatus(topology, facts).flatMap(({ state, host }) =>
     state === 'degraded' && host !== undefined && lookUpAnswer(askReplica({ host }), facts) !== null
@@ -24,26 +25,19 @@ function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): re
   )
 }
 
-/** Restarts unhealthy replicas one at a time, then verifies the cluster. */
 function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): Play {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
     const context = createDtrContext(dtrTopology, facts)
-    const steps: Step[] = []
-    const getPreviousStepIds = () => {
-      const last = steps.at(-1)
-      return last ? [last.id] : after
-    }
-    for (const replica of dtrTopology.dtr.replicas)
-      if (lookUpAnswer(askPing(replica), facts)?.code !== 200)
-        steps.push(buildRestartReplicaStep(replica, getPreviousStepIds()))
-    return [...steps, buildVerifyClusterStep(context, getPreviousStepIds())]
+    const restarts = dtrTopology.dtr.replicas
+      .filter(replica => lookUpAnswer(askPing(replica), facts)?.code !== 200)
+      .map(replica => buildRestartReplicaStep(replica, []))
+    return chainSteps(after, [...restarts, buildVerifyClusterStep(context, [])])
   }
 }
 
-/** Recovers DTR after its storage was unreachable, full or read-only. */
-export const storageLoss: Recipe = {
+export const storageLoss: Recipe = defineRecipe({
   name: 'storage-loss',
   title: "The registry's storage is lost, unreachable or not writable",
   when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unwell at once: no replica is removed for it.',
@@ -59,44 +53,24 @@ export const storageLoss: Recipe = {
   beyondApply: true,
   applies: ({ topology, facts, lost }) => {
     const remainingTopology = withoutLostHosts(topology, lost)
-    if (!asDtrTopology(remainingTopology))
-      return [
-        reportRecipeMismatch(
-          'storage-loss',
-          topology.registry
-            ? 'for the open registry that is registry-storage-loss'
-            : 'the playbook has no registry',
-          ['dtr'],
-        ),
-      ]
+    if (!asDtrTopology(remainingTopology)) {
+      const reason = topology.registry
+        ? 'for the open registry that is registry-storage-loss'
+        : 'the playbook has no registry'
+      return refuseRecipe('storage-loss', reason, ['dtr'])
+    }
     if (remainingTopology.storage.kind === 'local')
-      return [
-        reportRecipeMismatch('storage-loss', 'the replicas use local disks, not shared storage', ['storage']),
-      ]
-    const [cutOffReplicas, deniedHosts] = [
-      findReplicasWithoutStorage(remainingTopology, facts),
-      findReplicaHostsWithBrokenStorage(remainingTopology, facts),
-    ]
-    return cutOffReplicas.length > 0 || deniedHosts.length > 0
-      ? []
-      : [
-          reportRecipeMismatch(
-            'storage-loss',
-            `${formatHostList(remainingTopology.dtr?.replicas.map(({ host }) => host) ?? [])} report no storage failure`,
-            ['storage'],
-          ),
-        ]
+      return refuseRecipe('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])
+    if (findReplicasWithoutStorage(remainingTopology, facts).length > 0) return []
+    if (findReplicaHostsWithBrokenStorage(remainingTopology, facts).length > 0) return []
+    const hosts = remainingTopology.dtr?.replicas.map(({ host }) => host) ?? []
+    return refuseRecipe('storage-loss', `${formatHostList(hosts)} report no storage failure`, ['storage'])
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      [
-        ...reuseApplySteps(
-          { os: [], docker: [], ucp: [], storage: ['storage.client', 'storage.mark', 'storage.prove'] },
-          lostHosts,
-        ),
-        { ...buildRegistryRepairPart(lostHosts), play: planRestartsOfUnhealthyReplicas(lostHosts) },
-      ],
-      storageLoss.applies,
+  parts: lostHosts => [
+    ...reuseApplySteps(
+      { os: [], docker: [], ucp: [], storage: ['storage.client', 'storage.mark', 'storage.prove'] },
       lostHosts,
     ),
-}
+    { ...buildRegistryRepairPart(lostHosts), play: planRestartsOfUnhealthyReplicas(lostHosts) },
+  ],
+})

@@ -3,7 +3,7 @@ import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { askLastWrite } from '../dtr/lossFacts.ts'
 import { askReplica, getReplicaRunState, type DtrTopology } from '../dtr/questions.ts'
 
-/** A playbook replica whose host still has its database volume. */
+/** A DTR replica whose database volume still exists, so that DTR can be repaired from it. */
 export interface Survivor {
   readonly replica: ReplicaSpec
   /** Unix time of the last database write, rounded down to the minute; undefined if unknown. */
@@ -11,11 +11,10 @@ export interface Survivor {
   readonly running: boolean
 }
 
-/** Ranks the replicas that a repair could keep: newest data first, then running ones, then playbook order. */
+/** Ranks the DTR replicas as sources for an emergency repair: newest data first, then running ones, then playbook order. */
 export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): readonly Survivor[] {
   const survivors = dtr.replicas.flatMap((replica): readonly Survivor[] => {
     const lastWrite = lookUpAnswer(askLastWrite(replica), facts)
-    // Skip replicas that have no database volume.
     if (!lookUpAnswer(askReplica(replica), facts)?.[replica.id] || lastWrite === null) return []
     const running = getReplicaRunState(replica, facts) === 'running'
     return [{ replica, writtenSeconds: lastWrite?.writtenSeconds, running }]
@@ -25,11 +24,10 @@ export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): re
   )
 }
 
-/** True if another surviving replica's data is as new as the best candidate's, or of unknown age. */
+/** True if it is unclear which DTR replica has the newest data: another one's last write is equally recent or unknown. */
 export function isNewestSurvivorAmbiguous([first, ...others]: readonly Survivor[]): boolean {
-  const hasWriteTime = ({ writtenSeconds }: Survivor): boolean => writtenSeconds !== undefined
-  return (
-    first !== undefined &&
-    others.some(replica => !hasWriteTime(replica) || replica.writtenSeconds === first.writtenSeconds)
+  if (first === undefined) return false
+  return others.some(
+    ({ writtenSeconds }) => writtenSeconds === undefined || writtenSeconds === first.writtenSeconds,
   )
 }

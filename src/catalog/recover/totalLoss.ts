@@ -2,20 +2,20 @@ import { lookUpAnswer } from '../../plan/fact.ts'
 import { queryStoredImages } from '../backup/plays/openImages.ts'
 import { asDtrTopology } from '../dtr/questions.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
-import { type getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { buildRegistryRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './narrow.ts'
 import { recoveryFinding } from './pages.ts'
-import type { Recipe } from './recipe.ts'
+import type { Recipe, ClusterSection } from './recipe.ts'
 import { rankSurvivorsByLastWrite } from './survivor.ts'
-import { buildRecoveryProducts } from './products.ts'
+import { defineRecipe } from './products.ts'
 import {
-  managersHealthState,
+  getSwarmHealth,
   formatHostList,
-  reportRecipeMismatch,
-  checkRecipeMatchesSection,
-  assessRegistry,
+  refuseRecipe,
+  refuseOtherClusterKind,
+  assessDtr,
   findSurvivingManagers,
 } from './verdicts.ts'
 
@@ -28,8 +28,8 @@ const backupRequiredFindings = (recipe: Recipe['name']) => () => [
   ),
 ]
 
-/** Describes the loss of all DTR replicas. The recovery steps come from `runbook restore`. */
-export const registryTotalLoss: Recipe = {
+/** The recovery procedure for the loss of all DTR replicas. It has no steps of its own and refers to `runbook restore`. */
+export const registryTotalLoss: Recipe = defineRecipe({
   name: 'dtr-total-loss',
   title: 'All DTR replicas are lost, so the registry must be restored from a backup',
   when: 'Swarm and UCP stand, and no host holds the database of a replica. The hosts cannot tell this from a registry that never was.',
@@ -42,50 +42,34 @@ export const registryTotalLoss: Recipe = {
   restores: true,
   applies: context => {
     const dtrTopology = asDtrTopology(withoutLostHosts(context.topology, context.lost))
-    const assessment = assessRegistry(context)
+    const assessment = assessDtr(context)
     if (!dtrTopology || !assessment)
-      return [reportRecipeMismatch('dtr-total-loss', 'the playbook has no registry', ['dtr'])]
-    const state = managersHealthState(context)
-    if (state !== 'healthy' && state !== 'degraded')
-      return [
-        reportRecipeMismatch(
-          'dtr-total-loss',
-          'the managers have no leader: the order is swarm, UCP, registry',
-          ['ucp'],
-        ),
-      ]
+      return refuseRecipe('dtr-total-loss', 'the playbook has no registry', ['dtr'])
+    const state = getSwarmHealth(context)
+    if (state !== 'healthy' && state !== 'degraded') {
+      const reason = 'the managers have no leader: the order is swarm, UCP, registry'
+      return refuseRecipe('dtr-total-loss', reason, ['ucp'])
+    }
     const survivorHosts = rankSurvivorsByLastWrite(dtrTopology, context.facts).map(
       ({ replica }) => replica.host,
     )
-    return survivorHosts.length === 0 &&
-      assessment.diagnosis.verdict !== 'healthy' &&
-      assessment.diagnosis.verdict !== 'degraded'
-      ? []
-      : [
-          reportRecipeMismatch(
-            'dtr-total-loss',
-            `${formatHostList(survivorHosts)} hold the database of a replica`,
-            ['dtr'],
-          ),
-        ]
+    const isDtrWorking = ['healthy', 'degraded'].includes(assessment.diagnosis.verdict)
+    if (survivorHosts.length === 0 && !isDtrWorking) return []
+    const reason = `${formatHostList(survivorHosts)} hold the database of a replica`
+    return refuseRecipe('dtr-total-loss', reason, ['dtr'])
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      [
-        ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
-        {
-          ...buildRegistryRepairPart(lostHosts),
-          play: () => [],
-          findings: backupRequiredFindings('dtr-total-loss'),
-        },
-      ],
-      registryTotalLoss.applies,
-      lostHosts,
-    ),
-}
+  parts: lostHosts => [
+    ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
+    {
+      ...buildRegistryRepairPart(lostHosts),
+      play: () => [],
+      findings: backupRequiredFindings('dtr-total-loss'),
+    },
+  ],
+})
 
-/** Describes the loss of all images of the open-source registry. The steps come from `runbook restore`. */
-export const openTotalLoss: Recipe = {
+/** The recovery procedure for the loss of all registry images. It has no steps of its own and refers to `runbook restore`. */
+export const openTotalLoss: Recipe = defineRecipe({
   name: 'registry-total-loss',
   title: 'The images of the open registry are lost',
   when: 'The storage can be used and has no image. The hosts cannot tell this from a registry that nobody has pushed to yet.',
@@ -99,41 +83,30 @@ export const openTotalLoss: Recipe = {
   applies: ({ topology, facts, lost }) => {
     const { name } = openTotalLoss
     const remainingTopology = withoutLostHosts(topology, lost)
-    if (!remainingTopology.registry)
-      return [reportRecipeMismatch(name, "the playbook has no 'registry'", ['registry'])]
-    const question = queryStoredImages(remainingTopology)
+    if (!remainingTopology.registry) return refuseRecipe(name, "the playbook has no 'registry'", ['registry'])
+    const imagesQuery = queryStoredImages(remainingTopology)
     // The content of an object store cannot be checked from here, so this recovery is always allowed for object stores.
-    return question === undefined || lookUpAnswer(question, facts) === null
-      ? []
-      : [
-          reportRecipeMismatch(name, `${question.host} sees images in the storage, or could not look`, [
-            'storage',
-          ]),
-        ]
+    if (imagesQuery === undefined || lookUpAnswer(imagesQuery, facts) === null) return []
+    const reason = `${imagesQuery.host} sees images in the storage, or could not look`
+    return refuseRecipe(name, reason, ['storage'])
   },
-  products: lostHosts =>
-    buildRecoveryProducts(
-      [
-        {
-          of: 'backup',
-          play: () => [],
-          asks: topology => {
-            const question = queryStoredImages(withoutLostHosts(topology, lostHosts))
-            return question === undefined ? [] : [question]
-          },
-          findings: backupRequiredFindings('registry-total-loss'),
-        },
-      ],
-      openTotalLoss.applies,
-      lostHosts,
-    ),
-}
+  parts: lostHosts => [
+    {
+      of: 'backup',
+      play: () => [],
+      asks: topology => {
+        const imagesQuery = queryStoredImages(withoutLostHosts(topology, lostHosts))
+        return imagesQuery === undefined ? [] : [imagesQuery]
+      },
+      findings: backupRequiredFindings('registry-total-loss'),
+    },
+  ],
+})
 
-/** Builds the recipe for the loss of all swarm managers. */
-function totalLossRecipe(section: ReturnType<typeof getClusterSectionName>): Recipe {
+function totalLossRecipe(section: ClusterSection): Recipe {
   const name = `${section}-total-loss` as const
   const isUcp = section === 'ucp'
-  const recipe: Recipe = {
+  return defineRecipe({
     name,
     title: `All managers are lost, so ${isUcp ? 'swarm and UCP' : 'the swarm (without UCP)'} must be restored from a backup`,
     when: 'No host says that it is a manager. The hosts cannot tell this from a cluster that never was.',
@@ -151,33 +124,22 @@ function totalLossRecipe(section: ReturnType<typeof getClusterSectionName>): Rec
     source: 'docker/docs ee/admin/restore/*',
     restores: true,
     applies: context => {
-      const mismatch = checkRecipeMatchesSection(context, section, name)
+      const mismatch = refuseOtherClusterKind(context, section, name)
       if (mismatch.length > 0) return mismatch
       if (!getClusterSpec(context.topology))
-        return [reportRecipeMismatch(name, 'the playbook has no managers', [section])]
-      const halted = checkSwarmOutages(context.topology, context.facts)
-      if (halted.length > 0) return halted
-      const standing = findSurvivingManagers(context)
-      return standing.length === 0
-        ? []
-        : [
-            reportRecipeMismatch(
-              name,
-              `${formatHostList(standing)} still ${standing.length === 1 ? 'is a manager' : 'are managers'}`,
-              [section, 'managers'],
-            ),
-          ]
+        return refuseRecipe(name, 'the playbook has no managers', [section])
+      const outages = checkSwarmOutages(context.topology, context.facts)
+      if (outages.length > 0) return outages
+      const survivors = findSurvivingManagers(context)
+      if (survivors.length === 0) return []
+      const reason = `${formatHostList(survivors)} still ${survivors.length === 1 ? 'is a manager' : 'are managers'}`
+      return refuseRecipe(name, reason, [section, 'managers'])
     },
-    products: lostHosts =>
-      buildRecoveryProducts(
-        reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(part =>
-          part.of === section ? { ...part, findings: backupRequiredFindings(name) } : part,
-        ),
-        recipe.applies,
-        lostHosts,
+    parts: lostHosts =>
+      reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(part =>
+        part.of === section ? { ...part, findings: backupRequiredFindings(name) } : part,
       ),
-  }
-  return recipe
+  })
 }
 
 export const managersTotalLoss = totalLossRecipe('ucp')

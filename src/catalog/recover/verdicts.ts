@@ -8,49 +8,38 @@ import { assessSwarm } from '../docker/health.ts'
 import { observeMembership } from '../dtr/members.ts'
 import { askReplica, asDtrTopology } from '../dtr/questions.ts'
 import { createDtrFinding } from '../dtr/find.ts'
-import { diagnoseRegistry, type Diagnosis } from '../dtr/verdict.ts'
+import { diagnoseRegistry } from '../dtr/verdict.ts'
 import type { ProductHealth } from '../product.ts'
-import { type getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listSwarmNodes } from '../ucp/leavers.ts'
 import { recoveryFinding } from './pages.ts'
-import type { RecipeName, RecoveryContext } from './recipe.ts'
+import type { RecipeName, RecoveryContext, ClusterSection } from './recipe.ts'
 
-/** Returns DTR's members and overall state; undefined if the playbook has no DTR. */
-export function assessRegistry({ topology, facts }: RecoveryContext):
-  | {
-      readonly diagnosis: Diagnosis
-      readonly census: ReturnType<typeof observeMembership>
-    }
-  | undefined {
+export function assessDtr({ topology, facts }: RecoveryContext) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return undefined
   const membership = observeMembership(dtrTopology, facts)
-  return { census: membership, diagnosis: diagnoseRegistry(membership) }
+  return { membership, diagnosis: diagnoseRegistry(membership) }
 }
 
-/** Refuses joins during an interrupted upgrade. Only `runbook apply` can finish the upgrade. */
+/** Refuses to join DTR replicas while an interrupted upgrade has left mixed versions. Only `runbook apply` can finish it. */
 export function checkJoinDuringUpgrade(context: RecoveryContext): readonly Finding[] {
-  const { census } = assessRegistry(context) ?? {}
-  if (census?.hasMixedVersions !== true || census.database !== 'listed') return []
-  const stays = (id: string): boolean =>
-    census.members.some(
+  const { membership } = assessDtr(context) ?? {}
+  if (membership?.hasMixedVersions !== true || membership.database !== 'listed') return []
+  const isIntactMember = (id: string): boolean =>
+    membership.members.some(
       member => member.id === id && (member.state === 'healthy' || member.state === 'stopped'),
     )
   const joining = (context.topology.dtr?.replicas ?? []).filter(
-    ({ id, host }) => !context.lost.includes(host) && !stays(id),
+    ({ id, host }) => !context.lost.includes(host) && !isIntactMember(id),
   )
   if (joining.length === 0) return []
-  return [
-    createDtrFinding(
-      'RB0894',
-      ['dtr', 'replicas'],
-      `an upgrade stopped half way, and ${formatHostList(joining.map(({ host }) => host))} would join before it has ended`,
-      `runbook apply FILE takes lost members out, ends the upgrade and joins them anew; one that runs and is not well is named there: 'absent: {replicas: ["${joining[0]?.id ?? ''}"]}'`,
-    ),
-  ]
+  const message = `an upgrade stopped half way, and ${formatHostList(joining.map(({ host }) => host))} would join before it has ended`
+  const help = `runbook apply FILE takes lost members out, ends the upgrade and joins them anew; one that runs and is not well is named there: 'absent: {replicas: ["${joining[0]?.id ?? ''}"]}'`
+  return [createDtrFinding('RB0894', ['dtr', 'replicas'], message, help)]
 }
 
-export function managersHealthState({ topology, facts }: RecoveryContext): ProductHealth['state'] {
+export function getSwarmHealth({ topology, facts }: RecoveryContext): ProductHealth['state'] {
   return getClusterSpec(topology) ? assessSwarm(topology, facts).state : 'absent'
 }
 
@@ -66,11 +55,11 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
       ? nodes.length > 0 && (getSwarmField(facts, host, 'state') === 'inactive' || hasStuckJoin(facts, host))
       : node.role === 'worker' && classifyNodeState(node) === 'up'
   }
-  const { census } = assessRegistry(context) ?? {}
+  const { membership } = assessDtr(context) ?? {}
   const isNewReplica = ({ id, host }: ReplicaSpec): boolean =>
-    census?.database === 'listed' &&
-    !census.members.some(member => member.id === id) &&
-    !census.installed.some(replica => replica.host === host) &&
+    membership?.database === 'listed' &&
+    !membership.members.some(member => member.id === id) &&
+    !membership.installed.some(replica => replica.host === host) &&
     lookUpAnswer(askReplica({ host }), facts) !== undefined
   return {
     ...topology,
@@ -80,36 +69,31 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
   }
 }
 
-/** Returns the managers that are declared lost, down or unlisted. Locked or failed managers do not count. */
-export function findLostManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
-  const spec = getClusterSpec(topology)
-  const nodes = spec ? listSwarmNodes(spec, facts) : []
+/** Returns the managers that are declared lost, or that the swarm lists as down or not at all. Locked managers do not count. */
+export function findLostManagers(context: RecoveryContext): readonly HostName[] {
+  const spec = getClusterSpec(context.topology)
+  const nodes = spec ? listSwarmNodes(spec, context.facts) : []
   if (!spec || nodes.length === 0) return []
-  return spec.managers.filter(
-    host =>
-      lost.includes(host) ||
-      (getSwarmOutage(facts, host) === undefined &&
-        !nodes.some(
-          node => node.hostname === host && node.role === 'manager' && classifyNodeState(node) !== 'down',
-        )),
-  )
+  const liveManagers = nodes.filter(node => node.role === 'manager' && classifyNodeState(node) !== 'down')
+  return spec.managers.filter(host => isHostLost(context, host, liveManagers))
 }
 
-/** Returns the given hosts that are declared lost, down or unlisted. Empty if the node list is unavailable. */
-export function findLostNodes(
-  { topology, facts, lost }: RecoveryContext,
-  hosts: readonly HostName[],
-): readonly HostName[] {
-  const { ucp } = topology
-  if (!ucp) return []
-  const nodes = listSwarmNodes(ucp, facts)
-  if (nodes.length === 0) return []
-  return hosts.filter(
-    host =>
-      lost.includes(host) ||
-      (getSwarmOutage(facts, host) === undefined &&
-        !nodes.some(node => node.hostname === host && classifyNodeState(node) !== 'down')),
-  )
+/** Returns the DTR replica hosts that are declared lost, or that the swarm lists as down or not at all. */
+export function findLostReplicaHosts(context: RecoveryContext): readonly HostName[] {
+  const { ucp, dtr } = context.topology
+  const nodes = ucp ? listSwarmNodes(ucp, context.facts) : []
+  if (!dtr || nodes.length === 0) return []
+  const liveNodes = nodes.filter(node => classifyNodeState(node) !== 'down')
+  return dtr.replicas.map(({ host }) => host).filter(host => isHostLost(context, host, liveNodes))
+}
+
+function isHostLost(
+  { facts, lost }: RecoveryContext,
+  host: HostName,
+  liveNodes: readonly { readonly hostname: string }[],
+): boolean {
+  const isTemporarilyOut = getSwarmOutage(facts, host) !== undefined
+  return lost.includes(host) || (!isTemporarilyOut && !liveNodes.some(node => node.hostname === host))
 }
 
 /** True if Docker Engine is installed on the host but stopped; undefined if unknown. */
@@ -118,35 +102,30 @@ export function isEngineDown({ topology, facts }: RecoveryContext, host: HostNam
   return engine === undefined ? undefined : engine?.running === false
 }
 
-/** Returns the playbook's managers that are not lost and still have the manager role. */
 export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   return (getClusterSpec(topology)?.managers ?? []).filter(
     host => !lost.includes(host) && getSwarmField(facts, host, 'manager') === true,
   )
 }
 
-/** Rejects a recipe for UCP if the playbook has a plain swarm, and vice versa. */
-export function checkRecipeMatchesSection(
+/** Refuses a recovery procedure for UCP if the playbook has a plain swarm, and vice versa. */
+export function refuseOtherClusterKind(
   { topology }: RecoveryContext,
-  section: ReturnType<typeof getClusterSectionName>,
+  section: ClusterSection,
   recipe: RecipeName,
 ): readonly Finding[] {
   const isSectionMissing = (topology.swarm ? 'swarm' : 'ucp') !== section
-  return isSectionMissing ? [reportRecipeMismatch(recipe, `the playbook has no '${section}'`, [section])] : []
+  return isSectionMissing ? refuseRecipe(recipe, `the playbook has no '${section}'`, [section]) : []
 }
 
-/** Creates the finding that a recipe does not match the hosts' state. */
-export function reportRecipeMismatch(
+export function refuseRecipe(
   recipe: RecipeName,
   reason: string,
   path: Finding['path'] = [],
-): Finding {
-  return recoveryFinding(
-    'RB0862',
-    path,
-    `${recipe} does not match the state of the hosts: ${reason}`,
-    'runbook recover FILE lists the recipes and marks the one that fits',
-  )
+): readonly Finding[] {
+  const message = `${recipe} does not match the state of the hosts: ${reason}`
+  const help = 'runbook recover FILE lists the recipes and marks the one that fits'
+  return [recoveryFinding('RB0862', path, message, help)]
 }
 
 export function formatHostList(hosts: readonly string[]): string {
