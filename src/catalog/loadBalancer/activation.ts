@@ -3,17 +3,16 @@ import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
 import { nginxPaths } from './nginxConfig.ts'
 
 /**
- * Shell functions for SELinux, which restricts the ports of HAProxy and NGINX in a way that a configuration test does not detect. Sources:
- * rhcs.te and apache.te in github.com/fedora-selinux/selinux-policy. Not tested on an enforcing host.
+ * Shell functions that open SELinux for the load balancer, whose own configuration test does not notice blocked ports.
+ * Based on rhcs.te and apache.te in github.com/fedora-selinux/selinux-policy. Not tested on an enforcing host.
  */
 const SELINUX_FUNCTIONS = `enforced() { [ "$(getenforce 2>/dev/null)" = Enforcing ]; }
 allow() { case $(getsebool "$1") in *'--> on') ;; *) setsebool -P "$1" on ;; esac }`
 
 /**
- * Replaces `$cfg` with the tested candidate `$new` and reloads `$unit`. Keeps a backup of a hand-written configuration. Safe to repeat. The
- * caller defines the shell functions `prepare CONFIG` and `is_loaded`.
- * `systemctl reload` succeeds even if the new process cannot bind its ports, so the new process must answer three times in a row. Otherwise
- * the previous configuration is restored, since every later restart would fail too.
+ * Shell code that replaces the load balancer's configuration `$cfg` with the tested file `$new`, and reloads `$unit`.
+ * `systemctl reload` succeeds even if the new process cannot bind its ports, so `is_loaded` must pass three times in a row.
+ * Otherwise the previous configuration is restored. The including script defines `prepare CONFIG` and `is_loaded`.
  */
 const SWAP_AND_LOAD = `next=$cfg; [ ! -e "$new" ] || next=$new
 prepare "$next" || { [ ! -e "$cfg" ] || prepare "$cfg" >/dev/null 2>&1; exit 1; }
@@ -41,7 +40,7 @@ while [ "$answers" -lt 3 ]; do
 done
 rm -f "$cfg.former"`
 
-/** Activates HAProxy's candidate configuration. A DNS name that does not resolve keeps its last address; without one the script fails. */
+/** Script that loads HAProxy's new configuration. It fails if a server name neither resolves nor has a last known address. */
 export const haproxyActivate = `set -u
 unit=haproxy cfg=${haproxyPaths.config} new=${haproxyPaths.candidate}
 ${RUNTIME}

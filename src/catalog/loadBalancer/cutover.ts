@@ -1,9 +1,10 @@
 import { chainSteps } from '../../plan/dependencies.ts'
-import type { Check, HostName, Op, Step, StepId } from '../../plan/step.ts'
+import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { scriptOp } from '../../steps/stepKind.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context } from '../product.ts'
-import { fillPlaceholders, buildMemberListedCheck, labelExternalCommand } from './facts.ts'
+import { buildMemberListedCheck, buildExternalCommandOp } from './facts.ts'
 import { planManagedBalancer } from './plays/managed.ts'
 import { formatEndpoint, type ExternalSpec, isMainPool, type Pool, listPools, type Server } from './pools.ts'
 import { type RenderedConfig, renderBalancerConfig } from './renderConfig.ts'
@@ -11,7 +12,7 @@ import { closeOldConnectionsScript, reachRegistriesScript } from './scripts.ts'
 import type { ProgramName } from './programs.ts'
 
 const section = 'Load balancer'
-/** Time allowed for open transfers to finish. */
+/** Time that running pushes and pulls get to finish after clients are switched to the new servers. */
 const TRANSFERS_SECONDS = 120
 const NO_UNDO = { run: [], goal: [], withinSeconds: 0 }
 
@@ -30,8 +31,8 @@ export interface CutoverSteps {
 }
 
 /**
- * Plans switching clients from one set of servers to another. The switch cannot be undone, since clients push to the new servers at once. So
- * each balancer first tests its new configuration and connects to the new servers. The last step waits for old connections to close.
+ * Plans switching the load balancer from one set of servers to another. Clients push to the new servers at once, so this is final.
+ * Each load balancer therefore first tests its new configuration and its connection to the new servers.
  */
 export function planCutover(context: Context, { from, to, requires }: Cutover): CutoverSteps {
   const spec = to.loadBalancer
@@ -43,8 +44,8 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
       before: [],
       then: needs =>
         chainSteps(needs, [
-          ...buildChangeExternalMembersSteps(spec, after, before).map(step => ({ ...step, requires })),
-          ...buildChangeExternalMembersSteps(spec, before, after, true),
+          ...buildExternalServerSteps(spec, 'add', after, before).map(step => ({ ...step, requires })),
+          ...buildExternalServerSteps(spec, 'remove', before, after),
         ]),
     }
   return {
@@ -61,26 +62,18 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
             }
           : step,
       )
-      const finalSteps = changed.filter(
-        step => !changed.some(({ needs: dependencies }) => dependencies.includes(step.id)),
-      )
+      const finalStepIds = changed
+        .map(({ id }) => id)
+        .filter(id => !changed.some(step => step.needs.includes(id)))
       const oldServers = listServersOfNewPools(after, before)
-      return [
-        ...changed,
-        ...spec.hosts.map(host =>
-          buildCloseOldConnectionsStep(
-            host,
-            spec.kind,
-            oldServers,
-            finalSteps.map(({ id }) => id),
-          ),
-        ),
-      ]
+      const closeSteps = spec.hosts.map(host =>
+        buildCloseOldConnectionsStep(host, spec.kind, oldServers, finalStepIds),
+      )
+      return [...changed, ...closeSteps]
     },
   }
 }
 
-/** Returns the servers of the main pools that are in `newPools` but not in `oldPools`. */
 function listServersOfNewPools(oldPools: readonly Pool[], newPools: readonly Pool[]): readonly Server[] {
   const oldNames = oldPools.map(({ name }) => name)
   return newPools
@@ -106,18 +99,7 @@ function buildTestCutoverStep(
       { write: rendering.candidate, content: rendering.text, mode: '0644', replaces: rendering.config },
       { exec: { argv: rendering.test }, timeoutSeconds: 30 },
       { exec: { argv: ['rm', '-f', rendering.candidate] }, timeoutSeconds: 30 },
-      {
-        exec: {
-          argv: [
-            'sh',
-            '-c',
-            reachRegistriesScript,
-            'runbook-balancer-reaches',
-            ...servers.map(formatServerEndpoint),
-          ],
-        },
-        timeoutSeconds: 120,
-      },
+      scriptOp(reachRegistriesScript, 'runbook-balancer-reaches', servers.map(formatServerEndpoint), 120),
     ],
     goal: [],
     opaque: true,
@@ -138,20 +120,7 @@ function buildCloseOldConnectionsStep(
   needs: readonly StepId[],
 ): Step {
   const endpoints = new Set(oldServers.map(formatServerEndpoint))
-  const run: Op = {
-    exec: {
-      argv: [
-        'sh',
-        '-c',
-        closeOldConnectionsScript,
-        'runbook-balancer-end-old',
-        kind,
-        String(TRANSFERS_SECONDS),
-        ...endpoints,
-      ],
-    },
-    timeoutSeconds: TRANSFERS_SECONDS + 60,
-  }
+  const scriptArgs = [kind, String(TRANSFERS_SECONDS), ...endpoints]
   return {
     ...stepDefaults,
     id: `loadBalancer.finish@${host}`,
@@ -160,7 +129,9 @@ function buildCloseOldConnectionsStep(
     section,
     host,
     needs,
-    run: [run],
+    run: [
+      scriptOp(closeOldConnectionsScript, 'runbook-balancer-end-old', scriptArgs, TRANSFERS_SECONDS + 60),
+    ],
     goal: [],
     opaque: true,
     withinSeconds: 0,
@@ -169,45 +140,34 @@ function buildCloseOldConnectionsStep(
   }
 }
 
-/**
- * Returns steps that add or remove servers of an external balancer, using the playbook's commands.
- * Covers the servers in `sourcePools` that are not in `others`.
- */
-function buildChangeExternalMembersSteps(
+/** Builds a step for each server in `sourcePools` but not in `excludedPools`, to add it to or remove it from an external balancer. */
+function buildExternalServerSteps(
   spec: ExternalSpec,
+  verb: 'add' | 'remove',
   sourcePools: readonly Pool[],
-  others: readonly Pool[],
-  isRemoved = false,
+  excludedPools: readonly Pool[],
 ): readonly Step[] {
-  const known = new Set(
-    others.filter(isMainPool).flatMap(pool => pool.servers.map(server => `${pool.name} ${server.host}`)),
+  const isRemoved = verb === 'remove'
+  const excluded = new Set(
+    excludedPools
+      .filter(isMainPool)
+      .flatMap(pool => pool.servers.map(server => `${pool.name} ${server.host}`)),
   )
   return sourcePools.filter(isMainPool).flatMap(({ name, product, servers }) =>
     servers
-      .filter(({ host }) => !known.has(`${name} ${host}`))
+      .filter(({ host }) => !excluded.has(`${name} ${host}`))
       .map((server): Step => {
-        const command = (verb: 'add' | 'remove'): Op => ({
-          exec: {
-            argv: labelExternalCommand(
-              verb,
-              product,
-              server.host,
-              fillPlaceholders(spec[verb], { product, ...server }),
-            ),
-          },
-          timeoutSeconds: 120,
-        })
         const addedGoal = { goal: [buildMemberListedCheck(spec, product, server.host)], withinSeconds: 60 }
         const removedGoal = { goal: [], withinSeconds: 0 }
         return {
           ...stepDefaults,
-          id: `loadBalancer.${isRemoved ? 'remove' : 'add'}-${product}@${spec.host}:${server.host}`,
+          id: `loadBalancer.${verb}-${product}@${spec.host}:${server.host}`,
           kind: isRemoved ? 'loadBalancer.remove' : 'loadBalancer.add',
           title: `${isRemoved ? 'Take' : 'Put'} ${server.host} ${isRemoved ? 'out of' : 'into'} the ${product} pool`,
           section,
           host: spec.host,
           needs: [],
-          run: [command(isRemoved ? 'remove' : 'add')],
+          run: [buildExternalCommandOp(spec, verb, product, server)],
           ...(isRemoved ? { ...removedGoal, opaque: true as const } : addedGoal),
           takes: { p50Seconds: 2, p90Seconds: 20 },
         }

@@ -4,23 +4,26 @@ import type { Topology } from '../../playbook/topology.ts'
 import {
   askBalancer,
   askExternalMembers,
-  fillPlaceholders,
   buildMemberListedCheck,
-  labelExternalCommand,
   serversInStateCheck,
+  buildExternalCommandOp,
 } from './facts.ts'
 import { activateConfigOps } from './plays/managed.ts'
-import { type ExternalSpec, isMainPool, type ManagedSpec, type Pool, listPools } from './pools.ts'
+import {
+  type ExternalSpec,
+  isMainPool,
+  type ManagedSpec,
+  type Pool,
+  listPools,
+  type Server,
+} from './pools.ts'
 import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
 import type { RuntimeApi } from './program.ts'
 import { findRuntimeApi, programs } from './programs.ts'
 
-/**
- * Returns operations that drain a host from every pool of the playbook: through the balancer's runtime API, by reloading with the server
- * marked down, or with the external balancer's `remove` command. Open connections continue.
- */
+/** Returns operations that stop the load balancer from sending new connections to a host. Open connections continue. */
 export function drainHostOps(topology: Topology, host: HostName): readonly Op[] {
-  return buildSwitchHostOps(topology, host, 'out')
+  return buildSetHostStateOps(topology, host, 'drain')
 }
 
 export function isPoolMember(topology: Topology, host: HostName): boolean {
@@ -31,7 +34,7 @@ function listPoolsOfHost(topology: Topology, host: HostName): readonly Pool[] {
   return listPools(topology).filter(pool => pool.servers.some(server => server.host === host))
 }
 
-/** Returns checks that the host is drained. Empty if the balancer does not report server states. */
+/** Returns checks that the load balancers have drained the host. Empty unless they are HAProxy, which reports server states. */
 export function hostDrainedChecks(topology: Topology, host: HostName): readonly Check[] {
   const spec = topology.loadBalancer
   const runtime = spec && findRuntimeApi(spec)
@@ -42,63 +45,40 @@ export function hostDrainedChecks(topology: Topology, host: HostName): readonly 
 
 /** Returns operations that re-enable a drained host and, if the balancer reports server states, wait until the host is up. */
 export function enableHostOps(topology: Topology, host: HostName): readonly Op[] {
-  return buildSwitchHostOps(topology, host, 'in')
+  return buildSetHostStateOps(topology, host, 'ready')
 }
 
-function buildSwitchHostOps(topology: Topology, host: HostName, direction: 'in' | 'out'): readonly Op[] {
+function buildSetHostStateOps(topology: Topology, host: HostName, state: 'ready' | 'drain'): readonly Op[] {
   const spec = topology.loadBalancer
   const hostPools = listPoolsOfHost(topology, host)
+  const isDrain = state === 'drain'
   if (!spec || hostPools.length === 0) return []
-  if (spec.kind === 'external') {
-    return hostPools
-      .filter(isMainPool)
-      .flatMap(pool => buildSwitchExternalMemberOps(spec, pool, host, direction))
-  }
+  if (spec.kind === 'external')
+    return hostPools.filter(isMainPool).flatMap(({ product, servers }) => {
+      const server = servers.find(candidate => candidate.host === host)
+      if (!server) return []
+      const member = { product, ...server }
+      return isDrain ? [buildExternalBalancerOp(spec, 'remove', member)] : buildAddAndAwaitOps(spec, member)
+    })
   const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return activateConfigOps(
-        renderBalancerConfig(topology, spec, direction === 'out' ? [host] : []),
-        balancerHost,
-      )
+      return activateConfigOps(renderBalancerConfig(topology, spec, isDrain ? [host] : []), balancerHost)
     const servers = hostPools.map(pool => `${pool.name}/${host}`)
-    const state = direction === 'out' ? 'drain' : 'ready'
+    const hasState = serversInStateCheck(runtime, balancerHost, hostPools, isDrain ? 'drain' : 'up', host)
     return [
       { ...runtime.setState(state, servers), on: balancerHost },
-      {
-        await: [
-          serversInStateCheck(runtime, balancerHost, hostPools, direction === 'out' ? 'drain' : 'up', host),
-        ],
-        withinSeconds: direction === 'out' ? 10 : 120,
-      },
+      { await: [hasState], withinSeconds: isDrain ? 10 : 120 },
     ]
   })
 }
 
-function buildSwitchExternalMemberOps(
-  spec: ExternalSpec,
-  pool: Pool,
-  host: HostName,
-  direction: 'in' | 'out',
-): readonly Op[] {
-  const server = pool.servers.find(candidate => candidate.host === host)
-  if (!server) return []
-  const op = buildExternalBalancerOp(
-    spec,
-    direction === 'in' ? 'add' : 'remove',
-    { product: pool.product, ...server },
-    host,
-  )
-  return direction === 'in'
-    ? [op, { await: [buildMemberListedCheck(spec, pool.product, host)], withinSeconds: 60 }]
-    : [op]
-}
-
 type PoolProduct = Pool['product']
+type ExternalMember = Pick<Server, 'host' | 'address' | 'port'> & { readonly product: PoolProduct }
 
 /**
- * Returns operations that drain a host from the running balancers and wait for its transfers to finish. Uses the observed pools, so it also
- * works for a host that the playbook no longer lists.
+ * Returns operations that drain a host from the running load balancers and, with HAProxy, wait for its transfers to finish.
+ * They use the pools that are loaded now, so they also work for a host that the playbook no longer lists.
  */
 export function takeOutOfBalancers(
   topology: Topology,
@@ -110,7 +90,7 @@ export function takeOutOfBalancers(
   if (spec === undefined) return []
   if (spec.kind === 'external')
     return listExternalMemberships(topology, spec, facts, host, products).map(member =>
-      buildExternalBalancerOp(spec, 'remove', member, host),
+      buildExternalBalancerOp(spec, 'remove', member),
     )
   const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
@@ -137,10 +117,9 @@ export function putBackIntoBalancers(
   const spec = topology.loadBalancer
   if (spec === undefined) return []
   if (spec.kind === 'external')
-    return listExternalMemberships(topology, spec, facts, host, products).flatMap((member): readonly Op[] => [
-      buildExternalBalancerOp(spec, 'add', member, host),
-      { await: [buildMemberListedCheck(spec, member.product, host)], withinSeconds: 60 },
-    ])
+    return listExternalMemberships(topology, spec, facts, host, products).flatMap(member =>
+      buildAddAndAwaitOps(spec, member),
+    )
   const { runtime } = programs[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
@@ -151,23 +130,30 @@ export function putBackIntoBalancers(
     if (servers.length === 0) return []
     // Do not wait for servers that were already down before the drain.
     const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
-    const up = servers
-      .map(server => server.split('/')[0] ?? '')
-      .filter(pool => serverStates?.[pool]?.[host] !== 'down')
-    const expected = Object.fromEntries(up.map(pool => [pool, { [host]: 'up' }]))
-    const servesAgain: Check = { ...factQuery(runtime.fact, balancerHost), is: { servers: expected } }
+    const pools = servers.map(getPoolName).filter(pool => serverStates?.[pool]?.[host] !== 'down')
+    const upChecks = buildHostUpChecks(runtime, balancerHost, pools, host)
     return [
       { ...runtime.setState('ready', servers), on: balancerHost },
-      ...(up.length === 0 ? [] : [{ await: [servesAgain], withinSeconds: 120 }]),
+      ...(upChecks.length === 0 ? [] : [{ await: upChecks, withinSeconds: 120 }]),
     ]
   })
 }
 
+const getPoolName = (poolSlashHost: string): string => poolSlashHost.split('/')[0] ?? ''
+
+function buildHostUpChecks(
+  runtime: RuntimeApi,
+  balancerHost: HostName,
+  pools: readonly string[],
+  host: HostName,
+): readonly Check[] {
+  const servers = Object.fromEntries(pools.map(pool => [pool, { [host]: 'up' }]))
+  return pools.length === 0 ? [] : [{ ...factQuery(runtime.fact, balancerHost), is: { servers } }]
+}
+
 /**
- * Returns checks that the running balancers send clients to a host.
- * Empty if the balancer does not report server states.
- * A step that drains a host must include these checks, or `resume` would count it as done while the host is still
- * drained.
+ * Returns checks that the load balancers send clients to a host. A step that drains a host must have them among its success
+ * checks, or a resumed run would take the step for done while the host is still drained.
  */
 export function buildInServiceChecks(
   topology: Topology,
@@ -184,18 +170,14 @@ export function buildInServiceChecks(
   const { runtime } = programs[spec.kind]
   if (!runtime) return []
   return spec.hosts.flatMap((balancerHost): readonly Check[] => {
-    const names = listServersOfHost(runtime, facts, balancerHost, host, products)
-      .map(server => server.split('/')[0] ?? '')
+    const pools = listServersOfHost(runtime, facts, balancerHost, host, products)
+      .map(getPoolName)
       .filter(pool => !isBalancerCutOffFromPool(runtime, spec.hosts, facts, balancerHost, pool))
-    const servers = Object.fromEntries(names.map(pool => [pool, { [host]: 'up' }]))
-    return names.length === 0 ? [] : [{ ...factQuery(runtime.fact, balancerHost), is: { servers } }]
+    return buildHostUpChecks(runtime, balancerHost, pools, host)
   })
 }
 
-/**
- * True if this balancer reaches no server of the pool while another balancer does.
- * Waiting for its health checks is then pointless.
- */
+/** True if this load balancer reaches no server of the pool while another one does, so waiting for its health checks is futile. */
 export function isBalancerCutOffFromPool(
   runtime: RuntimeApi,
   balancers: readonly HostName[],
@@ -224,10 +206,7 @@ function listServersOfHost(
     .sort()
 }
 
-/**
- * True if the playbook suggests that a running balancer serves this host.
- * Used for balancers that do not report their servers.
- */
+/** NGINX does not report its servers, so guess from the playbook whether it sends clients to this host. */
 function isPresumedPoolMember(
   topology: Topology,
   spec: ManagedSpec,
@@ -241,13 +220,6 @@ function isPresumedPoolMember(
   return listPoolsOfHost(topology, host).some(pool => products.includes(pool.product))
 }
 
-interface ExternalMember {
-  readonly product: PoolProduct
-  readonly address: string
-  readonly port: number
-}
-
-/** Returns the entries that the external balancer currently lists for a host. */
 function listExternalMemberships(
   topology: Topology,
   spec: ExternalSpec,
@@ -258,24 +230,23 @@ function listExternalMemberships(
   const address = topology.hosts[host]?.address ?? host
   return products
     .filter(product => lookUpAnswer(askExternalMembers(spec, product), facts)?.[host])
-    .map(product => ({ product, address, port: findServerPort(topology, product, host) }))
+    .map(product => ({ product, host, address, port: findServerPort(topology, product, host) }))
 }
 
 export function buildExternalBalancerOp(
   spec: ExternalSpec,
   verb: 'add' | 'remove',
   member: ExternalMember,
-  host: HostName,
 ): Op {
-  const args = fillPlaceholders(spec[verb], { ...member, host })
-  return {
-    exec: { argv: labelExternalCommand(verb, member.product, host, args) },
-    timeoutSeconds: 120,
-    on: spec.host,
-  }
+  return { ...buildExternalCommandOp(spec, verb, member.product, member), on: spec.host }
 }
 
-/** Returns operations that load the topology's pools into the running balancers and re-enable the host. */
+function buildAddAndAwaitOps(spec: ExternalSpec, member: ExternalMember): readonly Op[] {
+  const isListed = buildMemberListedCheck(spec, member.product, member.host)
+  return [buildExternalBalancerOp(spec, 'add', member), { await: [isListed], withinSeconds: 60 }]
+}
+
+/** Returns operations that reload the running load balancers with the playbook's servers, and re-enable a drained host. */
 export function buildReloadAndEnableOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
   const spec = topology.loadBalancer
   if (!spec?.dtr) return []
@@ -295,7 +266,6 @@ export function buildReloadAndEnableOps(topology: Topology, facts: Facts, host: 
   })
 }
 
-/** Returns checks that the running balancers have loaded the topology's configuration. */
 export function buildBalancerReloadedChecks(topology: Topology, facts: Facts): readonly Check[] {
   const spec = topology.loadBalancer
   if (!spec?.dtr || spec.kind === 'external') return []

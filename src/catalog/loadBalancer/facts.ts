@@ -1,11 +1,11 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '../../plan/fact.ts'
-import type { Check, Command, HostName } from '../../plan/step.ts'
+import type { Check, Command, HostName, Op } from '../../plan/step.ts'
 import { haproxyFact } from './haproxy.ts'
-import type { ExternalSpec, ManagedSpec, Pool } from './pools.ts'
+import type { ExternalSpec, ManagedSpec, Pool, Server } from './pools.ts'
 import type { LoadedConfig, RuntimeApi, RuntimeState, ServerState } from './program.ts'
 import { type ProgramName, programNames, programs } from './programs.ts'
 
-export const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
+const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
   name: 'loadBalancer.external',
   about:
     "Members of args {product} according to the playbook's own `list` command, args {argv}: {host: true}.",
@@ -33,7 +33,7 @@ export function askHaproxy(host: HostName) {
   return factQuery(haproxyFact, host)
 }
 
-/** Returns the state that each balancer host reports. The list is empty if the balancer has no runtime API. */
+/** Returns the server states that each load balancer reports. Empty for NGINX and external balancers, which have no runtime API. */
 export function readRuntimeStates(
   spec: ManagedSpec | ExternalSpec | undefined,
   facts: Facts,
@@ -52,10 +52,7 @@ export function askOtherPrograms({ kind }: ManagedSpec, host: HostName): readonl
   return programNames.filter(name => name !== kind).map(name => askBalancer(name, host))
 }
 
-/**
- * Returns the previous balancer program (HAProxy or NGINX) if it still runs on the host although the playbook now
- * names the other one.
- */
+/** Returns HAProxy or NGINX if that program still runs on the host although the playbook now names the other one. */
 export function findReplacedProgram(
   { kind }: ManagedSpec,
   facts: Facts,
@@ -86,38 +83,49 @@ export function serversInStateCheck(
 }
 
 /** Wraps a command from the playbook with a label that identifies it in plans and simulations. The command runs unchanged. */
-export function labelExternalCommand(
+function labelExternalCommand(
   verb: 'add' | 'remove' | 'list',
   product: string,
   member: string,
   argv: readonly string[],
 ): readonly string[] {
-  return ['sh', '-c', 'shift 2; exec "$@"', `runbook-balancer-${verb}`, product, member, ...argv]
+  const skipLabelsAndRun = 'shift 2; exec "$@"'
+  return ['sh', '-c', skipLabelsAndRun, `runbook-balancer-${verb}`, product, member, ...argv]
 }
 
 /** Returns the playbook's command within a command from `labelExternalCommand`, or undefined for any other command. */
 export function unlabelExternalCommand({ argv }: Command): Command | undefined {
-  const isLabelled = argv[3] === 'runbook-balancer-add' || argv[3] === 'runbook-balancer-remove'
-  return isLabelled ? { argv: argv.slice(6) } : undefined
+  const [, , , label, _product, _member, ...command] = argv
+  return label === 'runbook-balancer-add' || label === 'runbook-balancer-remove'
+    ? { argv: command }
+    : undefined
 }
 
-/** Replaces {product}, {host}, {address} and {port} in a command from the playbook. */
-export function fillPlaceholders(
+function fillPlaceholders(
   argv: readonly string[],
   values: { readonly [name: string]: string | number },
 ): readonly string[] {
-  return argv.map(word =>
-    word.replaceAll(/\{(product|host|address|port)\}/g, (placeholder, name: string) =>
+  return argv.map(arg =>
+    arg.replaceAll(/\{(product|host|address|port)\}/g, (placeholder, name: string) =>
       String(values[name] ?? placeholder),
     ),
   )
+}
+
+export function buildExternalCommandOp(
+  spec: ExternalSpec,
+  verb: 'add' | 'remove',
+  product: string,
+  server: Pick<Server, 'host' | 'address' | 'port'>,
+): Op {
+  const command = fillPlaceholders(spec[verb], { product, ...server })
+  return { exec: { argv: labelExternalCommand(verb, product, server.host, command) }, timeoutSeconds: 120 }
 }
 
 export function askExternalMembers({ host, list }: ExternalSpec, product: string) {
   return factQuery(externalMembersFact, host, { argv: fillPlaceholders(list, { product }), product })
 }
 
-/** Builds a check that the external balancer lists `member` for the product. */
 export function buildMemberListedCheck(spec: ExternalSpec, product: string, member: HostName): Check {
   return { ...askExternalMembers(spec, product), is: { [member]: true } }
 }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 
@@ -10,19 +9,17 @@ import { askBalancer, askHaproxy } from './facts.ts'
 import { findRejectedLine, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
 import { type ManagedSpec, MIGRATED_POOL, listPools } from './pools.ts'
 import { findTakenPorts, takenPortPage } from './ports.ts'
-import { renderBalancerConfig } from './renderConfig.ts'
+import { renderBalancerConfig, sha256Hex } from './renderConfig.ts'
 import type { ServerStates } from './program.ts'
 import type { ProgramName } from './programs.ts'
 
-type Finder = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]
+type StateCheck = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]
 
-/** Checks that apply to only one balancer program. */
-const PROGRAM_FINDERS: Readonly<Record<ProgramName, readonly Finder[]>> = {
+const CHECKS_BY_PROGRAM: Readonly<Record<ProgramName, readonly StateCheck[]>> = {
   haproxy: [findOutdatedHaproxy, (_, spec, facts) => reportHaproxyCrashLoops(spec, facts), findPoolConflicts],
   nginx: [],
 }
 
-/** Checks the state of the balancer hosts before any step runs. */
 export function checkBalancerState(topology: Topology, facts: Facts): readonly Finding[] {
   const spec = topology.loadBalancer
   if (spec === undefined || spec.kind === 'external') return []
@@ -30,21 +27,21 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
     ...findOverwrittenConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
     ...listAddressFindings(topology, facts),
-    ...PROGRAM_FINDERS[spec.kind].flatMap(find => find(topology, spec, facts)),
+    ...CHECKS_BY_PROGRAM[spec.kind].flatMap(check => check(topology, spec, facts)),
   ])
 }
 
 /** Warns of hand-written or hand-edited configurations, since apply replaces the whole file. */
 function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)
-  const sha256 = createHash('sha256').update(text).digest('hex')
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const fileState = lookUpAnswer(factQuery(fileFact, host, { path: config }), facts)
     const loaded = lookUpAnswer(askBalancer(spec.kind, host), facts)
     const isForeign =
       loaded === null && lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.active === true
-    const isEdited = loaded?.description === description && fileState?.sha256 !== sha256
+    const isEdited = loaded?.description === description && fileState?.sha256 !== sha256Hex(text)
     if (!fileState || !(isForeign || isEdited)) return []
+    const backupHint = isForeign ? `, and keeps the old file as ${config}.before-runbook` : ''
     return [
       {
         code: 'RB0873',
@@ -54,13 +51,13 @@ function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Fa
         message: isForeign
           ? `${unit} runs on ${host} with a configuration that runbook has not written: all of ${config} is replaced`
           : `${config} on ${host} was changed by hand, and apply will overwrite the change`,
-        help: `apply removes the configuration lines that the plan shows${isForeign ? `, and keeps the old file as ${config}.before-runbook` : ''}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`,
+        help: `apply removes the configuration lines that the plan shows${backupHint}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`,
       },
     ]
   })
 }
 
-/** Reports a HAProxy that is too old up front, since the configuration test is one of the last steps of a run. */
+/** Reports an outdated HAProxy while planning. Otherwise it would only fail the configuration test, late in the run. */
 function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { text } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap((host): readonly Finding[] => {
@@ -130,25 +127,25 @@ function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts):
         .filter(([, state]) => state === 'drain' || state === 'maint'),
     )
     if (drained.length === 0) return []
+    const drainedList = drained.map(([name, state]) => `${name} (${String(state)})`).join(', ')
     return [
       {
         code: 'RB0875',
         severity: 'warning' as const,
         path: ['loadBalancer'],
         host,
-        message: `these servers are drained in the load balancer on ${host}: ${drained.map(([name, state]) => `${name} (${String(state)})`).join(', ')}`,
+        message: `these servers are drained in the load balancer on ${host}: ${drainedList}`,
         help: 'apply re-enables every drained server, so do not run it while these hosts are under maintenance',
       },
     ]
   })
 }
 
-/** Returns the DTR replica hosts that the balancer reports as up. */
 function listServingReplicas(servers: ServerStates): readonly string[] {
-  const upServers = Object.entries(servers)
-    .filter(([pool]) => pool.startsWith('dtr_'))
-    .flatMap(([, pool]) => Object.entries(pool).filter(([, state]) => state === 'up'))
-  return [...new Set(upServers.map(([name]) => name))].sort()
+  const dtrPools = Object.entries(servers).filter(([poolName]) => poolName.startsWith('dtr_'))
+  const hostStates = dtrPools.flatMap(([, stateByHost]) => Object.entries(stateByHost))
+  const upHosts = hostStates.filter(([, state]) => state === 'up').map(([host]) => host)
+  return [...new Set(upHosts)].sort()
 }
 
 export const balancerFindingPages: readonly RulePage[] = [

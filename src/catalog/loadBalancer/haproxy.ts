@@ -22,13 +22,13 @@ export const haproxyFact: Fact<RuntimeState> = {
     const restarts = /^Restarts: (\d+)$/m.exec(exit.stdout)?.[1]
     if (restarts !== undefined) return { description: '', servers: {}, restarts: Number(restarts) }
     if (exit.code === 3) return null
-    // A dead process has left its socket file behind.
+    // "Connection refused" means that HAProxy has died and left its socket file behind.
     if (exit.code === 1 && /Connection refused/.test(exit.stderr)) return null
     return exit.code === 0 ? parseHaproxyState(exit.stdout) : undefined
   },
 }
 
-/** Parses the output of `show info;show stat`. Returns undefined if either part is missing. */
+/** Parses the output of HAProxy's `show info;show stat`. Returns undefined if the output of either command is missing. */
 export function parseHaproxyState(text: string): RuntimeState | undefined {
   const description = /^description: ?(.*)$/im.exec(text)?.[1]?.trim() ?? ''
   const lines = text.split('\n')
@@ -51,11 +51,12 @@ export function parseHaproxyState(text: string): RuntimeState | undefined {
   return { description, servers, endpoints }
 }
 
-/** Maps a status such as 'UP 1/3', 'MAINT (via x/y)' or 'no check' to a server state. */
+/** Maps a status from HAProxy's `show stat`, such as 'UP 1/3', 'MAINT (via x/y)' or 'no check', to a server state. */
 function parseServerStatus(status: string): ServerState {
-  const word = status.split(' ')[0]?.toLowerCase() ?? ''
-  if (word === 'up' || word === 'down' || word === 'drain' || word === 'maint') return word
-  return word === 'nolb' ? 'drain' : 'none'
+  const state = status.split(' ')[0]?.toLowerCase() ?? ''
+  if (state === 'up' || state === 'down' || state === 'drain' || state === 'maint') return state
+  const isExcludedFromBalancing = state === 'nolb'
+  return isExcludedFromBalancing ? 'drain' : 'none'
 }
 
 export const haproxyProgram: BalancerProgram = {
@@ -92,10 +93,7 @@ function buildScriptOp(
   return { exec: { argv: ['sh', '-c', script, `runbook-haproxy-${name}`, ...args] }, timeoutSeconds }
 }
 
-/**
- * Simulates HAProxy's configuration test.
- * Detects only directives that this release rejects, and addresses without a port.
- */
+/** Simulates `haproxy -c`. Detects only directives that this HAProxy release rejects, and addresses without a port. */
 function simulateConfigTest(text: string, path: string, release: string): Exit {
   const rejected = findRejectedLine(text, release)
   if (rejected)

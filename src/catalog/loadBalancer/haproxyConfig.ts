@@ -25,22 +25,20 @@ export function renderHaproxyConfig(
   statusFrontend = '',
 ): { readonly text: string; readonly description: string } {
   const body = `${renderHealthCheckComment(pools)}\n${pools.map(renderPoolSections).join('\n')}${statusFrontend}`
-  const description = `runbook ${digest({ version: 1, cluster, body, head: renderGlobalSections('') }).slice(0, 16)}`
+  const configDigest = digest({ version: 1, cluster, body, head: renderGlobalSections('') })
+  const description = `runbook ${configDigest.slice(0, 16)}`
   return {
     text: `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${renderGlobalSections(description)}\n${body}`,
     description,
   }
 }
 
-const PING: HealthCheck = { path: '/_ping', answers: [200], isPlain: false }
+const DEFAULT_HEALTH_CHECK: HealthCheck = { path: '/_ping', answers: [200], isPlain: false }
 
-/** Renders the comment in haproxy.cfg that explains the health checks. */
 function renderHealthCheckComment(pools: readonly Pool[]): string {
-  const checks = pools.map(
-    ({ check = PING }) => `GET ${check.path} has to answer ${formatStatusCodes(check)}`,
-  )
-  const sentences =
-    checks.length === 0 ? [`GET ${PING.path} has to answer ${formatStatusCodes(PING)}`] : checks
+  const checks =
+    pools.length === 0 ? [DEFAULT_HEALTH_CHECK] : pools.map(pool => pool.check ?? DEFAULT_HEALTH_CHECK)
+  const sentences = checks.map(check => `GET ${check.path} has to answer ${formatStatusCodes(check)}`)
   return `# Checks: ${[...new Set(sentences)].join(', ')}. Sent by tcp-check, since releases of HAProxy disagree on "option httpchk" with a Host header.`
 }
 
@@ -75,15 +73,8 @@ defaults
 `
 }
 
-function renderPoolSections({
-  name,
-  bind,
-  port,
-  clientName,
-  servers,
-  isSticky,
-  check: health = PING,
-}: Pool): string {
+function renderPoolSections(pool: Pool): string {
+  const { name, bind, port, clientName, servers, isSticky, check: health = DEFAULT_HEALTH_CHECK } = pool
   const lines = servers.map(server => {
     const check = server.checkPort === server.port ? 'check' : `check port ${server.checkPort}`
     const isPlain = server.scheme === undefined ? health.isPlain : server.scheme === 'http'
@@ -105,10 +96,7 @@ ${lines.join('\n')}
 `
 }
 
-/**
- * Renders the loopback frontend that keepalived polls: `/` returns 200 while HAProxy is alive, `/PRODUCT` while a server of that product is
- * up.
- */
+/** Renders the HAProxy frontend that keepalived polls: `/` answers 200 while HAProxy runs, `/PRODUCT` while that product has a server up. */
 export function renderStatusFrontend(pools: readonly Pool[]): string {
   const poolStatusRules = pools
     .filter(isMainPool)

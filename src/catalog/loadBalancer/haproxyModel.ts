@@ -48,15 +48,15 @@ interface ConfiguredServer {
   readonly checksOverTls: boolean
 }
 
-/** Parses the `server` lines of haproxy.cfg, grouped by backend. */
-function parseConfiguredServers(config: string): {
-  readonly [pool: string]: readonly ConfiguredServer[]
-} {
+type CheckedServer = Pick<ConfiguredServer, 'host' | 'port'> & Partial<ConfiguredServer>
+
+function parseConfiguredServers(config: string): Record<string, readonly ConfiguredServer[]> {
   const pools: Record<string, ConfiguredServer[]> = {}
   let pool = ''
   for (const line of config.split('\n')) {
-    const heading = /^(frontend|backend|global|defaults)(?: (\S+))?/.exec(line)
-    if (heading) pool = heading[1] === 'backend' ? (heading[2] ?? '') : ''
+    const [, sectionType, sectionName = ''] =
+      /^(frontend|backend|global|defaults)(?: (\S+))?/.exec(line) ?? []
+    if (sectionType) pool = sectionType === 'backend' ? sectionName : ''
     const [, host, endpoint = '', port, checkPort] =
       /^\s+server (\S+) (\S+:(\d+))(?: check port (\d+))?/.exec(line) ?? []
     if (pool === '' || host === undefined) continue
@@ -71,7 +71,7 @@ export function simulateServerStatus(
   estate: Estate,
   balancer: string,
   pool: string,
-  server: Pick<ConfiguredServer, 'host' | 'port'> & Partial<ConfiguredServer>,
+  server: CheckedServer,
 ): 'UP' | 'DOWN' | 'DRAIN' | 'MAINT' {
   const balancerState = getSimulatedBalancer(estate, balancer)
   const admin = balancerState?.admin[`${pool}/${server.host}`]
@@ -79,17 +79,14 @@ export function simulateServerStatus(
   if (admin === 'maint') return 'MAINT'
   // HAProxy treats every server as up until the first health checks have run.
   if (balancerState && estate.clockMs - balancerState.loadedMs < CHECKED_AFTER_MS) return 'UP'
-  const isHealthy = pool.startsWith('dtr')
-    ? simulatePing(estate, server.host, server.port)?.code === 200
-    : pool === 'registry'
-      ? [200, 401].includes(simulateHttpStatus(estate, server.host, server.port)) &&
-        server.checksOverTls !== !registryUsesTls(estate, server.host)
-      : findControllerOnHost(estate, server.host)?.healthy === true
-  return isHealthy ? 'UP' : 'DOWN'
+  return passesHealthCheck(estate, pool, server) ? 'UP' : 'DOWN'
 }
 
-function registryUsesTls(estate: Estate, host: string): boolean {
-  return /^ +tls:/m.test(getLoadedFiles(estate, host)?.[registryPaths.config] ?? '')
+function passesHealthCheck(estate: Estate, pool: string, { host, port, checksOverTls }: CheckedServer) {
+  if (pool.startsWith('dtr')) return simulatePing(estate, host, port)?.code === 200
+  if (pool !== 'registry') return findControllerOnHost(estate, host)?.healthy === true
+  const usesTls = /^ +tls:/m.test(getLoadedFiles(estate, host)?.[registryPaths.config] ?? '')
+  return [200, 401].includes(simulateHttpStatus(estate, host, port)) && (checksOverTls ?? usesTls) === usesTls
 }
 
 /** Imitates `show info;show stat` of HAProxy 2.6 (see test/fixtures/haproxy), without most columns after `status`. */
@@ -105,27 +102,23 @@ function simulateHaproxyShowStat(estate: Estate, host: string): Exit {
   )
   const header =
     '# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight,act,bck,addr,'
-  return exit(
-    0,
-    `Name: HAProxy\nVersion: ${getOsState(estate, host).packages['haproxy'] ?? ''}\ndescription: ${description}\n\n${header}\n${rows.join('')}\n`,
-  )
+  const stdout = `Name: HAProxy\nVersion: ${getOsState(estate, host).packages['haproxy'] ?? ''}\ndescription: ${description}\n\n${header}\n${rows.join('')}\n`
+  return exit(0, stdout)
 }
 
 function simulateSetState(estate: Estate, host: string, [state = '', ...servers]: readonly string[]): Exit {
   const balancer = getSimulatedBalancer(estate, host)
-  if (!balancer || !isProgramRunning(estate, host, 'haproxy'))
-    return exit(
-      1,
-      '',
-      'socat[1] E connect(5, AF=1 "/var/lib/haproxy/runbook.sock", 31): Connection refused\n',
-    )
-  const known = Object.entries(parseConfiguredServers(balancer.config)).flatMap(([pool, list]) =>
+  if (!balancer || !isProgramRunning(estate, host, 'haproxy')) {
+    const stderr = 'socat[1] E connect(5, AF=1 "/var/lib/haproxy/runbook.sock", 31): Connection refused\n'
+    return exit(1, '', stderr)
+  }
+  const configured = Object.entries(parseConfiguredServers(balancer.config)).flatMap(([pool, list]) =>
     list.map(server => `${pool}/${server.host}`),
   )
   const admin: { [server: string]: string } = { ...balancer.admin }
   for (const server of servers) {
-    if (!known.includes(server) && state === 'drain') continue
-    if (!known.includes(server)) return exit(1, '', `${server}: No such server.\n`)
+    if (!configured.includes(server) && state === 'drain') continue
+    if (!configured.includes(server)) return exit(1, '', `${server}: No such server.\n`)
     if (state === 'ready') Reflect.deleteProperty(admin, server)
     else admin[server] = state
   }

@@ -44,29 +44,26 @@ export function findRejectedLine(
   config: string,
   release: string,
 ): { readonly number: number; readonly why: string } | undefined {
-  for (const [i, line] of config.split('\n').entries()) {
-    const rejected = VERSIONED_DIRECTIVES.find(
-      directive =>
-        directive.line.test(line) &&
-        ((directive.from !== undefined && !isVersionAtLeast(release, directive.from)) ||
-          (directive.until !== undefined && isVersionAtLeast(release, directive.until))),
-    )
-    if (rejected) return { number: i + 1, why: rejected.refusal }
+  const isUnsupported = ({ from, until }: VersionedDirective): boolean =>
+    (from !== undefined && !isVersionAtLeast(release, from)) ||
+    (until !== undefined && isVersionAtLeast(release, until))
+  const unsupportedDirectives = VERSIONED_DIRECTIVES.filter(isUnsupported)
+  for (const [index, line] of config.split('\n').entries()) {
+    const rejected = unsupportedDirectives.find(directive => directive.line.test(line))
+    if (rejected) return { number: index + 1, why: rejected.refusal }
   }
   return undefined
 }
 
 /** Supported distributions whose packaged HAProxy is too old for runbook's configuration. */
-const TOO_OLD: readonly {
-  readonly of: readonly string[]
-  readonly release: RegExp
-  readonly haproxy: string
-}[] = [
-  { of: ['centos', 'rhel', 'ol'], release: /^7(\.|$)/, haproxy: '1.5.18' },
-  { of: ['ubuntu'], release: /^16\.04$/, haproxy: '1.6.3' },
+const OUTDATED_PACKAGES = [
+  { distributions: ['centos', 'rhel', 'ol'], release: /^7(\.|$)/, haproxy: '1.5.18' },
+  { distributions: ['ubuntu'], release: /^16\.04$/, haproxy: '1.6.3' },
 ]
 
 /** Returns the version of the HAProxy that a distribution ships, if that version is too old. */
 export function findOutdatedPackagedHaproxy(distribution: string, release: string): string | undefined {
-  return TOO_OLD.find(entry => entry.of.includes(distribution) && entry.release.test(release))?.haproxy
+  return OUTDATED_PACKAGES.find(
+    entry => entry.distributions.includes(distribution) && entry.release.test(release),
+  )?.haproxy
 }

@@ -4,9 +4,9 @@ import { haproxyPaths } from './haproxyConfig.ts'
 export const RUNTIME = `runtime() { echo "$1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}; }`
 
 /**
- * awk program that merges the old configuration, the new one and `show servers state`. Columns: 2 backend, 4 server, 5 address, 6 up (2) or
- * down (0), 7 maintenance (1) and drain (8), 11 and 12 last check, 18 DNS name, 19 port. Columns after the 20th would override the
- * configuration and are dropped. Sources: HAProxy's management guide and src/server_state.c.
+ * awk program that filters HAProxy's `show servers state` output for a new configuration, before it is saved as the state file.
+ * Columns: 2 backend, 4 server, 5 address, 6 up (2) or down (0), 7 maintenance (1) and drain (8), 11 and 12 last check,
+ * 18 DNS name, 19 port. Columns after the 20th would override the configuration and are dropped [HAProxy's src/server_state.c].
  */
 const RECONCILE = `BEGIN { print 1 }
 file != "state" && $1 == "backend" { pool = $2 }

@@ -1,20 +1,18 @@
 import { haproxyPaths } from './haproxyConfig.ts'
 import { haproxySetStateScript } from './scripts.ts'
 
-/** Number of consecutive healthy polls after which a restarted server gets clients again: two seconds. */
+/** A restarted DTR replica gets clients again after this many healthy polls of HAProxy in a row, which take two seconds. */
 const HEALTHY_POLLS = 8
 
-/** Name of the transient systemd unit that runs the steering script. */
+/** Name of the transient systemd unit that keeps clients away from restarting DTR replicas. */
 const UNIT = 'runbook-steer'
 
 /**
- * Steers new connections away from servers that an outside tool restarts one by one, in an unknown order.
- * Arguments: SECONDS FIRST BACKEND/SERVER…
- * - At the start, only the server FIRST gets new connections.
- * - Later, new connections go to the servers that have already restarted, since no server restarts twice.
- * - If none of the preferred servers is available, new connections go to every healthy server.
- * The script ends when all servers have restarted, after SECONDS, or when it is stopped.
- * It then re-enables all servers.
+ * Script that makes HAProxy avoid servers which another tool restarts one by one, in an unknown order.
+ * Arguments: TIMEOUT-SECONDS FIRST-HOST BACKEND/SERVER…
+ * New connections go to FIRST-HOST at the start, and later to the servers that have already restarted.
+ * If none of those is healthy, they go to every healthy server.
+ * All servers are re-enabled when all have restarted, on timeout, or when the script is stopped.
  */
 export const steeringLoopScript = `set -u
 seconds=$1 first=$2; shift 2
@@ -79,7 +77,7 @@ systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.servi
 cat > /run/${UNIT}.sh || exit
 systemd-run --quiet --unit=${UNIT} sh /run/${UNIT}.sh "$@"`
 
-/** Stops the steering unit and re-enables the servers. Arguments: BACKEND/SERVER… */
+/** Stops the background script that diverts clients during restarts, and re-enables the servers. Arguments: BACKEND/SERVER… */
 export const stopSteeringScript = `systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
 rm -f /run/${UNIT}.sh
 set -- ready "$@"

@@ -1,4 +1,5 @@
 import type { Exit } from '../../plan/fact.ts'
+import { parseScriptCall } from '../../steps/stepKind.ts'
 import type { Estate, CommandModel } from '../../twin/estate.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
@@ -25,19 +26,20 @@ const programModels: Readonly<Record<ProgramName, ProgramModel>> = {
 export const balancerModel: CommandModel = (line, host, estate) => {
   const addressResult = sharedAddressModel(line, host, estate)
   if (addressResult) return addressResult
-  const [program, ...args] = line.argv
-  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-install' && programNames.some(name => args[3]?.startsWith(name)))
-    return simulateInstall(args.slice(3), host)
+  const { name: scriptName = '', words: args = [] } = parseScriptCall(line) ?? {}
+  const [firstArg = '', secondArg = ''] = args
+  const lastArg = line.argv.at(-1) ?? ''
+  if (scriptName === 'runbook-install' && programNames.some(name => firstArg.startsWith(name)))
+    return simulateInstall(args, host)
   const tested = programNames.find(name =>
     programs[name].testCommand.slice(0, 2).every((arg, i) => arg === line.argv[i]),
   )
-  if (tested) return simulateConfigTest(estate, host, args.at(-1) ?? '', tested)
-  const activated = programNames.find(name => args.at(-1) === `runbook-${name}-activate`)
-  if (activated && scriptName === args.at(-1)) return simulateActivate(estate, host, activated)
+  if (tested) return simulateConfigTest(estate, host, lastArg, tested)
+  const activated = programNames.find(name => lastArg === `runbook-${name}-activate`)
+  if (activated && scriptName === lastArg) return simulateActivate(estate, host, activated)
   if (activated && scriptName === 'runbook-make-way') {
-    const replaced = getOsState(estate, host).services[args[3] ?? '']
-    if (!replaced) return exit(5, '', `Failed to stop ${args[3] ?? ''}.service\n`)
+    const replaced = getOsState(estate, host).services[firstArg]
+    if (!replaced) return exit(5, '', `Failed to stop ${firstArg}.service\n`)
     replaced.active = false
     const result = simulateActivate(estate, host, activated)
     replaced.active = result.code !== 0
@@ -45,14 +47,14 @@ export const balancerModel: CommandModel = (line, host, estate) => {
     return result
   }
   for (const model of Object.values(programModels)) {
-    const result = model.runScript?.(estate, host, scriptName, args.slice(3))
+    const result = model.runScript?.(estate, host, scriptName, args)
     if (result) return result
   }
-  // Connections are not simulated.
+  // The simulator has no network connections, so these two scripts always succeed.
   if (scriptName === 'runbook-balancer-end-old' || scriptName === 'runbook-balancer-reaches') return exit(0)
   if (scriptName.startsWith('runbook-balancer-'))
-    return simulateExternalCommand(estate, scriptName, args[3] ?? '', args[4] ?? '')
-  if (program === 'curl' && args.at(-1) === `http://127.0.0.1:${nginxPaths.statusPort}/`)
+    return simulateExternalCommand(estate, scriptName, firstArg, secondArg)
+  if (line.argv[0] === 'curl' && lastArg === `http://127.0.0.1:${nginxPaths.statusPort}/`)
     return simulateStatusRequest(estate, host)
   return undefined
 }
@@ -72,31 +74,29 @@ function simulateStatusRequest(estate: Estate, host: string): Exit {
 }
 
 function simulateExternalCommand(estate: Estate, scriptName: string, product: string, member: string): Exit {
-  const membersByProduct = (estate.shared['balancer'] ?? {}) as {
-    readonly [product: string]: readonly string[]
-  }
+  const membersByProduct = (estate.shared['balancer'] ?? {}) as { [product: string]: string[] }
   const members = membersByProduct[product] ?? []
   if (scriptName === 'runbook-balancer-list') return exit(0, members.map(name => `${name}\n`).join(''))
   const others = members.filter(name => name !== member)
   const updated = scriptName === 'runbook-balancer-add' ? [...others, member].sort() : others
-  estate.shared['balancer'] = { ...(membersByProduct as { [product: string]: string[] }), [product]: updated }
+  estate.shared['balancer'] = { ...membersByProduct, [product]: updated }
   return exit(0)
 }
 
-function simulateInstall(lists: readonly string[], host: string): ReturnType<CommandModel> {
-  // Debian's names come first: as one list of three, or in plans of earlier versions as the first half of the arguments.
-  const wanted = lists.slice(0, lists.length / 2).flatMap(list => list.split(' '))
+function simulateInstall(packageLists: readonly string[], host: string): ReturnType<CommandModel> {
+  // The arguments are package lists for Debian, Red Hat and SUSE. In older plans, Debian's packages are the first half of them.
+  const debianPackages = packageLists.slice(0, packageLists.length / 2).flatMap(list => list.split(' '))
   return {
     tookMs: 15_000,
-    finish: now => {
-      const os = getOsState(now, host)
-      for (const name of wanted) {
+    finish: laterEstate => {
+      const os = getOsState(laterEstate, host)
+      for (const name of debianPackages) {
         os.packages[name] ??= os.archive[name]?.version ?? '1.0'
         if (Object.hasOwn(programs, name)) os.services[name] ??= { active: true, enabled: true }
         // keepalived does not start without a configuration.
         if (name === 'keepalived') os.services[name] ??= { active: false, enabled: true }
       }
-      return exit(0, wanted.map(name => `Setting up ${name} ...\n`).join(''))
+      return exit(0, debianPackages.map(name => `Setting up ${name} ...\n`).join(''))
     },
   }
 }
@@ -105,12 +105,10 @@ function simulateConfigTest(estate: Estate, host: string, path: string, kind: Pr
   const release = getOsState(estate, host).packages[kind]
   if (release === undefined) return exit(127, '', `sh: 1: ${kind}: not found\n`)
   const text = estate.hosts[host]?.files[path]?.content
-  if (text === undefined)
-    return exit(
-      1,
-      '',
-      `[ALERT] (1) : config : Could not open configuration file ${path} : No such file or directory\n`,
-    )
+  if (text === undefined) {
+    const stderr = `[ALERT] (1) : config : Could not open configuration file ${path} : No such file or directory\n`
+    return exit(1, '', stderr)
+  }
   return programs[kind].simulateConfigTest(text, path, release)
 }
 
@@ -121,12 +119,10 @@ function simulateActivate(estate: Estate, host: string, kind: ProgramName): Exit
   if (!files || !service)
     return exit(5, '', `Failed to enable unit: Unit file ${kind}.service does not exist.\n`)
   const running = findRunningBalancer(estate, host)
-  if (running && running.kind !== kind)
-    return exit(
-      1,
-      '',
-      `Job for ${kind}.service failed: bind() to 0.0.0.0:443 failed (98: Address already in use)\n`,
-    )
+  if (running && running.kind !== kind) {
+    const stderr = `Job for ${kind}.service failed: bind() to 0.0.0.0:443 failed (98: Address already in use)\n`
+    return exit(1, '', stderr)
+  }
   const candidate = files[paths.candidate]
   if (candidate) {
     const before = files[paths.config]
@@ -137,11 +133,10 @@ function simulateActivate(estate: Estate, host: string, kind: ProgramName): Exit
   }
   service.active = true
   service.enabled = true
-  const known = getSimulatedBalancer(estate, host)
   setSimulatedBalancer(estate, host, {
     kind,
     config: files[paths.config]?.content ?? '',
-    admin: known?.admin ?? {},
+    admin: getSimulatedBalancer(estate, host)?.admin ?? {},
     loadedMs: estate.clockMs,
   })
   return exit(0)

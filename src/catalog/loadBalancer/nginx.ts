@@ -16,8 +16,8 @@ const nginxFact: Fact<LoadedConfig> = {
     if (exit.code === 7) return null
     // HAProxy's status frontend for keepalived uses the same port.
     if (exit.code === 0 && exit.stdout.includes('Service ready.')) return null
-    const found = /^(runbook [0-9a-f]{16})\s*$/.exec(exit.stdout)
-    return exit.code === 0 && found?.[1] !== undefined ? { description: found[1] } : undefined
+    const description = /^(runbook [0-9a-f]{16})\s*$/.exec(exit.stdout)?.[1]
+    return exit.code === 0 && description !== undefined ? { description } : undefined
   },
 }
 
@@ -55,12 +55,12 @@ export const nginxProgram: BalancerProgram = {
   simulateConfigTest,
 }
 
-/** Detects only unbalanced braces. */
+/** Simulates `nginx -t`. Detects only unbalanced braces. */
 function simulateConfigTest(text: string, path: string): Exit {
-  const isBalanced = text.split('{').length === text.split('}').length
-  const detail = isBalanced
+  const hasMatchingBraces = text.split('{').length === text.split('}').length
+  const detail = hasMatchingBraces
     ? `the configuration file ${path} syntax is ok`
     : `[emerg] unexpected end of file, expecting "}" in ${path}`
-  const verdict = `configuration file ${path} test ${isBalanced ? 'is successful' : 'failed'}`
-  return exit(isBalanced ? 0 : 1, '', `nginx: ${detail}\nnginx: ${verdict}\n`)
+  const verdict = `configuration file ${path} test ${hasMatchingBraces ? 'is successful' : 'failed'}`
+  return exit(hasMatchingBraces ? 0 : 1, '', `nginx: ${detail}\nnginx: ${verdict}\n`)
 }

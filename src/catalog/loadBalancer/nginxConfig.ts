@@ -19,7 +19,8 @@ export function renderNginxConfig(
   down: readonly HostName[] = [],
 ): { readonly text: string; readonly description: string } {
   const body = pools.map(pool => renderUpstream(pool, down)).join('\n')
-  const description = `runbook ${digest({ version: 1, cluster, body, head: renderPreamble('') }).slice(0, 16)}`
+  const configDigest = digest({ version: 1, cluster, body, head: renderPreamble('') })
+  const description = `runbook ${configDigest.slice(0, 16)}`
   const text = `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${renderPreamble(description)}\nstream {\n${body}}\n`
   return { text, description }
 }
@@ -51,8 +52,7 @@ export function isDnsName(address: string): boolean {
 }
 
 function renderUpstream({ name, bind, port, servers, isSticky }: Pool, down: readonly HostName[]): string {
-  // NGINX never marks the only server of a pool as failed.
-  // A server given by DNS name gets a placeholder server beside it, so max_fails=0 is needed for the same behaviour.
+  // NGINX never marks the only server of a pool as failed. A DNS name adds a dummy server, so max_fails=0 keeps that behaviour.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${down.includes(host) ? ' down' : ''}`

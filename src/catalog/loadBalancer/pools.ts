@@ -15,14 +15,11 @@ export interface Server {
   readonly port: number
   /** Port of the health check; may differ from `port`. */
   readonly checkPort: number
-  /**
-   * Protocol of this server's health check, overriding the pool's.
-   * Used while TLS is switched on or off one server at a time.
-   */
+  /** Overrides the pool's health check protocol for this server, while TLS is switched on or off one server at a time. */
   readonly scheme?: 'http' | 'https'
 }
 
-/** A port on which the balancer listens, and the servers behind it. */
+/** A port on which the load balancer listens, and the backend servers behind that port. */
 export interface Pool {
   /** Name of the backend, such as 'dtr_https'. */
   readonly name: string
@@ -55,33 +52,33 @@ export function isMainPool({ name }: Pool): boolean {
 export function listPools(topology: Topology): readonly Pool[] {
   const { loadBalancer, ucp, dtr } = topology
   if (!loadBalancer) return []
-  const result: Pool[] = []
+  const pools: Pool[] = []
   if (loadBalancer.ucp && ucp) {
     const { controllerPort } = ucp
     const servers = (port: number) =>
       ucp.managers.map(host => buildServer(topology, host, port, controllerPort))
-    result.push(
+    pools.push(
       buildPool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)),
     )
     const kubePort = Number(findFlagValue(ucp.extraFlags, '--kube-apiserver-port')?.value ?? KUBE_PORT)
-    result.push(buildPool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
+    pools.push(buildPool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
   }
   const frontend = loadBalancer.dtr
-  if (frontend?.servedBy) result.push(buildMigratedRegistryPool(frontend, frontend.servedBy))
+  if (frontend?.servedBy) pools.push(buildMigratedRegistryPool(frontend, frontend.servedBy))
   else if (frontend && dtr) {
     const https = dtr.replicas.map(entry =>
       buildServer(topology, entry.host, entry.httpsPort, entry.httpsPort),
     )
     const http = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpPort, entry.httpsPort))
-    result.push(buildPool('dtr_https', 'dtr', frontend, frontend.port, https))
+    pools.push(buildPool('dtr_https', 'dtr', frontend, frontend.port, https))
     // Port 80 only redirects to HTTPS, so DTR goes without it if another pool already uses that port.
-    const isPort80Taken = result.some(
+    const isPort80Taken = pools.some(
       entry =>
         entry.port === 80 && (entry.bind === frontend.bind || entry.bind === '*' || frontend.bind === '*'),
     )
-    if (!isPort80Taken) result.push(buildPool('dtr_http', 'dtr', frontend, 80, http))
+    if (!isPort80Taken) pools.push(buildPool('dtr_http', 'dtr', frontend, 80, http))
   }
-  return [...result, ...registryPools(topology)]
+  return [...pools, ...registryPools(topology)]
 }
 
 /**
@@ -93,7 +90,7 @@ export const MIGRATED_POOL = 'moved_https'
 function buildMigratedRegistryPool(frontend: Frontend, members: NonNullable<Frontend['servedBy']>): Pool {
   const servers = Object.entries(members).map(([host, addressAndPort]): Server => {
     const { hostname, port } = new URL(`tcp://${addressAndPort}`)
-    return { host, address: hostname.replace(/^\[|\]$/g, ''), port: Number(port), checkPort: Number(port) }
+    return { host, address: stripIpv6Brackets(hostname), port: Number(port), checkPort: Number(port) }
   })
   const check = { path: '/v2/', answers: [200, 401], isPlain: false }
   return { ...buildPool(MIGRATED_POOL, 'dtr', frontend, frontend.port, servers), check }
@@ -114,6 +111,10 @@ function buildPool(
 
 function buildServer(topology: Topology, host: HostName, port: number, checkPort: number): Server {
   return { host, address: topology.hosts[host]?.address ?? host, port, checkPort }
+}
+
+export function stripIpv6Brackets(hostname: string): string {
+  return hostname.replace(/^\[|\]$/g, '')
 }
 
 /** Formats `address:port`, with brackets around an IPv6 address. */

@@ -23,18 +23,17 @@ function listBalancerPorts(topology: Topology, spec: ManagedSpec) {
   const frontendPorts = listPools(topology).map(({ bind, port, product }) => ({
     port,
     path: ['loadBalancer', product],
-    bindsAll: ['*', '::', '0.0.0.0'].includes(bind),
-    isSettable: port === spec[product]?.port,
+    bindsAllAddresses: ['*', '::', '0.0.0.0'].includes(bind),
+    isConfigurable: port === spec[product]?.port,
   }))
+  if (!programs[spec.kind].alwaysUsesStatusPort && !spec.address) return frontendPorts
   const statusPort = {
     port: nginxPaths.statusPort,
     path: ['loadBalancer'],
-    bindsAll: true,
-    isSettable: false,
+    bindsAllAddresses: true,
+    isConfigurable: false,
   }
-  return programs[spec.kind].alwaysUsesStatusPort || spec.address
-    ? [...frontendPorts, statusPort]
-    : frontendPorts
+  return [...frontendPorts, statusPort]
 }
 
 export function askPortListeners(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
@@ -53,19 +52,22 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
     ]
     const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listBalancerPorts(topology, spec).flatMap(
-      ({ port, path, bindsAll, isSettable }): readonly Finding[] => {
+      ({ port, path, bindsAllAddresses, isConfigurable }): readonly Finding[] => {
         const listener = lookUpAnswer(askListener(host, port), facts)
         if (!listener || listener.unit === spec.kind || managedPrograms.includes(listener.program)) return []
         const stop =
           listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`
+        const alternative = isConfigurable
+          ? `change '${path.join('.')}.port' in the playbook`
+          : 'run the load balancer on another host'
         return [
           {
             code: takenPortPage.code,
-            severity: bindsAll && !isMember ? 'error' : 'warning',
+            severity: bindsAllAddresses && !isMember ? 'error' : 'warning',
             path,
             host,
             message: `${spec.kind} needs port ${port} on ${host}, but ${describeListener(listener)} listens there`,
-            help: `if the other program is not needed, ${stop} on host ${host}. Otherwise ${isSettable ? `change '${path.join('.')}.port' in the playbook` : 'run the load balancer on another host'}`,
+            help: `if the other program is not needed, ${stop} on host ${host}. Otherwise ${alternative}`,
           },
         ]
       },

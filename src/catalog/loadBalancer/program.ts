@@ -29,7 +29,7 @@ export type ExecOp = Extract<Op, { exec: unknown }>
 interface ConfigInput {
   readonly cluster: string
   readonly pools: readonly Pool[]
-  /** Hosts to mark as down, for programs that cannot drain servers at run time. */
+  /** Hosts to mark as down in the configuration. Used for NGINX, which cannot drain servers at run time. */
   readonly down: readonly HostName[]
   readonly hasSharedAddress: boolean
 }
@@ -48,10 +48,7 @@ export interface RuntimeApi {
   setState(state: 'ready' | 'drain', servers: readonly string[]): ExecOp
   /** Waits until the drained servers have no open sessions, for at most `seconds`. */
   waitUntilIdle(servers: readonly string[], seconds: number): ExecOp
-  /**
-   * Keeps new connections away from servers that are about to restart.
-   * At the start, all traffic goes to the server `first`.
-   */
+  /** Starts keeping new connections away from servers that are about to restart. At first, only the host `first` gets clients. */
   startSteering(servers: readonly string[], first: HostName, seconds: number): ExecOp
   stopSteering(servers: readonly string[]): ExecOp
 }
@@ -76,12 +73,12 @@ export interface BalancerProgram {
   readonly activateScript: string
   /** Reports the configuration that the running process has loaded. */
   readonly fact: Fact<LoadedConfig>
-  /** Null if the program neither checks nor reports server health. Servers are then drained by a reload that marks them as down. */
+  /** The API for draining servers at run time. Null for NGINX, which drains a server by a reload that marks it as down. */
   readonly runtime: RuntimeApi | null
   /** True if the program listens on the loopback status port even without a shared address. */
   readonly alwaysUsesStatusPort: boolean
   /** Shell code for keepalived's check script that succeeds if a server of the product `$1` is reachable. */
   readonly serverCheckScript: string
-  /** Imitates `testCommand` on a simulated host. */
+  /** Imitates the load balancer's configuration test on a simulated host. */
   simulateConfigTest(text: string, path: string, release: string): Exit
 }

@@ -42,16 +42,20 @@ export function renderBalancerConfig(
   }
 }
 
-/** Returns checks that the file is in place, the service is running and enabled, and the process has loaded this configuration. */
+export function sha256Hex(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
+}
+
+/** Returns checks that the load balancer's configuration file is up to date, and that the running process has loaded it. */
 export function configLoadedChecks(
   host: HostName,
   spec: ManagedSpec,
-  rendering: RenderedConfig,
+  rendered: RenderedConfig,
 ): readonly Check[] {
-  const sha256 = createHash('sha256').update(rendering.text).digest('hex')
+  const sha256 = sha256Hex(rendered.text)
   return [
-    { fact: 'os.file', host, args: { path: rendering.config }, is: { kind: 'file', sha256 } },
-    serviceRunningCheck(host, rendering.service),
-    { ...askBalancer(spec.kind, host), is: { description: rendering.description } },
+    { fact: 'os.file', host, args: { path: rendered.config }, is: { kind: 'file', sha256 } },
+    serviceRunningCheck(host, rendered.service),
+    { ...askBalancer(spec.kind, host), is: { description: rendered.description } },
   ]
 }

@@ -26,11 +26,11 @@ export interface Restart {
 /** Load balancer operations to run before and after a server's restart. Stopped or unreachable balancers are skipped. */
 export interface BalancerOps {
   readonly takeOut: readonly Op[]
-  /** Operations that wait until the restarted server gets clients, then drain the servers that are incompatible with it. */
+  /** Operations that re-enable the restarted server, then drain the servers whose old settings are incompatible with it. */
   readonly putBack: readonly Op[]
   /** Checks that the server gets clients. */
   readonly inService: readonly Check[]
-  /** Checks that the configuration activated by `putBack` is loaded. They may stop holding at the next server's restart. */
+  /** Checks that the load balancer has its interim configuration loaded. They may fail once the next server has restarted. */
   readonly leaves: readonly Check[]
 }
 
@@ -68,7 +68,7 @@ function planRuntimeRestartOps(
   const { pool } = after
   const config = renderWithPool(topology, spec, after)
   const isMoving = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
-  // Reload only if the restart needs it. Other configuration changes are left to the balancer's own step.
+  // Reload HAProxy only if this restart changes or adds a server. Other changes wait for the load balancer's own step.
   const outdated = running.filter(balancerHost => {
     const state = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)
     return (
@@ -101,19 +101,12 @@ function planExternalRestartOps(spec: ExternalSpec, facts: Facts, restart: Resta
   const { host, before, after } = restart
   const { product } = after.pool
   const members = lookUpAnswer(askExternalMembers(spec, product), facts) ?? {}
-  // A balancer without servers needs no drain. Later steps add the servers once all of them work.
+  // An external load balancer without servers needs no draining. Later steps add the servers once all of them work.
   if (Object.keys(members).length === 0) return NO_OPS
   const command = (verb: 'add' | 'remove', { servers }: Pool, hosts: readonly HostName[]): readonly Op[] =>
     servers
       .filter(server => hosts.includes(server.host) && (verb === 'add' || members[server.host]))
-      .map(server =>
-        buildExternalBalancerOp(
-          spec,
-          verb,
-          { product, address: server.address, port: server.port },
-          server.host,
-        ),
-      )
+      .map(server => buildExternalBalancerOp(spec, verb, { product, ...server }))
   const isListed = buildMemberListedCheck(spec, product, host)
   return {
     takeOut: command('remove', before.pool, [host]),

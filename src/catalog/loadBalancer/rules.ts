@@ -108,41 +108,16 @@ export function checkBalancerSpec(topology: Topology): readonly Finding[] {
 }
 
 function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): readonly Finding[] {
-  const replicas = dtr?.replicas.length ?? 0
-  const members = registry?.hosts.length ?? 0
-  const managers = ucp?.managers.length ?? 0
-  return [
-    ...(replicas > 1 && loadBalancer?.dtr === undefined
-      ? [
-          createFinding(
-            'RB0611',
-            ['dtr', 'replicas'],
-            `${replicas} replicas, and no balancer in front of them`,
-            "add 'loadBalancer' with a 'dtr' name",
-          ),
-        ]
-      : []),
-    ...(members > 1 && loadBalancer?.registry === undefined
-      ? [
-          createFinding(
-            'RB0611',
-            ['registry', 'hosts'],
-            `${members} registries, and no balancer in front of them`,
-            "add 'loadBalancer' with a 'registry' name",
-          ),
-        ]
-      : []),
-    ...(managers > 1 && loadBalancer?.ucp === undefined
-      ? [
-          createFinding(
-            'RB0612',
-            ['ucp', 'managers'],
-            `${managers} managers, and no balancer in front of them`,
-            "add 'loadBalancer' with a 'ucp' name",
-          ),
-        ]
-      : []),
-  ]
+  const products = [
+    { product: 'dtr', code: 'RB0611', key: 'replicas', noun: 'replicas', count: dtr?.replicas.length },
+    { product: 'registry', code: 'RB0611', key: 'hosts', noun: 'registries', count: registry?.hosts.length },
+    { product: 'ucp', code: 'RB0612', key: 'managers', noun: 'managers', count: ucp?.managers.length },
+  ] as const
+  return products.flatMap(({ product, code, key, noun, count = 0 }) => {
+    if (count <= 1 || loadBalancer?.[product] !== undefined) return []
+    const message = `${count} ${noun}, and no balancer in front of them`
+    return [createFinding(code, [product, key], message, `add 'loadBalancer' with a '${product}' name`)]
+  })
 }
 
 const PRODUCT_LABELS = { ucp: 'UCP', dtr: 'DTR', registry: 'the registry' } as const
@@ -161,24 +136,15 @@ function checkSharedPorts(balancer: LoadBalancerSpec): readonly Finding[] {
         ? a.name.toLowerCase() === b.name.toLowerCase()
         : a.bind === b.bind || a.bind === '*' || b.bind === '*'
     if (!isSameAddress) return []
-    return [
-      createFinding(
-        'RB0601',
-        ['loadBalancer', second],
-        `${PRODUCT_LABELS[first]} and ${PRODUCT_LABELS[second]} would share port ${b.port} on one address`,
-        "give one of them another 'port', or each its own 'bind' address",
-      ),
-    ]
+    const message = `${PRODUCT_LABELS[first]} and ${PRODUCT_LABELS[second]} would share port ${b.port} on one address`
+    const help = "give one of them another 'port', or each its own 'bind' address"
+    return [createFinding('RB0601', ['loadBalancer', second], message, help)]
   })
 }
 
-function checkUnusedFrontends(
-  { ucp, dtr, registry }: Topology,
-  balancer: LoadBalancerSpec,
-): readonly Finding[] {
-  const products = { ucp, dtr, registry }
+function checkUnusedFrontends(topology: Topology, balancer: LoadBalancerSpec): readonly Finding[] {
   return (['ucp', 'dtr', 'registry'] as const)
-    .filter(product => balancer[product] !== undefined && products[product] === undefined)
+    .filter(product => balancer[product] !== undefined && topology[product] === undefined)
     .filter(product => balancer[product]?.servedBy === undefined)
     .map(product =>
       createFinding(
@@ -196,24 +162,14 @@ function checkCommandPlaceholders(balancer: LoadBalancerSpec & { kind: 'external
   return Object.entries({ add, remove, list }).flatMap(([verb, argv]) => {
     const text = argv.join(' ')
     const path = ['loadBalancer', verb]
-    if (verb !== 'list' && !/\{(?:host|address)\}/.test(text))
-      return [
-        createFinding(
-          'RB0614',
-          path,
-          `'${verb}' does not say which member: it has neither {host} nor {address}`,
-          'add {host} or {address} to the command',
-        ),
-      ]
-    if (servesSeveral && !text.includes('{product}'))
-      return [
-        createFinding(
-          'RB0614',
-          path,
-          `'${verb}' does not say for which product, and the balancer serves both`,
-          'add {product} to the command',
-        ),
-      ]
+    if (verb !== 'list' && !/\{(?:host|address)\}/.test(text)) {
+      const message = `'${verb}' does not say which member: it has neither {host} nor {address}`
+      return [createFinding('RB0614', path, message, 'add {host} or {address} to the command')]
+    }
+    if (servesSeveral && !text.includes('{product}')) {
+      const message = `'${verb}' does not say for which product, and the balancer serves both`
+      return [createFinding('RB0614', path, message, 'add {product} to the command')]
+    }
     return []
   })
 }
@@ -224,49 +180,30 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
     for (const product of ['ucp', 'dtr', 'registry'] as const) {
       const port = balancer[product]?.port
       const use = port === undefined ? undefined : findServiceUsingPort(topology, host, port)
-      if (use !== undefined)
-        return [
-          createFinding(
-            'RB0602',
-            path,
-            `port ${port ?? 0} of '${host}' is taken already: ${use}`,
-            'put the balancer on a host of its own, or on another port',
-          ),
-        ]
+      if (use !== undefined) {
+        const message = `port ${port ?? 0} of '${host}' is taken already: ${use}`
+        const help = 'put the balancer on a host of its own, or on another port'
+        return [createFinding('RB0602', path, message, help)]
+      }
     }
     if (!topology.docker.hosts.includes(host)) return []
-    return [
-      createFinding(
-        'RB0603',
-        path,
-        `'${host}' is a node of the cluster too: if it fails, clients cannot reach the other nodes either`,
-        'put the balancer on a host of its own',
-      ),
-    ]
+    const message = `'${host}' is a node of the cluster too: if it fails, clients cannot reach the other nodes either`
+    return [createFinding('RB0603', path, message, 'put the balancer on a host of its own')]
   })
   const isHa =
     (topology.dtr?.replicas.length ?? 0) >= 3 ||
     (topology.ucp?.managers.length ?? 0) >= 3 ||
     (topology.registry?.hosts.length ?? 0) >= 2
-  if (balancer.hosts.length === 1 && isHa)
-    findings.push(
-      createFinding(
-        'RB0615',
-        ['loadBalancer', 'hosts'],
-        'only one balancer host: if it is lost, nothing can be reached',
-        'list two balancer hosts, with a shared IP address or DNS in front of them',
-      ),
-    )
+  if (balancer.hosts.length === 1 && isHa) {
+    const message = 'only one balancer host: if it is lost, nothing can be reached'
+    const help = 'list two balancer hosts, with a shared IP address or DNS in front of them'
+    findings.push(createFinding('RB0615', ['loadBalancer', 'hosts'], message, help))
+  }
   const { label, runtime } = programs[balancer.kind]
-  if (!runtime)
-    findings.push(
-      createFinding(
-        'RB0613',
-        ['loadBalancer', 'kind'],
-        `${label} keeps sending clients to servers that accept connections but are unhealthy`,
-        'haproxy asks each member',
-      ),
-    )
+  if (!runtime) {
+    const message = `${label} keeps sending clients to servers that accept connections but are unhealthy`
+    findings.push(createFinding('RB0613', ['loadBalancer', 'kind'], message, 'haproxy asks each member'))
+  }
   return findings
 }
 

@@ -2,8 +2,8 @@ import { haproxyPaths } from './haproxyConfig.ts'
 import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
 
 /**
- * Prints HAProxy's version, description and servers. Exit 3: runbook's runtime socket is missing. A crashing unit looks active between
- * crashes, so the script also prints the restart count if it is three or more and the last restart was within ten seconds.
+ * Script that prints HAProxy's version, description and servers. Exit 3: its runtime socket is missing.
+ * systemd shows a crashing service as active between crashes, so the script also reports three or more recent restarts.
  */
 export const haproxyStateScript = `systemctl show -p NRestarts -p ActiveEnterTimestampMonotonic haproxy 2>/dev/null | awk -F= '
   { unit[$1] = $2 }
@@ -20,8 +20,8 @@ echo "runbook: $old serves again" >&2
 exit 1`
 
 /**
- * Sets the state of servers and saves it, so that it survives a restart. Arguments: ready, drain or maint, then BACKEND/SERVER…
- * socat exits 0 even if HAProxy refuses a command, so any output counts as an error. After an error the servers are retried one by one.
+ * Script that sets the state of HAProxy servers and saves it for restarts. Arguments: ready|drain|maint BACKEND/SERVER…
+ * socat exits 0 even if HAProxy refuses a command, so any output counts as an error, and the servers are then retried one by one.
  */
 export const haproxySetStateScript = `set -u
 state=$1; shift
@@ -38,10 +38,7 @@ said=$(runtime "$all") || exit
 done
 save_state ${haproxyPaths.config}`
 
-/**
- * Waits until the drained servers have no open sessions (column 5 of `show stat`). On timeout it only warns. Arguments: SECONDS
- * BACKEND/SERVER…
- */
+/** Waits until HAProxy's drained servers have no open sessions; only warns on timeout. Arguments: SECONDS BACKEND/SERVER… */
 export const haproxyWaitIdleScript = `set -u
 left=$1; shift
 while :; do

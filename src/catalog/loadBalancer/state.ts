@@ -42,15 +42,10 @@ export function setSimulatedBalancer(estate: Estate, host: string, balancer: Twi
   if (simulatedHost) simulatedHost.state['loadBalancer'] = balancer as unknown as MutableJson
 }
 
+type Fault = { readonly kind?: string; readonly state?: string }
+
 /** True while a failure drill blocks this balancer from reaching its servers. */
 export function hasBrokenHealthChecks(estate: Estate, host: string): boolean {
-  const faults = (estate.hosts[host]?.state['drill'] ?? {}) as { readonly [id: string]: MutableJson }
-  return Object.values(faults).some(
-    fault =>
-      typeof fault === 'object' &&
-      fault !== null &&
-      !Array.isArray(fault) &&
-      fault['kind'] === 'break-health-check' &&
-      fault['state'] === 'on',
-  )
+  const faults = (estate.hosts[host]?.state['drill'] ?? {}) as Record<string, Fault | null>
+  return Object.values(faults).some(fault => fault?.kind === 'break-health-check' && fault.state === 'on')
 }

@@ -16,9 +16,9 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
   if (spec.kind === 'external') {
     return allPools.filter(isMainPool).map(pool => {
       const row = { item: `load balancer: ${pool.product}`, host: spec.host }
-      const seen = lookUpAnswer(askExternalMembers(spec, pool.product), facts)
-      if (!seen) return { ...row, state: 'unknown', detail: 'its list command could not be asked' }
-      const missing = pool.servers.filter(server => !seen[server.host]).map(server => server.host)
+      const members = lookUpAnswer(askExternalMembers(spec, pool.product), facts)
+      if (!members) return { ...row, state: 'unknown', detail: 'its list command could not be asked' }
+      const missing = pool.servers.filter(server => !members[server.host]).map(server => server.host)
       return missing.length === 0
         ? { ...row, state: 'ok', detail: `${pool.servers.length} members` }
         : { ...row, state: 'degraded', detail: `missing: ${missing.join(', ')}` }
@@ -26,12 +26,13 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
   }
   const address = hasSharedAddress(spec) ? [sharedAddressStatus(spec, facts)] : []
   const rows = spec.hosts.flatMap((host): readonly StatusRow[] => {
-    const seen = lookUpAnswer(askBalancer(spec.kind, host), facts)
+    const loadedConfig = lookUpAnswer(askBalancer(spec.kind, host), facts)
     const row = { item: `load balancer: ${spec.kind}`, host }
-    if (seen === undefined) return [{ ...row, state: 'unknown', detail: 'could not tell' }]
-    if (seen === null) return [{ ...row, state: 'absent', detail: 'not configured by us, or not running' }]
+    if (loadedConfig === undefined) return [{ ...row, state: 'unknown', detail: 'could not tell' }]
+    if (loadedConfig === null)
+      return [{ ...row, state: 'absent', detail: 'not configured by us, or not running' }]
     const { runtime } = programs[spec.kind]
-    if (!runtime) return [{ ...row, state: 'ok', detail: seen.description }]
+    if (!runtime) return [{ ...row, state: 'ok', detail: loadedConfig.description }]
     const servers = lookUpAnswer(factQuery(runtime.fact, host), facts)?.servers
     return allPools.map(pool => {
       const states = pool.servers.map(server => ({

@@ -4,7 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { RuntimeApi } from './program.ts'
 import { findRuntimeApi } from './programs.ts'
 
-/** Operations that start and stop traffic steering. Both are empty if no balancer can steer between two servers. */
+/** Operations that start and stop diverting clients from restarting DTR replicas. Empty unless HAProxy has two replicas up. */
 export interface Steering {
   readonly begin: readonly Op[]
   readonly end: readonly Op[]
@@ -31,14 +31,11 @@ export function steerDtrTraffic(
       return hosts.has(first) && hosts.size > 1
     })
   return {
-    begin: steerable.map(({ on: balancerHost, servers }) => ({
+    begin: steerable.map(({ on, servers }) => ({
       ...runtime.startSteering(servers, first, withinSeconds),
-      on: balancerHost,
+      on,
     })),
-    end: steerable.map(({ on: balancerHost, servers }) => ({
-      ...runtime.stopSteering(servers),
-      on: balancerHost,
-    })),
+    end: steerable.map(({ on, servers }) => ({ ...runtime.stopSteering(servers), on })),
   }
 }
 

@@ -54,35 +54,19 @@ export function checkExternalUrl({ dtr, loadBalancer, hosts }: Topology): readon
   const [, name = '', portText] = /^https:\/\/([^:/]+)(?::(\d+))?$/.exec(dtr.externalUrl) ?? []
   const port = Number(portText ?? 443)
   const findings: Finding[] = []
-  if (parseIpv4(name) !== undefined)
-    findings.push(
-      createFinding(
-        'RB0610',
-        path,
-        `${dtr.externalUrl} is an address, not a name`,
-        'use a fully qualified name',
-      ),
-    )
+  if (parseIpv4(name) !== undefined) {
+    const message = `${dtr.externalUrl} is an address, not a name`
+    findings.push(createFinding('RB0610', path, message, 'use a fully qualified name'))
+  }
   const frontend = loadBalancer?.dtr
   if (frontend !== undefined) {
     if (frontend.name.toLowerCase() !== name.toLowerCase()) {
-      findings.push(
-        createFinding(
-          'RB0605',
-          path,
-          `the external URL says ${name}, the balancer ${frontend.name}`,
-          'use one name for both',
-        ),
-      )
+      const message = `the external URL says ${name}, the balancer ${frontend.name}`
+      findings.push(createFinding('RB0605', path, message, 'use one name for both'))
     } else if (frontend.port !== port) {
-      findings.push(
-        createFinding(
-          'RB0604',
-          path,
-          `the external URL leads to port ${port}, the balancer listens on ${frontend.port}`,
-          `write https://${name}${frontend.port === 443 ? '' : `:${frontend.port}`}`,
-        ),
-      )
+      const message = `the external URL leads to port ${port}, the balancer listens on ${frontend.port}`
+      const help = `write https://${name}${frontend.port === 443 ? '' : `:${frontend.port}`}`
+      findings.push(createFinding('RB0604', path, message, help))
     }
     return findings
   }
@@ -90,14 +74,8 @@ export function checkExternalUrl({ dtr, loadBalancer, hosts }: Topology): readon
     dtr.replicas.find(({ host }) => host === name || hosts[host]?.address === name) ??
     (dtr.replicas.length === 1 ? dtr.replicas[0] : undefined)
   if (targetReplica !== undefined && targetReplica.httpsPort !== port) {
-    findings.push(
-      createFinding(
-        'RB0606',
-        path,
-        `the external URL leads to port ${port}, the replica on '${targetReplica.host}' listens on ${targetReplica.httpsPort}`,
-        `write https://${name}:${targetReplica.httpsPort}`,
-      ),
-    )
+    const message = `the external URL leads to port ${port}, the replica on '${targetReplica.host}' listens on ${targetReplica.httpsPort}`
+    findings.push(createFinding('RB0606', path, message, `write https://${name}:${targetReplica.httpsPort}`))
   }
   return findings
 }

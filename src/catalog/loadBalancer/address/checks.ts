@@ -2,8 +2,8 @@ import { nginxPaths } from '../nginxConfig.ts'
 import { type ProgramName, programs } from '../programs.ts'
 
 /**
- * Renders keepalived's health check script. Without an argument, the script sends the balancer an HTTP request, since a hung process keeps its
- * ports open, and retries once. With a product as argument, it checks that a server of that product is reachable.
+ * Renders keepalived's health check script. It sends the load balancer an HTTP request, since a hung process keeps its ports open.
+ * Given a product name as argument, it checks instead that the load balancer reaches a server of that product.
  */
 export function renderCheckScript(kind: ProgramName): string {
   return `#!/bin/sh

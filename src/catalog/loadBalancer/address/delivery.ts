@@ -24,8 +24,8 @@ export const undeliveredPage: RulePage = {
 }
 
 /**
- * Tests whether a connection to the shared address arrives; a refused connection counts. Arguments: IP PORT. Exit 3: keepalived is not set up
- * for IP. If the other balancers' own addresses do not answer either, the result is inconclusive ('untold').
+ * Script that tests whether the network delivers TCP connections to the shared (virtual) IP address. Arguments: IP PORT.
+ * It prints 'delivered', 'dropped', or 'untold' if the other load balancers are unreachable too. Exit 3: keepalived is not set up.
  */
 export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${keepalivedPaths.config} || exit 3
 command -v socat >/dev/null || exit 127
@@ -51,20 +51,14 @@ export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
     answer?.isDropped
       ? `${host} reaches the other balancers, but not the shared address (${undeliveredPage.code}): ${ADVICE}`
       : undefined,
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      deliveryScript,
-      'runbook-address-delivery',
-      textArg(args, 'ip'),
-      textArg(args, 'port'),
-    ],
-  }),
+  probe(args) {
+    const [ip, port] = [textArg(args, 'ip'), textArg(args, 'port')]
+    return { argv: ['sh', '-c', deliveryScript, 'runbook-address-delivery', ip, port] }
+  },
   parse({ code, stdout }) {
     if (code === 3) return null
-    const word = /^(delivered|untold|dropped)\n$/.exec(stdout)?.[1]
-    return code === 0 && word !== undefined ? { isDropped: word === 'dropped' } : undefined
+    const outcome = /^(delivered|untold|dropped)\n$/.exec(stdout)?.[1]
+    return code === 0 && outcome !== undefined ? { isDropped: outcome === 'dropped' } : undefined
   },
 }
 
@@ -83,35 +77,29 @@ export function listCutOffBalancers(spec: SharedAddressSpec, facts: Facts): read
  * Cloud providers whose networks do not support moving an IP address by VRRP, matched by firmware vendor.
  * Azure is matched by its asset tag instead, to exclude Hyper-V.
  */
-const NEVER_MOVES: readonly (readonly [RegExp, string])[] = [
+const CLOUDS_WITHOUT_VRRP: readonly (readonly [RegExp, string])[] = [
   [/^Amazon EC2/, 'AWS'],
   [/7783-7084-3265-9085-8269-3286-77/, 'Azure'],
   [/^Google/, 'Google Cloud'],
 ]
-const MAY_NOT_MOVE =
+const CLOUDS_THAT_MAY_BLOCK_VRRP =
   /Hetzner|DigitalOcean|OpenStack|OracleCloud|Alibaba|Tencent|Huawei ?Cloud|Scaleway|Linode|Akamai|Vultr|Exoscale|UpCloud/i
 
 export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const { ip } = spec.address
+  const path = ['loadBalancer', 'address']
   const cutOff = listCutOffBalancers(spec, facts)
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const report = (severity: Finding['severity'], message: string): readonly Finding[] => [
-      {
-        code: undeliveredPage.code,
-        severity,
-        path: ['loadBalancer', 'address'],
-        host,
-        message,
-        help: ADVICE,
-      },
+      { code: undeliveredPage.code, severity, path, host, message, help: ADVICE },
     ]
     if (cutOff.includes(host))
       return report('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
     const { machine = '', isRouted } = lookUpAnswer(askNetworkSurvey(spec.address, host), facts) ?? {}
-    const cloud = NEVER_MOVES.find(([pattern]) => pattern.test(machine))?.[1]
+    const cloud = CLOUDS_WITHOUT_VRRP.find(([pattern]) => pattern.test(machine))?.[1]
     if (cloud)
       return report('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)
-    const provider = MAY_NOT_MOVE.exec(machine)?.[0]
+    const provider = CLOUDS_THAT_MAY_BLOCK_VRRP.exec(machine)?.[0]
     const hint = isRouted
       ? `${host} reaches ${ip} through a gateway, which may not notice when the address moves to another balancer`
       : provider && `${host} is a machine of ${provider}, whose network may not let ${ip} move`

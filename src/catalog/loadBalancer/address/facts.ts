@@ -1,9 +1,9 @@
-import { factQuery, type Fact, type Question } from '../../../plan/fact.ts'
+import { factQuery, type Fact } from '../../../plan/fact.ts'
 import { parseIpBytes, isSameIp, isSameNetwork } from '../../../plan/ip.ts'
 import type { HostName, Json } from '../../../plan/step.ts'
 import type { AddressSpec } from '../../../playbook/topology.ts'
-import { getProperty, textArg } from '../../os/text.ts'
-import type { NetworkAttachment } from './keepalivedConfig.ts'
+import { getProperty, textArg, stringOrEmpty } from '../../os/text.ts'
+import { type NetworkAttachment, parseVirtualIp } from './keepalivedConfig.ts'
 import {
   listAddressesScript,
   readKeepalivedScript,
@@ -11,18 +11,18 @@ import {
   resolveNameScript,
 } from './scripts.ts'
 
-const interfaceArg = (args: Json | undefined): string => {
-  const name = getProperty(args, 'interface')
-  return typeof name === 'string' ? name : ''
-}
+const interfaceArg = (args: Json | undefined): string => stringOrEmpty(getProperty(args, 'interface'))
 
 /** Parses the output of `ip -o address show`, such as '2: eth0    inet 192.0.2.11/24 brd 192.0.2.255 scope global eth0'. */
 function parseIpAddressShowOutput(
   stdout: string,
 ): readonly (NetworkAttachment & { readonly bits: number })[] {
-  return [...stdout.matchAll(/^\d+: +([^\s@]+)\S* +inet6? +([^\s/]+)(?:\/(\d+))?/gm)].map(
-    ([, name = '', ip = '', bits]) => ({ interface: name, ip, bits: Number(bits ?? 128) }),
-  )
+  const addressLine = /^\d+: +([^\s@]+)\S* +inet6? +([^\s/]+)(?:\/(\d+))?/gm
+  return [...stdout.matchAll(addressLine)].map(([, name = '', ip = '', prefixLength = '128']) => ({
+    interface: name,
+    ip,
+    bits: Number(prefixLength),
+  }))
 }
 
 const listAddressesCommand = (args: Json | undefined) => ({
@@ -45,10 +45,10 @@ export const networkFact: Fact<{ readonly interface: string; readonly ip: string
         !isSameIp(entry.ip, virtual) &&
         (wanted === '' || entry.interface === wanted),
     )
-    const found =
+    const attachment =
       candidates.find(entry => isSameNetwork(entry.ip, virtual, entry.bits)) ??
       (wanted === '' ? null : candidates[0])
-    return found ? { interface: found.interface, ip: found.ip } : null
+    return attachment ? { interface: attachment.interface, ip: attachment.ip } : null
   },
 }
 
@@ -79,10 +79,7 @@ type KeepalivedState = {
   readonly holds: boolean
 }
 
-/**
- * Reads keepalived's configuration.
- * Excluded from a plan's digest (`volatile`), so that `--prune` does not alter plans without keepalived.
- */
+/** Reads keepalived.conf. Marked `volatile` to keep it out of the plan's checksum, since it is also queried just for `--prune`. */
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
   about:
@@ -93,7 +90,7 @@ export const keepalivedFact: Fact<KeepalivedState> = {
   parse(exit) {
     if (exit.code === 3) return null
     if (exit.code !== 0) return undefined
-    const ip = /virtual_ipaddress \{\s+([^\s/]+)/.exec(exit.stdout)?.[1] ?? ''
+    const ip = parseVirtualIp(exit.stdout)
     const peers = /unicast_peer \{([^}]*)\}/.exec(exit.stdout)?.[1] ?? ''
     return {
       ours: exit.stdout.startsWith('# Written by runbook'),
@@ -123,22 +120,18 @@ export const networkSurveyFact: Fact<NetworkSurvey> = {
   scope: 'cluster',
   volatile: true,
   probe: args => ({
-    argv: [
-      ...['sh', '-c', surveyNetworkScript, 'runbook-address-look'],
-      textArg(args, 'ip'),
-      interfaceArg(args),
-    ],
+    argv: ['sh', '-c', surveyNetworkScript, 'runbook-address-look', textArg(args, 'ip'), interfaceArg(args)],
   }),
   parse(exit) {
     if (exit.code !== 0) return undefined
     const lines = exit.stdout.split('\n').map(line => line.trim().split(' '))
-    const used = lines.find(([word]) => word === 'used')?.[1]
-    const machine = lines.find(([word]) => word === 'machine')
-    const heard = lines.filter(([word]) => word === 'heard')
-    const listened = lines.some(([word]) => word === 'listened')
+    const used = lines.find(([keyword]) => keyword === 'used')?.[1]
+    const machine = lines.find(([keyword]) => keyword === 'machine')
+    const heard = lines.filter(([keyword]) => keyword === 'heard')
+    const listened = lines.some(([keyword]) => keyword === 'listened')
     return {
       ...(machine && { machine: machine.slice(1).join(' ') }),
-      ...(lines.some(([word]) => word === 'routed') && { isRouted: true }),
+      ...(lines.some(([keyword]) => keyword === 'routed') && { isRouted: true }),
       ...((used === 'yes' || used === 'no') && { used: used === 'yes' }),
       ...(listened && { routers: heard.map(([, id, ...ips]) => ({ id: Number(id), ips })) }),
     }
@@ -169,10 +162,7 @@ export const sharedAddressFacts: readonly Fact[] = [
   resolvedNameFact,
 ]
 
-export function askNetwork(
-  { ip, interface: name }: AddressSpec,
-  host: HostName,
-): Question<NetworkAttachment> {
+export function askNetwork({ ip, interface: name }: AddressSpec, host: HostName) {
   return factQuery(networkFact, host, { ip, ...(name !== undefined && { interface: name }) })
 }
 

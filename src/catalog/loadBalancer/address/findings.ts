@@ -2,6 +2,7 @@ import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { createFindingFactory } from '../../../plan/finder.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
+import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { findUndeliveredAddress, undeliveredPage } from './delivery.ts'
 import { askKeepalived, askHoldsAddress, askResolvedName, askNetwork, askNetworkSurvey } from './facts.ts'
@@ -65,73 +66,11 @@ export const addressFindingPages: readonly RulePage[] = [
 const createFinding = createFindingFactory(addressFindingPages)
 const path = ['loadBalancer', 'address']
 
-/** Checks the shared address against the state of the hosts and their network. */
 export function listAddressFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { loadBalancer: spec } = topology
   if (!hasSharedAddress(spec) || parseIpBytes(spec.address.ip) === undefined) return []
-  const { address } = spec
-  // A balancer that did not answer may be the one that holds the shared IP address.
-  const isOurs = address.members.some(
-    ({ host }) => lookUpAnswer(askHoldsAddress(address, host), facts)?.holds !== false,
-  )
-  const ownBytes = (parseIpBytes(address.ip) ?? []).join('.')
-  const hostFindings = spec.hosts.flatMap((host): readonly Finding[] => {
-    const report = (code: string, message: string, help?: string): Finding => ({
-      ...createFinding(code, path, message, help),
-      host,
-    })
-    const others = lookUpAnswer(askNetworkSurvey(address, host), facts)
-    const rival = others?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(ownBytes))
-    const config = lookUpAnswer(askKeepalived(host), facts)
-    return [
-      ...(lookUpAnswer(askNetwork(address, host), facts) === null
-        ? [
-            report(
-              'RB0634',
-              `${host} has no address in a network with ${address.ip}${address.interface === undefined ? '' : ` on ${address.interface}`}`,
-              "choose a free address in the balancers' network, or set 'interface'",
-            ),
-          ]
-        : []),
-      ...(others?.used && !isOurs
-        ? [
-            report(
-              'RB0635',
-              `another machine in the network of ${host} already has ${address.ip}`,
-              'take a free address; or wait a minute if it was given up just now, until the ARP caches expire',
-            ),
-          ]
-        : []),
-      ...(config === null && lookUpAnswer(askHoldsAddress(address, host), facts)?.holds
-        ? [
-            report(
-              'RB0635',
-              `${host} has ${address.ip} as a static address, so keepalived could not move it`,
-              `remove the address from the network configuration of ${host}, or choose a free address`,
-            ),
-          ]
-        : []),
-      ...(rival
-        ? [
-            report(
-              'RB0636',
-              `${host} hears another virtual router with the number ${rival.id}, for ${rival.ips.join(', ')}`,
-              "write another 'routerId'",
-            ),
-          ]
-        : []),
-      ...(config?.ours === false
-        ? [
-            report(
-              'RB0637',
-              `keepalived on ${host} has a configuration that runbook has not written: all of it is replaced`,
-            ),
-          ]
-        : []),
-    ]
-  })
   return [
-    ...hostFindings,
+    ...spec.hosts.flatMap(host => reportAddressConflictsOnHost(spec, facts, host)),
     ...findUndeliveredAddress(spec, facts),
     ...reportBalancersWithUnknownIp(spec, facts),
     ...reportNamesNotResolvingToAddress(spec, facts),
@@ -139,7 +78,44 @@ export function listAddressFindings(topology: Topology, facts: Facts): readonly 
   ]
 }
 
-/** Reports former balancers whose keepalived this plan does not stop. */
+function reportAddressConflictsOnHost({ address }: SharedAddressSpec, facts: Facts, host: HostName) {
+  // A load balancer that did not answer may be the one that holds the shared IP address.
+  const mayBeHeldByBalancer = address.members.some(
+    member => lookUpAnswer(askHoldsAddress(address, member.host), facts)?.holds !== false,
+  )
+  const ownBytes = (parseIpBytes(address.ip) ?? []).join('.')
+  const survey = lookUpAnswer(askNetworkSurvey(address, host), facts)
+  const rival = survey?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(ownBytes))
+  const config = lookUpAnswer(askKeepalived(host), facts)
+  const findings: Finding[] = []
+  if (lookUpAnswer(askNetwork(address, host), facts) === null) {
+    const message = `${host} has no address in a network with ${address.ip}${address.interface === undefined ? '' : ` on ${address.interface}`}`
+    const help = "choose a free address in the balancers' network, or set 'interface'"
+    findings.push(createFinding('RB0634', path, message, help))
+  }
+  if (survey?.used && !mayBeHeldByBalancer) {
+    const message = `another machine in the network of ${host} already has ${address.ip}`
+    const help =
+      'take a free address; or wait a minute if it was given up just now, until the ARP caches expire'
+    findings.push(createFinding('RB0635', path, message, help))
+  }
+  if (config === null && lookUpAnswer(askHoldsAddress(address, host), facts)?.holds) {
+    const message = `${host} has ${address.ip} as a static address, so keepalived could not move it`
+    const help = `remove the address from the network configuration of ${host}, or choose a free address`
+    findings.push(createFinding('RB0635', path, message, help))
+  }
+  if (rival) {
+    const message = `${host} hears another virtual router with the number ${rival.id}, for ${rival.ips.join(', ')}`
+    findings.push(createFinding('RB0636', path, message, "write another 'routerId'"))
+  }
+  if (config?.ours === false) {
+    const message = `keepalived on ${host} has a configuration that runbook has not written: all of it is replaced`
+    findings.push(createFinding('RB0637', path, message))
+  }
+  return findings.map(finding => ({ ...finding, host }))
+}
+
+/** Reports hosts that are no longer load balancers but still run keepalived, unless this plan stops it (`--prune`). */
 function reportFormerBalancers(
   topology: Topology,
   spec: SharedAddressSpec,
@@ -159,20 +135,14 @@ function reportFormerBalancers(
     )
 }
 
-/** Reports DNS names that do not resolve to the shared address on the first balancer. */
 function reportNamesNotResolvingToAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const { address, hosts } = spec
   return listFrontends(spec).flatMap(({ product, name }) => {
     const ips = lookUpAnswer(askResolvedName(address, hosts[0] ?? '', name), facts)
     if (ips === undefined || ips?.some(ip => isSameIp(ip, address.ip))) return []
-    return [
-      createFinding(
-        'RB0640',
-        ['loadBalancer', product, 'name'],
-        `${name} resolves to ${ips?.join(', ') ?? 'nothing'}, not to the shared address ${address.ip}`,
-        `point the name to ${address.ip} in DNS`,
-      ),
-    ]
+    const message = `${name} resolves to ${ips?.join(', ') ?? 'nothing'}, not to the shared address ${address.ip}`
+    const help = `point the name to ${address.ip} in DNS`
+    return [createFinding('RB0640', ['loadBalancer', product, 'name'], message, help)]
   })
 }
 

@@ -16,26 +16,29 @@ export type NetworkAttachment = {
   readonly ip: string
 }
 
+export function parseVirtualIp(keepalivedConfig: string): string {
+  return /virtual_ipaddress \{\s+([^\s/]+)/.exec(keepalivedConfig)?.[1] ?? ''
+}
+
 /**
- * Renders a complete keepalived.conf. Tested with 2.1, 2.2 and 2.3.
- * - All balancers have the same priority, so a recovered one does not take the address back. The priority is below that of earlier runbook
- *   versions (200 and down), so an upgrade does not move the address either.
- * - A balancer loses priority for each product with no reachable server. Another one takes over after leading for about six seconds.
+ * Renders keepalived.conf, which moves a shared IP address between the load balancers. Tested with keepalived 2.1 to 2.3.
+ * - All hosts have the same priority, so a recovered host does not take the address back. It is below the 200 of earlier
+ *   runbook versions, so an upgrade does not move the address either.
+ * - A host loses priority for each product of which it reaches no server, and hands the address over after about six seconds.
  * - The holder announces the address every minute, for switches that missed it.
  * - VRRP uses unicast, as some networks lack multicast. VRRP 3 has no password [RFC 9568, section 9].
- * @param products names of the products behind the balancers
  */
 export function renderKeepalivedConfig(
   cluster: string,
   spec: AddressSpec,
   host: HostName,
-  places: ReadonlyMap<HostName, NetworkAttachment>,
+  attachments: ReadonlyMap<HostName, NetworkAttachment>,
   products: readonly string[],
 ): string {
-  const local = places.get(host)
+  const local = attachments.get(host)
   // Each peer's host name is written as a comment, so that a later plan can detect removed balancers.
   const peers = spec.members.flatMap(member => {
-    const ip = member.host === host ? undefined : places.get(member.host)?.ip
+    const ip = member.host === host ? undefined : attachments.get(member.host)?.ip
     return ip === undefined ? [] : [`        ${ip} # ${member.host}\n`]
   })
   const memberScripts = products.map(
@@ -86,9 +89,6 @@ ${products.map(product => `        ${product}_members\n`).join('')}    }
 `
 }
 
-/**
- * Renders a systemd drop-in that stops keepalived before the balancer on shutdown, so that the shared IP address
- * moves away first.
- */
+/** Renders a systemd drop-in that stops keepalived before the load balancer at shutdown, so the shared IP address moves first. */
 export const renderUnitOrder = (balancer: string): string =>
   `# Written by runbook.\n[Unit]\nAfter=${balancer}.service\n`

@@ -1,40 +1,43 @@
 import type { Exit } from '../../../plan/fact.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
+import { parseScriptCall } from '../../../steps/stepKind.ts'
 import type { Estate, CommandModel } from '../../../twin/estate.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/model.ts'
-import { keepalivedPaths } from './keepalivedConfig.ts'
+import { keepalivedPaths, parseVirtualIp } from './keepalivedConfig.ts'
 import { listAddressHolders, setSimulatedKeepalived } from './state.ts'
 
 /** Simulates keepalived and the network of the shared address. */
 export const sharedAddressModel: CommandModel = (line, host, estate) => {
-  const [program, ...args] = line.argv
-  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-addresses') return simulateIpAddressShow(estate, host, args[3] ?? '')
+  const { name: scriptName, words: args = [] } = parseScriptCall(line) ?? {}
+  const [sharedIp = ''] = args
+  if (scriptName === 'runbook-addresses') return simulateIpAddressShow(estate, host, sharedIp)
   const files = estate.hosts[host]?.files ?? {}
   if (scriptName === 'runbook-keepalived-config') {
     const text = files[keepalivedPaths.config]?.content
     if (text === undefined) return exit(3)
-    const ip = /virtual_ipaddress \{\s+([^\s/]+)/.exec(text)?.[1] ?? ''
+    const ip = parseVirtualIp(text)
     return exit(0, `${text}\n${simulateIpAddressShow(estate, host, ip).stdout}`)
   }
+  const isSetUp = files[keepalivedPaths.config]?.content.includes(`: ${sharedIp}. `) === true
   if (scriptName === 'runbook-address-look') {
-    const isOurs = files[keepalivedPaths.config]?.content.includes(`: ${args[3] ?? ''}. `) === true
-    const used = listAddressHolders(estate, args[3] ?? '').length > 0 ? 'yes' : 'no'
-    return exit(0, isOurs ? 'ours\n' : `machine QEMU \nused ${used}\nlistened\n`)
+    const used = listAddressHolders(estate, sharedIp).length > 0 ? 'yes' : 'no'
+    return exit(0, isSetUp ? 'ours\n' : `machine QEMU \nused ${used}\nlistened\n`)
   }
   if (scriptName === 'runbook-address-delivery') {
-    const ip = args[3] ?? ''
-    if (files[keepalivedPaths.config]?.content.includes(`: ${ip}. `) !== true) return exit(3)
-    const holders = listAddressHolders(estate, ip)
+    if (!isSetUp) return exit(3)
+    const holders = listAddressHolders(estate, sharedIp)
     // `dropsSharedAddress` simulates a cloud network that does not deliver the shared address to other hosts.
     const isDelivered = estate.shared['dropsSharedAddress'] ? holders.includes(host) : holders.length > 0
     return exit(0, isDelivered ? 'delivered\n' : 'dropped\n')
   }
-  if (scriptName === 'runbook-address-name') return exit(0, `${args[4] ?? ''} STREAM ${args[3] ?? ''}\n`)
+  if (scriptName === 'runbook-address-name') {
+    const [dnsName = '', resolvedIp = ''] = args
+    return exit(0, `${resolvedIp} STREAM ${dnsName}\n`)
+  }
   if (scriptName === 'runbook-keepalived-test')
     return exit(getOsState(estate, host).packages['keepalived'] ? 0 : 127)
-  if (program === 'sysctl' && args.at(-1) === keepalivedPaths.bind) return exit(0)
+  if (line.argv[0] === 'sysctl' && line.argv.at(-1) === keepalivedPaths.bind) return exit(0)
   if (scriptName === 'runbook-address-activate')
     return { tookMs: 4_000, finish: laterEstate => simulateKeepalivedActivation(laterEstate, host) }
   if (scriptName === 'runbook-address-gone') {
@@ -57,8 +60,8 @@ function simulateKeepalivedActivation(estate: Estate, host: string): Exit {
   }
   Object.assign(service, { active: true, enabled: true })
   const text = files[keepalivedPaths.config]?.content ?? ''
-  const ip = /virtual_ipaddress \{\s+([^\s/]+)/.exec(text)?.[1] ?? ''
-  setSimulatedKeepalived(estate, host, { ip, priority: Number(/priority (\d+)/.exec(text)?.[1] ?? 0) })
+  const priority = Number(/priority (\d+)/.exec(text)?.[1] ?? 0)
+  setSimulatedKeepalived(estate, host, { ip: parseVirtualIp(text), priority })
   return exit(0)
 }
 
@@ -77,8 +80,6 @@ function simulateIpAddressShow(estate: Estate, host: string, sharedIp: string): 
     listAddressHolders(estate, sharedIp).includes(host) && !isSameIp(hostIp, sharedIp)
       ? formatAddressLine(sharedIp, isIpv6 ? 128 : 32)
       : ''
-  return exit(
-    0,
-    `1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever preferred_lft forever\n${formatAddressLine(hostIp, isIpv6 ? 64 : 24)}${sharedAddressLine}`,
-  )
+  const stdout = `1: lo    inet 127.0.0.1/8 scope host lo\\       valid_lft forever preferred_lft forever\n${formatAddressLine(hostIp, isIpv6 ? 64 : 24)}${sharedAddressLine}`
+  return exit(0, stdout)
 }

@@ -1,11 +1,12 @@
-import { createHash } from 'node:crypto'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { Check, FactRef, HostName, Op, Step } from '../../../plan/step.ts'
 import type { AddressSpec, Topology } from '../../../playbook/topology.ts'
+import { scriptOp } from '../../../steps/stepKind.ts'
 import { fileDigestCheck, stepDefaults, serviceRunningCheck } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
 import type { ManagedSpec } from '../pools.ts'
+import { sha256Hex } from '../renderConfig.ts'
 import { renderCheckScript } from './checks.ts'
 import { askDelivery, undeliveredPage } from './delivery.ts'
 import { askKeepalived, askHoldsAddress, askResolvedName, askNetwork, askNetworkSurvey } from './facts.ts'
@@ -31,7 +32,6 @@ export function listFrontends(spec: SharedAddressSpec) {
   })
 }
 
-/** Lists the facts needed to plan the shared address. DNS names are resolved on the first balancer only. */
 export function listSharedAddressQueries(spec: SharedAddressSpec): readonly FactRef[] {
   const { address, hosts } = spec
   return [
@@ -53,14 +53,14 @@ export function mapBalancersToNetworkAddresses(
   spec: AddressSpec,
   facts: Facts,
 ): ReadonlyMap<HostName, NetworkAttachment> {
-  return new Map(
-    spec.members.flatMap(({ host, address }) => {
-      const observed = lookUpAnswer(askNetwork(spec, host), facts)
-      if (observed) return [[host, observed] as const]
-      if (parseIpBytes(address) === undefined) return []
-      return [[host, { interface: spec.interface ?? 'eth0', ip: address }] as const]
-    }),
-  )
+  const attachments = new Map<HostName, NetworkAttachment>()
+  for (const { host, address } of spec.members) {
+    const observed = lookUpAnswer(askNetwork(spec, host), facts)
+    if (observed) attachments.set(host, observed)
+    else if (parseIpBytes(address))
+      attachments.set(host, { interface: spec.interface ?? 'eth0', ip: address })
+  }
+  return attachments
 }
 
 /** The order in which balancers are updated, chosen so that two never hold the address at once. */
@@ -68,12 +68,9 @@ interface UpdateOrder {
   readonly hosts: readonly HostName[]
   /** The host that holds the shared IP address, or that will get it first. */
   readonly holder: HostName
-  /** True if the holder acquires the address in this run. */
+  /** True if keepalived takes the shared IP address for the first time in this run, or with new settings. */
   readonly isNew: boolean
-  /**
-   * Hosts whose keepalived must stop before the new holder of the address starts.
-   * With their old settings they would claim the address too.
-   */
+  /** Hosts whose keepalived must stop first, because with their old settings they would claim the shared IP address too. */
   readonly stop: readonly HostName[]
 }
 
@@ -84,7 +81,7 @@ interface UpdateOrder {
  * 3. New hosts, which would claim the address if their peers did not know them yet.
  * If the address or router ID changes, the holder goes first and the others are stopped.
  */
-export function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): UpdateOrder {
+function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): UpdateOrder {
   const configOf = (host: HostName) => lookUpAnswer(askKeepalived(host), facts)
   const holds = (host: HostName): boolean =>
     lookUpAnswer(askHoldsAddress(address, host), facts)?.holds === true || configOf(host)?.holds === true
@@ -96,22 +93,10 @@ export function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Fa
   }
   const holder = hosts.find(holds) ?? hosts[0] ?? ''
   const rest = hosts.filter(host => host !== holder)
-  const incompatible = hosts.filter(isIncompatible)
-  if (incompatible.length > 0)
-    return {
-      hosts: [holder, ...rest],
-      holder,
-      isNew: true,
-      stop: incompatible.filter(host => host !== holder),
-    }
-  const isNew = !hosts.some(isConfigured)
-  if (isNew) return { hosts: [holder, ...rest], holder, isNew, stop: [] }
-  return {
-    hosts: [...rest.filter(isConfigured), holder, ...rest.filter(host => !isConfigured(host))],
-    holder,
-    isNew,
-    stop: [],
-  }
+  if (hosts.some(isIncompatible) || !hosts.some(isConfigured))
+    return { hosts: [holder, ...rest], holder, isNew: true, stop: rest.filter(isIncompatible) }
+  const newHosts = rest.filter(host => !isConfigured(host))
+  return { hosts: [...rest.filter(isConfigured), holder, ...newHosts], holder, isNew: false, stop: [] }
 }
 
 /**
@@ -124,13 +109,10 @@ export function addSharedAddressSteps(
   steps: readonly Step[],
 ): readonly Step[] {
   const { topology, facts, after } = context
-  if (!hasSharedAddress(spec))
-    return [
-      ...steps,
-      ...(topology.prune
-        ? buildRemoveAddressSteps(listKeepalivedHostsHolderLast(spec.hosts, facts), after)
-        : []),
-    ]
+  if (!hasSharedAddress(spec)) {
+    const hostsToPrune = topology.prune ? listKeepalivedHostsHolderLast(spec.hosts, facts) : []
+    return [...steps, ...buildRemoveAddressSteps(hostsToPrune, after)]
+  }
   const former = topology.prune ? listFormerBalancers(spec, facts).filter(host => topology.hosts[host]) : []
   const removals = buildRemoveAddressSteps(former, after)
   const order = planUpdateOrder(spec, facts)
@@ -158,10 +140,7 @@ export function listFormerBalancers(
   return [...new Set(peers)].filter(name => !address.members.some(({ host }) => host === name)).sort()
 }
 
-/**
- * Returns the hosts whose keepalived runbook has configured.
- * The host that holds the shared address comes last, so that the address does not move during removal.
- */
+/** Lists the hosts with a keepalived set up by runbook. The holder of the shared IP comes last, so the IP does not move on removal. */
 export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
   const configuredHosts = hosts.flatMap(host => {
     const config = lookUpAnswer(askKeepalived(host), facts)
@@ -171,11 +150,14 @@ export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts:
 }
 
 const addressStepId = (host: HostName): string => `loadBalancer.address@${host}`
-const sha256Hex = (text: string): string => createHash('sha256').update(text).digest('hex')
+
+function controlKeepalivedOp(verb: 'start' | 'stop'): Op {
+  return { exec: { argv: ['systemctl', verb, 'keepalived'] }, timeoutSeconds: 60 }
+}
 
 /**
- * Adapts a balancer's configure step to the shared address. Allows binding the address before the host holds it. If the balancer program is
- * being replaced, stops keepalived meanwhile, so that the address moves to another host.
+ * Lets the load balancer bind the shared IP address before its host holds that address (`ip_nonlocal_bind`).
+ * While HAProxy replaces NGINX or the reverse, also stops keepalived, so that the address moves to another host.
  */
 function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: Step): Step {
   const { host } = step
@@ -192,12 +174,13 @@ function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: S
   const goal = isBound
     ? [...step.goal, fileDigestCheck(host, keepalivedPaths.bind, sha256Hex(text), '0644')]
     : step.goal
-  const movesFirst = step.risk === 'interrupts' && lookUpAnswer(askKeepalived(host), facts)?.ours === true
-  const keepalivedOp = (verb: string): Op => ({
-    exec: { argv: ['systemctl', verb, 'keepalived'] },
-    timeoutSeconds: 60,
-  })
-  return { ...step, goal, run: movesFirst ? [keepalivedOp('stop'), ...run, keepalivedOp('start')] : run }
+  const mustReleaseAddress =
+    step.risk === 'interrupts' && lookUpAnswer(askKeepalived(host), facts)?.ours === true
+  return {
+    ...step,
+    goal,
+    run: mustReleaseAddress ? [controlKeepalivedOp('stop'), ...run, controlKeepalivedOp('start')] : run,
+  }
 }
 
 function buildConfigureKeepalivedStep(
@@ -207,14 +190,9 @@ function buildConfigureKeepalivedStep(
   order: UpdateOrder,
 ): Step {
   const { address } = spec
-  const places = mapBalancersToNetworkAddresses(address, facts)
-  const text = renderKeepalivedConfig(
-    topology.name,
-    address,
-    host,
-    places,
-    listFrontends(spec).map(({ product }) => product),
-  )
+  const attachments = mapBalancersToNetworkAddresses(address, facts)
+  const products = listFrontends(spec).map(({ product }) => product)
+  const text = renderKeepalivedConfig(topology.name, address, host, attachments, products)
   const files = [
     { path: keepalivedPaths.check, text: renderCheckScript(spec.kind), mode: '0755' },
     { path: keepalivedPaths.unit, text: renderUnitOrder(spec.kind), mode: '0644' },
@@ -222,11 +200,11 @@ function buildConfigureKeepalivedStep(
   const isFirst = order.isNew && host === order.holder
   const args = [
     ...[address.ip, (parseIpBytes(address.ip) ?? []).join('.'), String(address.routerId)],
-    places.get(host)?.interface ?? '',
+    attachments.get(host)?.interface ?? '',
   ]
   const holdsAddress: Check = { ...askHoldsAddress(address, host), is: { holds: true } }
   const isJoining = host !== order.holder && (order.isNew || !lookUpAnswer(askKeepalived(host), facts))
-  const triesAddress = isJoining && !topology.accepts?.some(({ code }) => code === undeliveredPage.code)
+  const shouldTestDelivery = isJoining && !topology.accepts?.some(({ code }) => code === undeliveredPage.code)
   return {
     ...stepDefaults,
     id: addressStepId(host),
@@ -238,23 +216,9 @@ function buildConfigureKeepalivedStep(
     run: [
       ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
       { write: keepalivedPaths.candidate, content: text, mode: '0644', replaces: keepalivedPaths.config },
-      {
-        exec: {
-          argv: ['sh', '-c', testKeepalivedScript, 'runbook-keepalived-test', keepalivedPaths.candidate],
-        },
-        timeoutSeconds: 30,
-      },
-      ...(isFirst
-        ? order.stop.map(on => ({
-            exec: { argv: ['systemctl', 'stop', 'keepalived'] },
-            timeoutSeconds: 60,
-            on,
-          }))
-        : []),
-      {
-        exec: { argv: ['sh', '-c', activateKeepalivedScript, 'runbook-address-activate', ...args] },
-        timeoutSeconds: 120,
-      },
+      scriptOp(testKeepalivedScript, 'runbook-keepalived-test', [keepalivedPaths.candidate], 30),
+      ...(isFirst ? order.stop.map(on => ({ ...controlKeepalivedOp('stop'), on })) : []),
+      scriptOp(activateKeepalivedScript, 'runbook-address-activate', args, 120),
       ...(isFirst ? [{ await: [holdsAddress], withinSeconds: 30 }] : []),
     ],
     goal: [
@@ -262,14 +226,13 @@ function buildConfigureKeepalivedStep(
       ...files.map(file => fileDigestCheck(host, file.path, sha256Hex(file.text), file.mode)),
       { fact: 'os.file', host, args: { path: keepalivedPaths.candidate }, is: null },
       serviceRunningCheck(host, 'keepalived'),
-      ...(triesAddress ? [{ ...askDelivery(spec, host), is: { isDropped: false } }] : []),
+      ...(shouldTestDelivery ? [{ ...askDelivery(spec, host), is: { isDropped: false } }] : []),
     ],
     withinSeconds: 20,
     takes: { p50Seconds: 10, p90Seconds: 40 },
   }
 }
 
-/** Returns steps that remove keepalived's configuration from the hosts, one at a time. */
 export function buildRemoveAddressSteps(
   hosts: readonly HostName[],
   needs: readonly string[],
@@ -283,9 +246,7 @@ export function buildRemoveAddressSteps(
     section: 'Load balancer',
     host,
     needs: i === 0 ? needs : [idOf(hosts[i - 1] ?? '')],
-    run: [
-      { exec: { argv: ['sh', '-c', removeKeepalivedScript, 'runbook-address-gone'] }, timeoutSeconds: 120 },
-    ],
+    run: [scriptOp(removeKeepalivedScript, 'runbook-address-gone', [], 120)],
     goal: [
       { fact: 'os.file', host, args: { path: keepalivedPaths.config }, is: null },
       { fact: 'os.service', host, args: { name: 'keepalived' }, is: { active: false } },

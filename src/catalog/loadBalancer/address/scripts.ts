@@ -1,6 +1,6 @@
 import { keepalivedPaths } from './keepalivedConfig.ts'
 
-/** Lists the host's IP addresses. The argument, the shared address, is used only by simulated hosts. */
+/** Lists the host's IP addresses. Callers also pass the shared IP address, which only the simulator reads. */
 export const listAddressesScript = 'exec ip -o address show'
 
 /** Resolves a DNS name. Arguments: NAME IP. The shared address IP is used only by simulated hosts. */
@@ -11,11 +11,11 @@ export const readKeepalivedScript = `[ -e ${keepalivedPaths.config} ] || exit 3
 cat ${keepalivedPaths.config} && echo && ip -o address show`
 
 /**
- * Shell function `hear INTERFACE SECONDS IP`, which listens for VRRP advertisements. Prints `heard ID ADDRESS…` for each virtual router, with
- * addresses as dotted bytes. Prints `listened` if it could listen for the whole time. An advertisement has an 8-byte header, then the
- * addresses, and in VRRP 2 an 8-byte password.
+ * Defines the shell function `hear INTERFACE SECONDS IP`, which listens for VRRP advertisements of other virtual routers.
+ * It prints `heard ROUTER-ID ADDRESS…` for each router, and `listened` if it could listen for the whole time.
+ * An advertisement has an 8-byte header, then the addresses, and in VRRP 2 an 8-byte password.
  */
-const HEAR = `hear() {
+const VRRP_LISTENER_FUNCTION = `hear() {
   case $3 in
     *:*) size=16 from="IP6-RECV:112,ipv6-join-group=[ff02::12]:$1" ;;
     *) size=4 from="IP4-RECV:112,ip-add-membership=224.0.0.18:$1" ;;
@@ -38,7 +38,7 @@ const HEAR = `hear() {
  * Shell function `used IP INTERFACE`, which prints 'yes' if another machine has the address and 'no' if none has. It triggers a neighbour
  * lookup, which also finds machines that ignore ping. A stale neighbour entry can delay the answer by ten seconds.
  */
-const USED = `used() {
+const ADDRESS_IN_USE_FUNCTION = `used() {
   bash -c 'echo >"/dev/udp/$0/9"' "$1" 2>/dev/null
   tries=0
   while [ $tries -lt 100 ]; do
@@ -63,8 +63,8 @@ echo "machine $(cat /sys/class/dmi/id/sys_vendor /sys/class/dmi/id/chassis_asset
 route=$(ip -o route get "$ip" 2>/dev/null)
 case $route in local*|'') exit ;; *' via '*) echo routed; exit ;; esac
 [ -n "$dev" ] || dev=$(printf '%s\\n' "$route" | sed -n 's/.* dev \\([^ ]*\\) .*/\\1/p')
-${USED}
-${HEAR}
+${ADDRESS_IN_USE_FUNCTION}
+${VRRP_LISTENER_FUNCTION}
 echo "used $(used "$ip" "$dev")"
 hear "$dev" 3 "$ip"`
 
@@ -77,9 +77,9 @@ trap 'rm -f "$1.test"' EXIT
 sed 's/^    script_user .*/    script_user root/' "$1" >"$1.test" && keepalived --config-test --use-file="$1.test"`
 
 /**
- * Installs the tested candidate and starts or reloads keepalived. Arguments: IP BYTES ROUTER-ID INTERFACE.
- * Before the first start, fails if another virtual router uses the ID, or if the address is in use and its owner sends no VRRP. The candidate
- * is deleted last, so that an interrupted run is recognized as unfinished. Keeps a backup of a hand-written configuration.
+ * Script that installs keepalived's tested configuration, then starts or reloads keepalived. Arguments: IP IP-BYTES ROUTER-ID INTERFACE.
+ * Before the first start, it fails if another machine already uses the VRRP router ID or the IP address.
+ * The new configuration file is deleted last, so that an interrupted run is recognized as unfinished.
  */
 export const activateKeepalivedScript = `set -u
 ip=$1 bytes=$2 id=$3 dev=$4
@@ -87,8 +87,8 @@ cfg=${keepalivedPaths.config} new=${keepalivedPaths.candidate}
 ours() { [ -e "$cfg" ] && grep -q '^# Written by runbook' "$cfg"; }
 runs() { systemctl is-active --quiet keepalived; }
 refuse() { echo "runbook: $1" >&2; exit 4; }
-${USED}
-${HEAR}
+${ADDRESS_IN_USE_FUNCTION}
+${VRRP_LISTENER_FUNCTION}
 if ! ours || ! runs; then
   heard=$(hear "$dev" 3 "$ip")
   case $heard in *listened*) ;; *) refuse "could not listen for VRRP on $dev, so the address was left alone" ;; esac

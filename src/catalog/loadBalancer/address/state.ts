@@ -2,8 +2,7 @@ import type { Estate } from '../../../twin/estate.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { hasBrokenHealthChecks, getSimulatedBalancer } from '../state.ts'
 
-/** Simulated state of keepalived, stored in `estate.hosts[h].state.keepalived`. */
-interface TwinKeepalived {
+interface SimulatedKeepalived {
   /** The shared address in the loaded configuration. */
   ip: string
   priority: number
@@ -11,11 +10,10 @@ interface TwinKeepalived {
   heldMs?: number
 }
 
-function getKeepalived(estate: Estate, host: string): TwinKeepalived | undefined {
-  return estate.hosts[host]?.state['keepalived'] as unknown as TwinKeepalived | undefined
+function getKeepalived(estate: Estate, host: string): SimulatedKeepalived | undefined {
+  return estate.hosts[host]?.state['keepalived'] as unknown as SimulatedKeepalived | undefined
 }
 
-/** True if keepalived runs for this address and the balancer that it checks runs too. */
 function canHoldAddress(estate: Estate, host: string, ip: string): boolean {
   const services = estate.hosts[host]?.up ? getOsState(estate, host).services : undefined
   const balancer = getSimulatedBalancer(estate, host)?.kind
@@ -48,24 +46,21 @@ export function listAddressHolders(estate: Estate, ip: string): readonly string[
   return [...(winner === undefined ? [] : [winner]), ...candidates.filter(isPartitioned)]
 }
 
-/** Records which hosts hold an address now, so that they keep it in later elections. */
+/** Records which simulated hosts hold a shared IP address now, since the current holder wins ties in later VRRP elections. */
 export function updateAddressHeldSince(estate: Estate): void {
   const instances = Object.keys(estate.hosts).flatMap(host => getKeepalived(estate, host) ?? [])
-  const holders = new Set(
-    [...new Set(instances.map(({ ip }) => ip))]
-      .flatMap(ip => listAddressHolders(estate, ip))
-      .map(host => getKeepalived(estate, host)),
-  )
-  for (const instance of instances) {
-    if (holders.has(instance)) instance.heldMs ??= estate.clockMs
-    else Reflect.deleteProperty(instance, 'heldMs')
+  const holderHosts = instances.flatMap(({ ip }) => listAddressHolders(estate, ip))
+  const holders = new Set(holderHosts.map(host => getKeepalived(estate, host)))
+  for (const keepalived of instances) {
+    if (holders.has(keepalived)) keepalived.heldMs ??= estate.clockMs
+    else Reflect.deleteProperty(keepalived, 'heldMs')
   }
 }
 
 export function setSimulatedKeepalived(
   estate: Estate,
   host: string,
-  config: TwinKeepalived | undefined,
+  config: SimulatedKeepalived | undefined,
 ): void {
   const state = estate.hosts[host]?.state
   if (!state) return

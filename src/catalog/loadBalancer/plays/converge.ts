@@ -2,10 +2,7 @@ import type { Play } from '../../product.ts'
 import { planExternalBalancer } from './external.ts'
 import { planManagedBalancer } from './managed.ts'
 
-/**
- * Plans the load balancer's steps.
- * They run after UCP and DTR are set up, so that no client reaches a replica that is not ready.
- */
+/** Plans the load balancer's steps. They run after UCP and DTR are set up, so that no client reaches an unready replica. */
 export const convergeBalancer: Play = context => {
   const { loadBalancer } = context.topology
   if (!loadBalancer) return []

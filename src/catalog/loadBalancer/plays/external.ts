@@ -1,8 +1,8 @@
 import type { Step } from '../../../plan/step.ts'
 import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { fillPlaceholders, buildMemberListedCheck, labelExternalCommand } from '../facts.ts'
-import { type ExternalSpec, isMainPool, type Pool, listPools } from '../pools.ts'
+import { buildMemberListedCheck, buildExternalCommandOp } from '../facts.ts'
+import { type ExternalSpec, isMainPool, type Pool, listPools, type Server } from '../pools.ts'
 
 /** Plans adding each member to an external balancer with the playbook's `add` command. */
 export function planExternalBalancer(context: Context, spec: ExternalSpec): readonly Step[] {
@@ -11,12 +11,7 @@ export function planExternalBalancer(context: Context, spec: ExternalSpec): read
     .flatMap(pool => pool.servers.map(server => buildAddMemberStep(context, spec, pool, server)))
 }
 
-function buildAddMemberStep(
-  context: Context,
-  spec: ExternalSpec,
-  { product }: Pool,
-  server: Pool['servers'][number],
-): Step {
+function buildAddMemberStep(context: Context, spec: ExternalSpec, { product }: Pool, server: Server): Step {
   return {
     ...stepDefaults,
     id: `loadBalancer.add-${product}@${spec.host}:${server.host}`,
@@ -25,38 +20,10 @@ function buildAddMemberStep(
     section: 'Load balancer',
     host: spec.host,
     needs: context.after,
-    run: [
-      {
-        exec: {
-          argv: labelExternalCommand(
-            'add',
-            product,
-            server.host,
-            fillPlaceholders(spec.add, { product, ...server }),
-          ),
-        },
-        timeoutSeconds: 120,
-      },
-    ],
+    run: [buildExternalCommandOp(spec, 'add', product, server)],
     goal: [buildMemberListedCheck(spec, product, server.host)],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 20 },
-    undo: {
-      run: [
-        {
-          exec: {
-            argv: labelExternalCommand(
-              'remove',
-              product,
-              server.host,
-              fillPlaceholders(spec.remove, { product, ...server }),
-            ),
-          },
-          timeoutSeconds: 120,
-        },
-      ],
-      goal: [],
-      withinSeconds: 60,
-    },
+    undo: { run: [buildExternalCommandOp(spec, 'remove', product, server)], goal: [], withinSeconds: 60 },
   }
 }

@@ -1,5 +1,6 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step } from '../../../plan/step.ts'
+import { scriptOp } from '../../../steps/stepKind.ts'
 import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
@@ -13,7 +14,6 @@ import { programs } from '../programs.ts'
 
 const section = 'Load balancer'
 
-/** Plans installing and configuring each balancer host, and then the shared address. */
 export function planManagedBalancer(context: Context, spec: ManagedSpec): readonly Step[] {
   const steps = spec.hosts.flatMap(host => [
     installBalancerStep(context, spec, host),
@@ -52,35 +52,17 @@ export function activateConfigOps(
   on?: HostName,
   replacedService?: string,
 ): readonly Op[] {
-  const target = on === undefined ? {} : { on }
-  const script = programs[rendering.service].activateScript
-  const activateCommand = ['sh', '-c', script, `runbook-${rendering.service}-activate`]
-  return [
-    ...(rendering.files ?? []).map(({ path, text, mode }) => ({
-      write: path,
-      content: text,
-      mode,
-      ...target,
-    })),
-    {
-      write: rendering.candidate,
-      content: rendering.text,
-      mode: '0644',
-      replaces: rendering.config,
-      ...target,
-    },
-    { exec: { argv: rendering.test }, timeoutSeconds: 30, ...target },
-    {
-      exec: {
-        argv:
-          replacedService === undefined
-            ? activateCommand
-            : ['sh', '-c', replaceServiceScript, 'runbook-make-way', replacedService, ...activateCommand],
-      },
-      timeoutSeconds: 240,
-      ...target,
-    },
+  const { service, files = [], candidate, config, text, test } = rendering
+  const activateCommand = ['sh', '-c', programs[service].activateScript, `runbook-${service}-activate`]
+  const ops: readonly Op[] = [
+    ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
+    { write: candidate, content: text, mode: '0644', replaces: config },
+    { exec: { argv: test }, timeoutSeconds: 30 },
+    replacedService === undefined
+      ? { exec: { argv: activateCommand }, timeoutSeconds: 240 }
+      : scriptOp(replaceServiceScript, 'runbook-make-way', [replacedService, ...activateCommand], 240),
   ]
+  return on === undefined ? ops : ops.map(op => ({ ...op, on }))
 }
 
 /** Builds the step that loads the configuration, re-enables drained servers and, if the program reports server health, waits until all are up. */
@@ -116,17 +98,16 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   }
 }
 
-/** Returns the hosts that the running balancer does not report as up: unhealthy, drained or not yet configured. */
 function listHostsNotUp(
   runtime: RuntimeApi,
   facts: Facts,
   balancer: HostName,
   allPools: readonly Pool[],
 ): readonly HostName[] {
-  const running = lookUpAnswer(factQuery(runtime.fact, balancer), facts)
-  if (!running) return []
+  const balancerState = lookUpAnswer(factQuery(runtime.fact, balancer), facts)
+  if (!balancerState) return []
   const notUp = allPools.flatMap(({ name, servers }) =>
-    servers.filter(({ host }) => running.servers[name]?.[host] !== 'up'),
+    servers.filter(({ host }) => balancerState.servers[name]?.[host] !== 'up'),
   )
   return [...new Set(notUp.map(({ host }) => host))].sort()
 }
