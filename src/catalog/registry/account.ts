@@ -2,7 +2,7 @@ import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { textArg } from '../os/text.ts'
 
-/** Creates a user and a group with the ID UID unless they exist. systemd needs both, even if a unit names them by number. */
+/** Script that creates the registry's user and group with the numeric id `$1`. systemd needs both to exist, even for `User=1234`. */
 export const accountScript = `set -u
 uid=$1 name=registry-$1
 while getent passwd "$name" >/dev/null || getent group "$name" >/dev/null; do name=$name-x; done
@@ -22,7 +22,7 @@ export const accountFact: Fact<Account> = {
     argv: ['sh', '-c', 'exec getent passwd "$1"', 'runbook-registry-user', textArg(args, 'uid')],
   }),
   parse({ code, stdout }) {
-    // getent(1): 2 means that the key was not found.
+    // getent exits with 2 if no such user exists.
     if (code === 2) return null
     const [name = '', ...fields] = stdout.trim().split(':')
     if (code !== 0 || fields.length !== 6) return undefined

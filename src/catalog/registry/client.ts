@@ -4,17 +4,17 @@ import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { formatEndpoint } from '../loadBalancer/pools.ts'
 import { noMasking, parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
-import { askMember, buildCurlLoginFromArgs, schemeOf, chooseTestAccount } from './facts.ts'
+import { askMember, buildCurlLoginFromArgs, schemeOf, buildTestLoginQueryArgs } from './facts.ts'
 import { digestOf, testImage } from './image.ts'
 import { askRunning } from './running.ts'
 
-/** Content of the test layer. It is always the same and always committed, since Distribution 2.8 never purges cancelled uploads. */
-const LAYER = 'runbook status'
+/** The layer that `runbook status` pushes as a test. Its upload is always completed, since registry 2.8 never purges cancelled ones. */
+const TEST_LAYER = 'runbook status'
 
 /**
- * Tests a pull and a push as a client, and prints `pull=` and `push=` with `ok` or the HTTP error. Each request uses a new connection, so that
- * a balancer may pick another member. The push is skipped if the pull fails, so that a wiped storage stays empty for a restore.
- * Arguments: URL NAME MANIFEST-DIGEST CONFIG-DIGEST PUSH [REALM SERVICE]; standard input: curl configuration with the login.
+ * Script that tests a pull and a push against the registry, and prints `pull=` and `push=` with `ok` or the HTTP error.
+ * The push is skipped if the pull fails, so that a wiped storage stays empty for a restore.
+ * Arguments: URL HOST-HEADER MANIFEST-DIGEST CONFIG-DIGEST PUSH [REALM SERVICE]. Stdin: curl configuration with the login.
  */
 export const clientScript = `set -u
 url=$1 name=$2 base=/v2/runbook/check
@@ -49,8 +49,8 @@ if registry 200 -H 'Accept: application/vnd.docker.distribution.manifest.v2+json
 then echo pull=ok; else echo "pull=$(failure)"; exit; fi
 [ "$5" = yes ] || exit 0
 if registry 202 -D - -X POST "$url$base/blobs/uploads/" && follow &&
-  registry 202 -D - -X PATCH -H 'Content-Type: application/octet-stream' --data-binary '${LAYER}' "$url$upload" && follow &&
-  registry 201 -X PUT "$url$upload&digest=${digestOf(LAYER)}"
+  registry 202 -D - -X PATCH -H 'Content-Type: application/octet-stream' --data-binary '${TEST_LAYER}' "$url$upload" && follow &&
+  registry 201 -X PUT "$url$upload&digest=${digestOf(TEST_LAYER)}"
 then echo push=ok; else echo "push=$(failure)"; fi`
 
 /** Results of the test pull and push: 'ok' or the reason for the failure. `push` is absent if it was not tried. */
@@ -84,7 +84,7 @@ export const clientFact: Fact<ClientResult> = {
 const STORAGE_FULL = 'the storage is full'
 
 /** Explanations for the registry's error responses. File system errors appear as errno numbers. */
-const CAUSES: readonly (readonly [RegExp, string])[] = [
+const KNOWN_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/"Err":(28|122)\b|no space left|QuotaExceeded|StorageFull/i, STORAGE_FULL],
   [/"Err":30\b/, 'the storage is mounted read-only'],
   [/"Err":(1|13)\b/, "the registry's user may not write to the storage"],
@@ -102,18 +102,19 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
 
 function explainRegistryResponse(response: string): string {
   if (response === 'ok') return response
-  const status = response.slice(0, 3)
-  const cause = CAUSES.find(([pattern]) => pattern.test(response))?.[1] ?? response.slice(4, 160).trim()
-  return status === '000' ? cause : `${cause} (HTTP ${status})`
+  const [httpStatus, bodyExcerpt] = [response.slice(0, 3), response.slice(4, 160).trim()]
+  const [, cause = bodyExcerpt] = KNOWN_CAUSES.find(([pattern]) => pattern.test(response)) ?? []
+  const isConnectionFailure = httpStatus === '000'
+  return isConnectionFailure ? cause : `${cause} (HTTP ${httpStatus})`
 }
 
-/** Picks the member on which the test client runs. Returns undefined if no host that answers has the registry installed. */
+/** Picks the registry host from which to test a push and a pull. Returns undefined if no reachable host has the registry. */
 function chooseClientHost(spec: RegistrySpec, facts: Facts): HostName | undefined {
   const installed = spec.hosts.filter(host => lookUpAnswer(askMember(spec, host), facts))
   return installed.find(host => lookUpAnswer(askMember(spec, host), facts)?.serves) ?? installed[0]
 }
 
-/** Returns the URLs that clients use: the shared address, else each balancer, else the member itself. */
+/** Returns the registry URLs that clients use: the load balancers' shared IP, else each load balancer, else the host itself. */
 function listClientUrls(
   { loadBalancer, hosts }: Topology,
   spec: RegistrySpec,
@@ -124,14 +125,14 @@ function listClientUrls(
     scheme: schemeOf(spec),
     port: spec.port,
   }
-  const front = loadBalancer?.registry
-  if (!front) return [`${scheme}://${formatEndpoint('127.0.0.1', port)}`]
+  const frontend = loadBalancer?.registry
+  if (!frontend) return [`${scheme}://${formatEndpoint('127.0.0.1', port)}`]
   if (loadBalancer.kind === 'external') return [spec.externalUrl]
-  const balancerAddresses = ['*', '::', '0.0.0.0'].includes(front.bind)
+  const balancerAddresses = ['*', '::', '0.0.0.0'].includes(frontend.bind)
     ? loadBalancer.hosts.map(host => hosts[host]?.address ?? host)
-    : [front.bind]
+    : [frontend.bind]
   return (loadBalancer.address ? [loadBalancer.address.ip] : balancerAddresses).map(
-    address => `${scheme}://${formatEndpoint(address, front.port)}`,
+    address => `${scheme}://${formatEndpoint(address, frontend.port)}`,
   )
 }
 
@@ -140,7 +141,6 @@ export function listClientQueries(topology: Topology, facts: Facts): readonly Qu
   const host = spec && chooseClientHost(spec, facts)
   if (!spec || host === undefined) return []
   const { digest, configDigest } = testImage(topology.name, host)
-  const tester = chooseTestAccount(spec)
   return listClientUrls(topology, spec, facts, host).map(url =>
     factQuery(clientFact, host, {
       url,
@@ -149,18 +149,16 @@ export function listClientQueries(topology: Topology, facts: Facts): readonly Qu
       manifest: spec.mirrorOf === undefined ? digest : '',
       config: configDigest,
       push: spec.mirrorOf === undefined && !topology.withoutPush ? 'yes' : 'no',
-      ...(tester && { username: tester.username, password: { ...tester.password } }),
-      ...(spec.tokenServer && { realm: spec.tokenServer.realm, service: spec.tokenServer.service }),
+      ...buildTestLoginQueryArgs(spec),
     }),
   )
 }
 
-/** Returns one status row for each URL that clients use. */
 export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  return listClientQueries(topology, facts).map(question => {
-    const row = { item: 'push and pull', host: question.host }
-    const url = textArg(question.args, 'url')
-    const result = lookUpAnswer(question, facts)
+  return listClientQueries(topology, facts).map(query => {
+    const row = { item: 'push and pull', host: query.host }
+    const url = textArg(query.args, 'url')
+    const result = lookUpAnswer(query, facts)
     if (!result) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
     const { pull, push } = result
     if (pull !== 'ok') return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}` }
@@ -171,7 +169,7 @@ export function buildPushPullStatusRows(topology: Topology, facts: Facts): reado
 }
 
 export function isStorageFull(topology: Topology, facts: Facts): boolean {
-  return listClientQueries(topology, facts).some(question =>
-    lookUpAnswer(question, facts)?.push?.startsWith(STORAGE_FULL),
+  return listClientQueries(topology, facts).some(query =>
+    lookUpAnswer(query, facts)?.push?.startsWith(STORAGE_FULL),
   )
 }

@@ -7,8 +7,8 @@ import { loadedCopyPath, registryPaths } from './paths.ts'
 type Secret = { readonly secret: string }
 
 /**
- * Renders config.yml, which is identical on all members. The layer cache is off, since a member's cache would keep serving layers deleted
- * through another member. For a container the file includes the secrets, since `docker inspect` would expose environment variables.
+ * Renders the registry's config.yml. The layer cache is off, since one host's cache would serve layers deleted through another.
+ * For a container the file includes the secrets, since `docker inspect` would expose environment variables.
  */
 export function renderRegistryConfig(
   { name, storage }: Pick<Topology, 'name' | 'storage'>,
@@ -53,7 +53,6 @@ ${mirrorOf.login === undefined ? '' : `  username: ${JSON.stringify(mirrorOf.log
   ])
 }
 
-/** Returns the path, mode and content of a member's config.yml. */
 export function buildRegistryConfigFile(
   topology: Pick<Topology, 'name' | 'storage'>,
   spec: RegistrySpec,
@@ -63,7 +62,6 @@ export function buildRegistryConfigFile(
   return { path: registryPaths.config, mode, content: renderRegistryConfig(topology, spec, isReadOnly) }
 }
 
-/** Concatenates values, merging adjacent strings. */
 function mergeAdjacentStrings(parts: readonly Value[]): Value {
   const merged: Value[] = []
   for (const part of parts) {
@@ -87,8 +85,8 @@ function renderTlsAndUrlYaml({ certificates, externalUrl, isUrlStated }: Registr
 }
 
 /**
- * True if members serve layers themselves instead of redirecting clients to the object store. By default only Amazon S3 gets redirects, since
- * clients often cannot reach other stores.
+ * True if the registry serves layers itself instead of redirecting clients to the object store.
+ * By default only Amazon S3 gets redirects, since clients often cannot reach other stores.
  */
 function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): boolean {
   if (getStorageFolder(storage) !== undefined) return false
@@ -99,9 +97,8 @@ const WINDOWS_LAYERS = ['https://mcr.microsoft.com/', 'https://go.microsoft.com/
 
 /** Renders settings that allow foreign layers and, before version 3, schema 1 manifests. DTR accepts both; the registry by default does not. */
 function renderManifestSettings({ foreignLayers = WINDOWS_LAYERS, version }: RegistrySpec): string {
-  const patterns = foreignLayers.map(prefix =>
-    JSON.stringify(`^${prefix.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')}`),
-  )
+  const escapeRegExp = (text: string): string => text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
+  const patterns = foreignLayers.map(urlPrefix => JSON.stringify(`^${escapeRegExp(urlPrefix)}`))
   return [
     patterns.length === 0 ? '' : `validation:\n  manifests: { urls: { allow: [${patterns.join(', ')}] } }\n`,
     isVersionAtLeast(version, '3') ? '' : 'compatibility:\n  schema1: { enabled: true }\n',
@@ -135,23 +132,15 @@ export function renderSecretsEnvFile({ storage }: Pick<Topology, 'storage'>, spe
       ([key, value]) => [`REGISTRY_STORAGE_${driver.name}_${key}`.toUpperCase(), value] as const,
     ),
   ]
-  return {
-    join: variables.flatMap(([key, value]): readonly Value[] => [`${key}=`, { json: { json: value } }, '\n']),
-  }
+  const quoteTwice = (value: Secret): Value => ({ json: { json: value } })
+  return { join: variables.flatMap(([key, value]) => [`${key}=`, quoteTwice(value), '\n']) }
 }
 
 /** Returns the host folder that holds the images, or undefined for an object store. */
 export function getStorageFolder(storage: StorageSpec): string | undefined {
-  switch (storage.kind) {
-    case 'path':
-      return storage.path
-    case 'nfs':
-      return registryPaths.shared
-    case 'local':
-      return registryPaths.data
-    default:
-      return undefined
-  }
+  if (storage.kind === 'path') return storage.path
+  if (storage.kind === 'nfs') return registryPaths.shared
+  return storage.kind === 'local' ? registryPaths.data : undefined
 }
 
 interface Driver {
@@ -173,7 +162,7 @@ function buildDriver(storage: StorageSpec, { image }: RegistrySpec): Driver {
           bucket: storage.bucket,
           regionendpoint:
             storage.endpoint ?? (isBuiltInRegion(storage.region) ? undefined : buildAwsS3Endpoint(storage)),
-          // Version 2 uses path style with any custom endpoint; version 3 needs this setting [distribution/distribution#4528].
+          // Registry 2 uses path-style S3 URLs with any custom endpoint; registry 3 needs this setting [distribution/distribution#4528].
           forcepathstyle: image !== undefined && storage.endpoint !== undefined ? true : undefined,
           rootdirectory: storage.rootDirectory === '' ? undefined : storage.rootDirectory,
           accesskey: storage.accessKey,
@@ -196,7 +185,7 @@ function buildDriver(storage: StorageSpec, { image }: RegistrySpec): Driver {
           region: storage.region,
         },
       }
-    // Rule RB1003 rejects these kinds of storage, so the parameters do not matter.
+    // Playbook validation rejects Azure and GCS for this registry (RB1003), so their parameters do not matter.
     case 'azure':
     case 'gcs':
       return { name: storage.kind, parameters: {} }

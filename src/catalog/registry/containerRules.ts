@@ -49,38 +49,22 @@ export function listContainerRuleFindings({ storage }: Topology, spec: RegistryS
   if (image === undefined) return []
   const tag = /:v?(\d+(?:\.\d+)*)[^/:@]*(?:@.*)?$/.exec(image)?.[1]
   const versionsAgree = tag === undefined || coversVersion(tag, version) || coversVersion(version, tag)
-  return [
-    ...(storage.kind === 'swift' && isVersionAtLeast(version, '3')
-      ? [
-          createFinding(
-            'RB1009',
-            ['storage', 'kind'],
-            `registry ${version} has no driver for Swift`,
-            'use 2.8 or S3',
-          ),
-        ]
-      : []),
-    ...(versionsAgree
-      ? []
-      : [
-          createFinding(
-            'RB1010',
-            ['registry', 'image'],
-            `the image has registry ${tag}, and 'version' is ${version}`,
-            `write version: '${tag}', or another image`,
-          ),
-        ]),
-    ...(port < 1024 && uid !== 0
-      ? [
-          createFinding(
-            'RB1011',
-            ['registry', 'port'],
-            `a container that runs as user ${uid} cannot listen on port ${port}`,
-            'use a port of 1024 or above, such as 5000',
-          ),
-        ]
-      : []),
-  ]
+  const findings: Finding[] = []
+  if (storage.kind === 'swift' && isVersionAtLeast(version, '3')) {
+    const message = `registry ${version} has no driver for Swift`
+    findings.push(createFinding('RB1009', ['storage', 'kind'], message, 'use 2.8 or S3'))
+  }
+  if (!versionsAgree) {
+    const message = `the image has registry ${tag}, and 'version' is ${version}`
+    const help = `write version: '${tag}', or another image`
+    findings.push(createFinding('RB1010', ['registry', 'image'], message, help))
+  }
+  if (port < 1024 && uid !== 0) {
+    const message = `a container that runs as user ${uid} cannot listen on port ${port}`
+    const help = 'use a port of 1024 or above, such as 5000'
+    findings.push(createFinding('RB1011', ['registry', 'port'], message, help))
+  }
+  return findings
 }
 
 /** Queries Docker Engine on the registry hosts that the playbook's `docker` section does not cover. */
@@ -91,15 +75,11 @@ export function listUnmanagedEngineQueries(topology: Topology): readonly FactRef
 }
 
 export function reportHostsWithoutEngine(topology: Topology, facts: Facts): readonly Finding[] {
-  return listUnmanagedEngineQueries(topology)
-    .filter(question => lookUpAnswer(question, facts) === null)
-    .map(({ host }) => ({
-      ...createFinding(
-        'RB1053',
-        ['registry', 'image'],
-        `${host} has no Docker Engine to run the registry's image`,
-        "install it there, or add 'docker' with a package source; without 'image' the registry comes as a package",
-      ),
-      host,
-    }))
+  return listUnmanagedEngineQueries(topology).flatMap(query => {
+    if (lookUpAnswer(query, facts) !== null) return []
+    const message = `${query.host} has no Docker Engine to run the registry's image`
+    const help =
+      "install it there, or add 'docker' with a package source; without 'image' the registry comes as a package"
+    return [{ ...createFinding('RB1053', ['registry', 'image'], message, help), host: query.host }]
+  })
 }

@@ -13,7 +13,7 @@ export interface MemberFile {
   readonly content: Value
 }
 
-/** The files of a member, in the order in which they are written. */
+/** The files to install on a registry host, in the order in which they are written. */
 export function memberFiles(topology: Topology, spec: RegistrySpec, host: HostName): readonly MemberFile[] {
   const { certificates, tokenServer: { rootCertBundle, jwks } = {}, image } = spec
   return [
@@ -35,17 +35,16 @@ export function memberFiles(topology: Topology, spec: RegistrySpec, host: HostNa
   ]
 }
 
-/** Builds a check that the member runs the wanted version with its current files and accepts pushes. */
+/** Builds a check that the registry on a host runs the wanted version, has loaded its current files, and accepts pushes. */
 export function buildMemberReadyCheck(spec: RegistrySpec, host: HostName): Check {
   return { ...askMember(spec, host), is: { asWanted: true, loaded: true, readOnly: false, serves: true } }
 }
 
-/** Builds a check that the member's last restart was not interrupted. */
 export function buildRestartFinishedCheck(host: HostName): Check {
   return { fact: 'os.file', host, args: { path: registryPaths.unfinished }, is: null }
 }
 
-/** Returns checks that a member matches the playbook, regardless of balancers and other members. */
+/** Returns checks that one registry host matches the playbook. They ignore the load balancers and the other hosts. */
 export function buildRegistryHostChecks(
   topology: Topology,
   spec: RegistrySpec,

@@ -15,7 +15,7 @@ type Member = {
   /** True if the registry is running and has loaded the current version of its files. */
   readonly loaded: boolean
   readonly readOnly: boolean
-  /** HTTP status of a request for /v2/, or 0 without an answer. */
+  /** HTTP status of the registry's API root, or 0 if the registry does not answer. */
   readonly code: number
   readonly serves: boolean
 }
@@ -26,12 +26,10 @@ export const memberFact: Fact<Member> = {
   about:
     'The registry on a host, args {port, scheme, version}: null if it is not installed, or {version, asWanted, loaded, readOnly, code, serves}. loaded: it has read its files as they are now. code: what /v2/ answers, 0 if nothing. serves: that is 200 or 401.',
   scope: 'cluster',
-  probe: args => ({
-    argv: [
-      ...['sh', '-c', memberScript, 'runbook-registry-member'],
-      ...[textArg(args, 'port'), textArg(args, 'scheme')],
-    ],
-  }),
+  probe(args) {
+    const [port, scheme] = [textArg(args, 'port'), textArg(args, 'scheme')]
+    return { argv: ['sh', '-c', memberScript, 'runbook-registry-member', port, scheme] }
+  },
   parse(exit, args) {
     if (exit.code === 3) return null
     const state = parseKeyValueLines(exit.stdout)
@@ -47,12 +45,11 @@ export const memberFact: Fact<Member> = {
       serves: code === 200 || code === 401,
     }
   },
-  reason: (state, host) =>
-    state === null || state.serves
-      ? undefined
-      : state.code === 0
-        ? `it does not answer: journalctl -u docker-registry on ${host} says why`
-        : `it answers ${state.code}: it does not reach its storage`,
+  reason(state, host) {
+    if (state === null || state.serves) return undefined
+    if (state.code !== 0) return `it answers ${state.code}: it does not reach its storage`
+    return `it does not answer: journalctl -u docker-registry on ${host} says why`
+  },
 }
 
 export const pulledImageFact: Fact<{ readonly version: string; readonly asWanted: boolean }> = {
@@ -122,8 +119,8 @@ export const testImageFact: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
     }
   },
   parse({ code, stdout }) {
-    const found = /^(whole|absent|broken|down)\n$/.exec(stdout)?.[1]
-    return code === 0 ? (found as 'whole' | undefined) : undefined
+    const state = /^(whole|absent|broken|down)\n$/.exec(stdout)?.[1]
+    return code === 0 ? (state as 'whole' | undefined) : undefined
   },
 }
 
@@ -152,20 +149,30 @@ export function schemeOf({ certificates }: RegistrySpec): 'http' | 'https' {
 }
 
 /** Returns the account that pushes and pulls test images: the token server's account, or else the first user. */
-export function chooseTestAccount({
-  users: accounts = {},
-  tokenServer,
-}: RegistrySpec): { readonly username: string; readonly password: { readonly secret: string } } | undefined {
+export function chooseTestAccount({ users = {}, tokenServer }: RegistrySpec) {
   if (tokenServer) return tokenServer.account
-  const [first] = Object.entries(accounts)
-  return first && { username: first[0], password: first[1] }
+  const [firstUser] = Object.entries(users).map(([username, password]) => ({ username, password }))
+  return firstUser
+}
+
+export function buildTestLoginCurlConfig(spec: RegistrySpec): Value {
+  const account = chooseTestAccount(spec)
+  return account ? curlLoginConfig(account.username, account.password) : ''
+}
+
+export function buildTestLoginQueryArgs(spec: RegistrySpec) {
+  const account = chooseTestAccount(spec)
+  return {
+    ...(account && { username: account.username, password: { ...account.password } }),
+    ...(spec.tokenServer && { realm: spec.tokenServer.realm, service: spec.tokenServer.service }),
+  }
 }
 
 export function buildUsersMatchCheck(host: HostName, accounts: NonNullable<RegistrySpec['users']>): Check {
   return { ...factQuery(usersFact, host, { users: { ...accounts } }), is: 'same' }
 }
 
-/** Builds a check that the test image pushed through `pusher` can be pulled intact through `host`. */
+/** Builds a check that the test image pushed to the registry host `pusher` can be pulled intact from `host`. */
 export function buildSeesTestImageCheck(
   topology: Topology,
   spec: RegistrySpec,
@@ -173,14 +180,6 @@ export function buildSeesTestImageCheck(
   pusher: HostName,
 ): Check {
   const { digest, configDigest } = testImage(topology.name, pusher)
-  const tester = chooseTestAccount(spec)
-  const args = {
-    port: spec.port,
-    scheme: schemeOf(spec),
-    manifest: digest,
-    config: configDigest,
-    ...(tester && { username: tester.username, password: { ...tester.password } }),
-    ...(spec.tokenServer && { realm: spec.tokenServer.realm, service: spec.tokenServer.service }),
-  }
-  return { ...factQuery(testImageFact, host, args), is: 'whole' }
+  const args = { port: spec.port, scheme: schemeOf(spec), manifest: digest, config: configDigest }
+  return { ...factQuery(testImageFact, host, { ...args, ...buildTestLoginQueryArgs(spec) }), is: 'whole' }
 }

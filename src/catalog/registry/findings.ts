@@ -61,7 +61,6 @@ export const registryFindingPages: readonly RulePage[] = [
   },
 ]
 
-/** Checks the observed state of the registry's members before any step runs. */
 export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry: spec } = topology
   if (!spec) return []
@@ -142,13 +141,14 @@ function findImagesLeftBehind(
   const target = findDirectStorage(topology.storage)
   const isCopied = target !== undefined && checkHolds(seesMarkersCheck(topology, target, host, [host]), facts)
   if (isCopied) return []
+  const newStorage = describeNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
   return [
     {
       code: 'RB1057',
       severity: 'error',
       path: ['storage'],
       host,
-      message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${describeNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)}`,
+      message: `${host} serves images from ${oldStorage}, and there is no sign that they were copied to the new storage ${newStorage}`,
       help: "copy the images to the new storage, then accept RB1057 in the playbook ('runbook explain accept' shows how). Or put the previous 'storage' setting back",
     },
   ]
@@ -162,7 +162,7 @@ function describeInterruptions(
   order: readonly MemberState[],
 ): readonly string[] {
   const serving = order.filter(({ state }) => state === 'serving')
-  const [last] = serving.slice(-1)
+  const last = serving.at(-1)
   if (last === undefined) return []
   const duration = `about ${serving.length * RESTART_SECONDS} s`
   if (order.length === 1)
@@ -178,27 +178,22 @@ function describeInterruptions(
     .find(scheme => scheme && scheme !== schemeOf(spec))
   const when = `when ${first} is back, after about ${RESTART_SECONDS} s`
   const { users } = spec
-  return [
-    ...(oldScheme
-      ? [
-          `clients must change from ${oldScheme} to ${schemeOf(spec)} ${when}: from then on every push and pull by ${oldScheme} fails`,
-        ]
-      : []),
-    ...(incompatible.some(member => member.hasOldSecret)
-      ? [
-          `the secret changes: all clients are switched ${when}; pushes under way are refused once, for up to ${duration}, and pulls go on`,
-        ]
-      : []),
-    ...(incompatible.some(member => member.oldStorage !== undefined)
-      ? [
-          `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
-        ]
-      : []),
-    ...(users &&
-    serving.some(({ host }) => lookUpAnswer(buildUsersMatchCheck(host, users), facts) === 'other')
-      ? [
-          `users change: for ${duration} a new, changed or removed login works on some members only; other logins notice nothing`,
-        ]
-      : []),
-  ]
+  const messages: string[] = []
+  if (oldScheme)
+    messages.push(
+      `clients must change from ${oldScheme} to ${schemeOf(spec)} ${when}: from then on every push and pull by ${oldScheme} fails`,
+    )
+  if (incompatible.some(member => member.hasOldSecret))
+    messages.push(
+      `the secret changes: all clients are switched ${when}; pushes under way are refused once, for up to ${duration}, and pulls go on`,
+    )
+  if (incompatible.some(member => member.oldStorage !== undefined))
+    messages.push(
+      `the storage changes: all clients are switched ${when}; images pushed until then stay in the old storage`,
+    )
+  if (users && serving.some(({ host }) => lookUpAnswer(buildUsersMatchCheck(host, users), facts) === 'other'))
+    messages.push(
+      `users change: for ${duration} a new, changed or removed login works on some members only; other logins notice nothing`,
+    )
+  return messages
 }

@@ -3,7 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { objectOrEmpty, textArg } from '../os/text.ts'
+import { objectOrEmpty, textArg, getProperty } from '../os/text.ts'
 import { askMarkers } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import { lockableHosts } from '../usedHosts.ts'
@@ -28,25 +28,22 @@ export const formerPages: readonly RulePage[] = [
   },
 ]
 
-/**
- * Queries the marker files that registry hosts have left in the shared storage, if a host can read the storage
- * directly.
- */
+/** Each registry host leaves a marker file in the shared storage. Returns the query that lists them, if hosts can read the storage. */
 export function listStorageMarkerQueries(topology: Topology): readonly FactRef[] {
   const target = findDirectStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []
   return target === undefined || host === undefined ? [] : [askMarkers(topology, target, host)]
 }
 
-/** Returns the hosts that have a marker in the storage but are no longer members. */
+/** Returns the hosts that left a marker file in the registry's shared storage but are no longer in `registry.hosts`. */
 export function findFormerMembersByMarker(topology: Topology, facts: Facts): readonly HostName[] {
   return listStorageMarkerQueries(topology)
-    .flatMap(question => Object.keys(objectOrEmpty(readMarkers(question, facts))))
+    .flatMap(query => Object.keys(objectOrEmpty(getProperty(lookUpAnswer(query, facts), 'marks'))))
     .filter(host => !topology.registry?.hosts.includes(host))
     .sort()
 }
 
-/** Reports former members as errors, since they might accept pushes during garbage collection. */
+/** Reports hosts removed from `registry.hosts` as errors, since they might still accept pushes during garbage collection. */
 export function reportHostsBlockingGarbageCollection(topology: Topology, facts: Facts): readonly Finding[] {
   const findings = findFormerMembersByMarker(topology, facts).map(host =>
     reportFormerMember(topology, host, 'RB1052', 'error'),
@@ -54,7 +51,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
   return applyAcceptances(topology, formerPages, findings)
 }
 
-/** Warns of former members that this run does not stop. */
+/** Warns of hosts removed from `registry.hosts` whose registry this run does not stop. */
 export function reportUnprunedFormerMembers(topology: Topology, facts: Facts): readonly Finding[] {
   const findings = findFormerMembersByMarker(topology, facts)
     .filter(host => !listHostsToPrune(topology).includes(host))
@@ -78,11 +75,7 @@ function reportFormerMember(
   }
 }
 
-function readMarkers(question: FactRef, facts: Facts) {
-  return lookUpAnswer<{ readonly marks?: { readonly [host: string]: string } }>(question, facts)?.marks
-}
-
-/** Returns the playbook's hosts that are not registry members, or none without `--prune`. */
+/** With `--prune`, returns the playbook's hosts that should not run the registry. Otherwise returns none. */
 export function listHostsToPrune(topology: Topology): readonly HostName[] {
   return topology.prune
     ? lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))

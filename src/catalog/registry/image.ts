@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { HostName } from '../../plan/step.ts'
 
-/** An image without layers, used to test that a member can write to the storage and that other members can read the result. */
+/** An image without layers, used to test that a registry host can write to the storage and that the other hosts can read it. */
 export interface TestImage {
   readonly tag: string
   readonly config: string
@@ -10,7 +10,7 @@ export interface TestImage {
   readonly digest: string
 }
 
-/** Builds a member's test image. The content is deterministic, so repeated runs add nothing to the storage. */
+/** Builds a registry host's test image. The content is deterministic, so repeated runs add nothing to the storage. */
 export function testImage(cluster: string, host: HostName): TestImage {
   const config = JSON.stringify({
     architecture: 'amd64',

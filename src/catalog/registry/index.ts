@@ -42,19 +42,14 @@ export const registry: Product = {
   },
   plays: { converge: convergeRegistry },
   quorums: () => [],
-  alike: ({ registry: spec }) =>
-    spec === undefined
-      ? []
-      : [
-          {
-            name: 'registry members',
-            voters: spec.hosts.map(host => ({
-              name: host,
-              member: { ...askMember(spec, host), is: {} },
-              up: { ...askMember(spec, host), is: { serves: true } },
-            })),
-          },
-        ],
+  alike({ registry: spec }) {
+    const voters = spec?.hosts.map(host => ({
+      name: host,
+      member: { ...askMember(spec, host), is: {} },
+      up: { ...askMember(spec, host), is: { serves: true } },
+    }))
+    return voters ? [{ name: 'registry members', voters }] : []
+  },
   healthy: ({ registry: spec }) =>
     spec?.hosts.map(host => ({
       ...askMember(spec, host),
@@ -64,11 +59,11 @@ export const registry: Product = {
   health: registryHealth,
   reports: listClientQueries,
   rules: checkRegistrySpec,
-  findings: (topology, observed) => [
-    ...listRegistryFindings(topology, observed),
-    ...reportUnprunedFormerMembers(topology, observed),
-    ...reportHostsWithoutEngine(topology, observed),
-    ...listUpstreamFindings(topology, observed),
+  findings: (topology, facts) => [
+    ...listRegistryFindings(topology, facts),
+    ...reportUnprunedFormerMembers(topology, facts),
+    ...reportHostsWithoutEngine(topology, facts),
+    ...listUpstreamFindings(topology, facts),
   ],
   pages: [...registryRulePages, ...registryFindingPages, ...formerPages, ...enginePages, ...upstreamPages],
   kinds: registryStepKinds,

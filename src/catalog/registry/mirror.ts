@@ -4,19 +4,19 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName, Op } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { scriptOp } from '../../steps/stepKind.ts'
 import type { CommandModel } from '../../twin/estate.ts'
 import { applyAcceptances } from '../accept.ts'
-import { curlLoginConfig } from '../dtr/facts.ts'
 import { exit } from '../os/model.ts'
 import { textArg } from '../os/text.ts'
-import { schemeOf, chooseTestAccount } from './facts.ts'
+import { schemeOf, buildTestLoginCurlConfig } from './facts.ts'
 import { UNIT } from './paths.ts'
 
 /**
  * Shell code that probes the upstream URL and sets `auth` to basic, bearer, none or unreachable. Uses the proxy settings of the registry's
  * unit. The certificate is not verified, since a container trusts other CAs than its host.
  */
-const ASK_UPSTREAM = `set -uf
+const DETECT_UPSTREAM_AUTH = `set -uf
 command -v curl >/dev/null || exit 127
 for pair in $(systemctl show-environment 2>/dev/null; systemctl show -p Environment --value ${UNIT}.service 2>/dev/null); do
   case \${pair%%=*} in http_proxy|HTTP_PROXY) export "http_proxy=\${pair#*=}" ;; https_proxy|HTTPS_PROXY|no_proxy|NO_PROXY) export "$pair" ;; esac
@@ -26,18 +26,18 @@ if said=$(curl -sS -k --max-time 10 -o /dev/null -D - "$1/v2/" 2>&1); then
 else auth=unreachable; fi
 auth=\${auth:-none}`
 
-const PROBE = `${ASK_UPSTREAM}
+const PRINT_UPSTREAM_AUTH = `${DETECT_UPSTREAM_AUTH}
 echo "$auth"`
 
 /** Fails if the mirror cannot use its upstream. Arguments: URL, and 'yes' if the mirror supports basic authentication. */
-const REQUIRE_UPSTREAM = `${ASK_UPSTREAM}
+const REQUIRE_UPSTREAM = `${DETECT_UPSTREAM_AUTH}
 case $auth,$2 in
   unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this member was left as it is" >&2; exit 3 ;;
   basic,no) echo "runbook: $1 asks for basic authentication, which a mirror of version 2 cannot use: runbook explain RB1146" >&2; exit 3 ;;
 esac`
 
 /** Fetches a manifest through the mirror. Arguments: ORIGIN REPOSITORY TAG [REALM SERVICE]; standard input: curl configuration with the login. */
-const PULL = `set -u
+const PULL_THROUGH_MIRROR = `set -u
 origin=$1 repository=$2 tag=$3 login=$(cat)
 if [ $# -gt 3 ]; then
   said=$(printf '%s\\n' "$login" | curl -sS --fail --max-time 60 --config - --get --data-urlencode "service=$5" \\
@@ -58,7 +58,9 @@ export const upstreamFact: Fact<{ readonly auth: string }> = {
     "How the registry at args {url} answers a mirror's host: {auth: 'basic'|'bearer'|'none'|'unreachable'}. Changes by itself, so it is used only for findings.",
   scope: 'cluster',
   volatile: true,
-  probe: args => ({ argv: ['sh', '-c', PROBE, 'runbook-mirror-upstream', textArg(args, 'url')] }),
+  probe: args => ({
+    argv: ['sh', '-c', PRINT_UPSTREAM_AUTH, 'runbook-mirror-upstream', textArg(args, 'url')],
+  }),
   parse({ code, stdout }) {
     const auth = /^(basic|bearer|none|unreachable)\n/.exec(stdout)?.[1]
     return code === 0 && auth !== undefined ? { auth } : undefined
@@ -99,53 +101,40 @@ export function listUpstreamFindings(topology: Topology, facts: Facts): readonly
   const path = ['registry', 'mirrorOf', 'url']
   const cutOff = hostsThatSee('unreachable')
   const findings: Finding[] = []
-  if (hostsThatSee('basic').length > 0 && !isVersionAtLeast(registry.version, '3'))
-    findings.push(
-      createFinding(
-        'RB1146',
-        path,
-        `${url} asks for basic authentication, which a mirror of version ${registry.version} cannot use`,
-        "use version: '3' with image: registry:3",
-      ),
-    )
-  if (cutOff.length > 0)
-    findings.push(
-      createFinding(
-        'RB1147',
-        path,
-        `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`,
-        `try there: curl ${url}/v2/`,
-      ),
-    )
+  if (hostsThatSee('basic').length > 0 && !isVersionAtLeast(registry.version, '3')) {
+    const message = `${url} asks for basic authentication, which a mirror of version ${registry.version} cannot use`
+    findings.push(createFinding('RB1146', path, message, "use version: '3' with image: registry:3"))
+  }
+  if (cutOff.length > 0) {
+    const message = `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`
+    findings.push(createFinding('RB1147', path, message, `try there: curl ${url}/v2/`))
+  }
   return applyAcceptances(topology, upstreamPages, findings)
 }
 
-/** Returns operations that fail before a member is touched if the mirror could not start again or log in to its upstream. */
+/** A registry mirror cannot start without its upstream, so these operations test the upstream before the mirror is restarted. */
 export function buildUpstreamCheckOps({ mirrorOf, version }: RegistrySpec): readonly Op[] {
   if (mirrorOf === undefined) return []
   const supportsBasicAuth = isVersionAtLeast(version, '3') ? 'yes' : 'no'
-  return [
-    {
-      exec: {
-        argv: ['sh', '-c', REQUIRE_UPSTREAM, 'runbook-mirror-require', mirrorOf.url, supportsBasicAuth],
-      },
-      timeoutSeconds: 30,
-    },
-  ]
+  return [scriptOp(REQUIRE_UPSTREAM, 'runbook-mirror-require', [mirrorOf.url, supportsBasicAuth], 30)]
 }
 
-/** Returns operations that fetch the mirror's test image through a restarted member. Empty if no test image is configured. */
+/** Returns operations that pull the playbook's `mirrorOf.testImage`, if set, through a restarted registry mirror. */
 export function buildMirrorTestPullOps(spec: RegistrySpec): readonly Op[] {
   const { mirrorOf, tokenServer, port } = spec
   if (mirrorOf?.testImage === undefined) return []
   const [repository = '', tag = 'latest'] = mirrorOf.testImage.split(':')
-  const testAccount = chooseTestAccount(spec)
   const args = [
     ...[`${schemeOf(spec)}://127.0.0.1:${port}`, repository, tag],
     ...(tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]),
   ]
-  const stdin = testAccount ? curlLoginConfig(testAccount.username, testAccount.password) : ''
-  return [{ exec: { argv: ['sh', '-c', PULL, 'runbook-mirror-pull', ...args], stdin }, timeoutSeconds: 180 }]
+  const stdin = buildTestLoginCurlConfig(spec)
+  return [
+    {
+      exec: { argv: ['sh', '-c', PULL_THROUGH_MIRROR, 'runbook-mirror-pull', ...args], stdin },
+      timeoutSeconds: 180,
+    },
+  ]
 }
 
 /** On simulated hosts every upstream is reachable, uses tokens and has the test image. */

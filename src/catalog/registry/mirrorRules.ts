@@ -30,33 +30,20 @@ const USES_TOKENS =
   /^https:\/\/([^/]+\.)?(docker\.io|ghcr\.io|quay\.io|gcr\.io|pkg\.dev|azurecr\.io|gitlab\.com)(:443)?$/i
 
 /** Checks the settings of a mirror that logs in to its upstream registry. */
-export function listMirrorRuleFindings({
-  mirrorOf,
-  version,
-  users,
-  tokenServer,
-}: RegistrySpec): readonly Finding[] {
+export function listMirrorRuleFindings(spec: RegistrySpec): readonly Finding[] {
+  const { mirrorOf, version, users, tokenServer } = spec
   if (mirrorOf?.login === undefined) return []
   const { url, login, testImage } = mirrorOf
   const path = ['registry', 'mirrorOf', 'username']
   const findings: Finding[] = []
-  if (!isVersionAtLeast(version, '3') && !USES_TOKENS.test(url) && testImage === undefined)
-    findings.push(
-      createFinding(
-        'RB1014',
-        path,
-        `a mirror of version ${version} answers every pull with 404 if ${url} asks for basic authentication`,
-        "add 'testImage' to test a pull, or use registry 3",
-      ),
-    )
-  if (users === undefined && tokenServer === undefined)
-    findings.push(
-      createFinding(
-        'RB1015',
-        path,
-        `anybody who reaches the mirror can pull the private images of '${login.username}'`,
-        "add 'users', or use a login that reads only public images",
-      ),
-    )
+  if (!isVersionAtLeast(version, '3') && !USES_TOKENS.test(url) && testImage === undefined) {
+    const message = `a mirror of version ${version} answers every pull with 404 if ${url} asks for basic authentication`
+    findings.push(createFinding('RB1014', path, message, "add 'testImage' to test a pull, or use registry 3"))
+  }
+  if (users === undefined && tokenServer === undefined) {
+    const message = `anybody who reaches the mirror can pull the private images of '${login.username}'`
+    const help = "add 'users', or use a login that reads only public images"
+    findings.push(createFinding('RB1015', path, message, help))
+  }
   return findings
 }

@@ -6,11 +6,7 @@ import { getStore } from '../storage/state.ts'
 import { registryPaths } from './paths.ts'
 import { isStoreFull, NO_SPACE, getLoadedFiles, resolveStoreName } from './state.ts'
 
-/**
- * Simulates the test push and pull of `runbook status`.
- * Requests go to the registry hosts that the load balancer reports as up.
- * If the balancer has no health checks, they go to all running hosts.
- */
+/** Simulates the test push and pull of `runbook status`, against the registry hosts that the load balancer would pick. */
 export function simulateClient(
   estate: Estate,
   from: string,
@@ -40,9 +36,11 @@ export function simulateClient(
 
 function listReachableMembers(estate: Estate): readonly string[] {
   const hosts = Object.keys(estate.hosts)
-  const checkingBalancers = hosts.filter(host => listUpServers(estate, host, 'registry') !== undefined)
-  if (checkingBalancers.length === 0) return hosts
-  return checkingBalancers
+  const balancersWithHealthChecks = hosts.filter(
+    host => listUpServers(estate, host, 'registry') !== undefined,
+  )
+  if (balancersWithHealthChecks.length === 0) return hosts
+  return balancersWithHealthChecks
     .filter(balancer => estate.hosts[balancer]?.up === true)
     .flatMap(balancer => listUpServers(estate, balancer, 'registry') ?? [])
 }

@@ -7,7 +7,7 @@ import { setStore, getStore } from '../storage/state.ts'
 import { registryPaths, UNIT } from './paths.ts'
 import { isStoreFull, resolveFolderStore } from './state.ts'
 
-/** Simulates the scripts that prepare a member's host: account, folder, mount and markers. */
+/** Simulates the scripts that prepare a registry host: its user account, storage folder, NFS mount and marker files. */
 export function simulateHostScript(
   verb: string,
   [arg = '']: readonly string[],
@@ -51,10 +51,10 @@ export function simulateHostScript(
       return exit(0)
     }
     case 'belongs':
-      return exit(
-        0,
-        files[registryPaths.unit]?.content.startsWith(`# Written by runbook for ${arg}. `) ? 'yes\n' : 'no\n',
-      )
+      const stdout = files[registryPaths.unit]?.content.startsWith(`# Written by runbook for ${arg}. `)
+        ? 'yes\n'
+        : 'no\n'
+      return exit(0, stdout)
     case 'unmark': {
       const slash = arg.lastIndexOf('/')
       const name = resolveFolderStore(estate, host, arg.slice(0, slash))

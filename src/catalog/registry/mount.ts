@@ -9,17 +9,18 @@ import { registryPaths } from './paths.ts'
 
 /** Returns the source and the mount operations for the playbook's NFS export, or undefined for other kinds of storage. */
 export function describeNfsMount({ storage }: Topology, host: HostName) {
-  const parts = storage.kind === 'nfs' ? parseNfsUrl(storage.url) : undefined
-  if (storage.kind !== 'nfs' || !parts) return undefined
-  const source = `${parts.server}:${parts.export}`
+  const nfsUrl = storage.kind === 'nfs' ? parseNfsUrl(storage.url) : undefined
+  if (storage.kind !== 'nfs' || !nfsUrl) return undefined
+  const source = `${nfsUrl.server}:${nfsUrl.export}`
   const options = storage.options ?? 'defaults'
   return { source, change: draftMount(host, { path: registryPaths.shared, source, type: 'nfs', options }) }
 }
 
-/** Returns the export that a member has mounted, if its source or options differ from the playbook's. */
+/** Returns the NFS export that a registry host has mounted, if the export or its mount options differ from the playbook's. */
 export function findOutdatedNfsExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
   const [mountCheck] = describeNfsMount(topology, host)?.change.goal ?? []
   if (mountCheck === undefined || checkHolds(mountCheck, facts)) return undefined
-  const mountedSource = getProperty(getProperty(lookUpAnswer(mountCheck, facts), 'now'), 'source')
+  const currentMount = getProperty(lookUpAnswer(mountCheck, facts), 'now')
+  const mountedSource = getProperty(currentMount, 'source')
   return typeof mountedSource === 'string' ? mountedSource : undefined
 }

@@ -11,18 +11,18 @@ export const registryPaths = {
   tokenKeys: '/etc/docker/registry/token-keys.json',
   /** Records the container image's ID and the registry version inside it. */
   image: '/etc/docker/registry/image',
-  /** Marker file that exists from draining a member until the member is back in service. */
+  /** Marker file that exists while a registry host is drained for a restart, so that an interrupted restart can be detected. */
   unfinished: '/etc/docker/registry/restart-unfinished',
   unit: '/etc/systemd/system/docker-registry.service',
   /** Folder with copies of the files that the running registry has loaded. */
   running: '/run/docker-registry',
   /** Image folder for local, unshared storage. */
   data: '/var/lib/docker-registry',
-  /** Mount point for an NFS export. It differs from `data`, so that the mount hides no local images. */
+  /** Mount point for the registry's NFS export. It differs from the local image folder, so that the mount hides no local images. */
   shared: '/srv/docker-registry',
 } as const
 
-/** Files that runbook writes, in deletion order. The unit is last, since its presence marks an unfinished removal. */
+/** The registry's files, in the order of deletion. The systemd unit is last, so that an interrupted removal can be detected. */
 export const ownFiles = [
   registryPaths.config,
   registryPaths.secrets,
@@ -38,7 +38,7 @@ export const ownFiles = [
 
 export const UNIT = 'docker-registry'
 
-/** Returns the path of the copy of a file that the running registry reads. */
+/** The running registry reads copies of its configuration files, made at its start. Returns the path of a file's copy. */
 export function loadedCopyPath(path: string): string {
   return `${registryPaths.running}/${path.slice(path.lastIndexOf('/') + 1)}`
 }

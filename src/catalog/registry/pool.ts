@@ -2,7 +2,6 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Pool } from '../loadBalancer/pools.ts'
 
-/** Port and scheme at which a member answers. */
 export interface Endpoint {
   readonly port: number
   readonly scheme: 'http' | 'https'
@@ -16,16 +15,16 @@ export function registryPools(
   { registry, loadBalancer, hosts }: Topology,
   endpoints: ReadonlyMap<HostName, Endpoint> = new Map(),
 ): readonly Pool[] {
-  const front = loadBalancer?.registry
-  if (!registry || !front) return []
+  const frontend = loadBalancer?.registry
+  if (!registry || !frontend) return []
   const isPlain = registry.certificates === undefined
   return [
     {
       name: 'registry',
       product: 'registry',
-      bind: front.bind,
-      port: front.port,
-      clientName: front.name,
+      bind: frontend.bind,
+      port: frontend.port,
+      clientName: frontend.name,
       servers: registry.hosts.map(host => {
         const { port = registry.port, scheme } = endpoints.get(host) ?? {}
         const address = hosts[host]?.address ?? host

@@ -19,11 +19,11 @@ import { buildRestartFinishedCheck, buildRegistryHostChecks } from './desiredSta
  * - serving: in service, but needs a restart.
  * - unknown: did not answer.
  */
-const STATES = ['done', 'out', 'serving', 'unknown'] as const
+const STATES_IN_RESTART_ORDER = ['done', 'out', 'serving', 'unknown'] as const
 
 export interface MemberState {
   readonly host: HostName
-  readonly state: (typeof STATES)[number]
+  readonly state: (typeof STATES_IN_RESTART_ORDER)[number]
   /** The port and scheme still in use, if they differ from the playbook's. */
   readonly oldEndpoint?: Endpoint
   /** The storage location still in use, if it differs from the playbook's. */
@@ -31,7 +31,6 @@ export interface MemberState {
   readonly hasOldSecret: boolean
 }
 
-/** Returns the members in the order in which a rolling change restarts them. */
 export function listMembersInRolloutOrder(
   topology: Topology,
   spec: RegistrySpec,
@@ -39,7 +38,7 @@ export function listMembersInRolloutOrder(
 ): readonly MemberState[] {
   return spec.hosts
     .map(host => readMemberState(topology, spec, facts, host))
-    .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))
+    .sort((a, b) => STATES_IN_RESTART_ORDER.indexOf(a.state) - STATES_IN_RESTART_ORDER.indexOf(b.state))
 }
 
 function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
@@ -54,12 +53,10 @@ function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, h
   const running = lookUpAnswer(askRunning(spec, host), facts)
   const hasOldEndpoint = !!running && (running.port !== spec.port || running.scheme !== schemeOf(spec))
   const oldExport = findOutdatedNfsExport(topology, facts, host)
-  const oldStorage =
-    running && running.storage !== getDesiredStorageLocation(topology, spec)
-      ? running.storage
-      : oldExport === describeNfsMount(topology, host)?.source
-        ? undefined
-        : oldExport
+  const isSameExport = oldExport === describeNfsMount(topology, host)?.source
+  const hasOldLocation = !!running && running.storage !== getDesiredStorageLocation(topology, spec)
+  const replacedExport = isSameExport ? undefined : oldExport
+  const oldStorage = hasOldLocation ? running.storage : replacedExport
   const allHold = (checks: readonly Check[]): boolean => checks.every(check => checkHolds(check, facts))
   const isServing =
     (member?.serves === true || hasOldEndpoint) &&
@@ -76,28 +73,24 @@ function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, h
 
 export function getDesiredStorageLocation(topology: Topology, spec: RegistrySpec): string {
   const config = renderRegistryConfig(topology, spec)
-  const parts = typeof config === 'object' && 'join' in config ? config.join : [config]
-  return parseStorageLocation(parts.filter(part => typeof part === 'string').join(''))
+  const configFragments = typeof config === 'object' && 'join' in config ? config.join : [config]
+  return parseStorageLocation(configFragments.filter(fragment => typeof fragment === 'string').join(''))
 }
 
-/** True if this member cannot share clients with an updated member, because its secret, storage or scheme differs. */
+/** True if a registry host cannot serve clients next to an updated host, because its secret, storage or URL scheme differs. */
 export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState): boolean {
   const { hasOldSecret, oldStorage, oldEndpoint } = member
-  return (
-    hasOldSecret || oldStorage !== undefined || (oldEndpoint?.scheme ?? schemeOf(spec)) !== schemeOf(spec)
-  )
+  const hasOldScheme = oldEndpoint !== undefined && oldEndpoint.scheme !== schemeOf(spec)
+  return hasOldSecret || oldStorage !== undefined || hasOldScheme
 }
 
 /** True if a registry host is out of service because its configuration is outdated or its restart was interrupted. */
 export function isRolloutUnfinished(topology: Topology, facts: Facts): boolean {
   const { registry: spec } = topology
   if (!spec) return false
-  return listMembersInRolloutOrder(topology, spec, facts).some(
-    member =>
-      member.state === 'out' &&
-      (hasIncompatibleSettings(spec, member) ||
-        !!lookUpAnswer(buildRestartFinishedCheck(member.host), facts)),
-  )
+  const wasInterrupted = (host: HostName): boolean => !!lookUpAnswer(buildRestartFinishedCheck(host), facts)
+  const outOfService = listMembersInRolloutOrder(topology, spec, facts).filter(({ state }) => state === 'out')
+  return outOfService.some(member => hasIncompatibleSettings(spec, member) || wasInterrupted(member.host))
 }
 
 /**
@@ -123,7 +116,7 @@ export function balancerOpsFor(
     balancerViews.some(servers => servers[name] === 'down') &&
     balancerViews.every(servers => servers[name] !== 'up')
   const isChange = order.some(member => member.state === 'serving')
-  /** Returns the pool after the first `count` members have been restarted. */
+  /** Returns the load balancer's pool as it should be after the first `count` registry hosts have been restarted. */
   const poolAfter = (count: number): PoolState | undefined => {
     const waiting = order.slice(count)
     const endpoints = new Map(
@@ -149,7 +142,7 @@ export function balancerOpsFor(
   return before && after ? planDrainAroundRestart(topology, facts, { host, before, after }) : NO_OPS
 }
 
-/** Returns checks that another member serves clients while `host` restarts. Empty if no other member can. */
+/** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */
 export function buildOtherMemberServingChecks(
   topology: Topology,
   spec: RegistrySpec,

@@ -2,6 +2,7 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
+import { stripIpv6Brackets } from '../loadBalancer/pools.ts'
 import { suggestNfsUrl } from '../storage/rules.ts'
 import { parseNfsUrl } from '../storage/target.ts'
 import { containerPages, listContainerRuleFindings } from './containerRules.ts'
@@ -100,47 +101,27 @@ export function checkRegistrySpec(topology: Topology): readonly Finding[] {
 }
 
 function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistrySpec): readonly Finding[] {
-  if (dtr !== undefined)
-    return [
-      createFinding(
-        'RB1002',
-        ['registry'],
-        'DTR and this registry would keep their images in one place',
-        'move one of them to a playbook of its own',
-      ),
-    ]
+  if (dtr !== undefined) {
+    const message = 'DTR and this registry would keep their images in one place'
+    return [createFinding('RB1002', ['registry'], message, 'move one of them to a playbook of its own')]
+  }
   const path = ['storage', 'kind']
   if (mirrorOf !== undefined && hosts.length > 1)
     return storage.kind === 'local'
       ? []
       : [createFinding('RB1008', path, `${hosts.length} mirrors would share one storage`, "delete 'storage'")]
-  if (storage.kind === 'local' && hosts.length > 1)
-    return [
-      createFinding(
-        'RB1001',
-        path,
-        `${hosts.length} registry hosts would each store their own images: most pulls would fail`,
-        "write 'storage' with kind path, nfs, s3 or swift",
-      ),
-    ]
-  if (storage.kind === 'azure' || storage.kind === 'gcs')
-    return [
-      createFinding(
-        'RB1003',
-        path,
-        `the registry is set up for file systems, S3 and Swift, not for ${storage.kind}`,
-        'use nfs, s3 or swift',
-      ),
-    ]
-  if (storage.kind === 'nfs' && parseNfsUrl(storage.url) === undefined)
-    return [
-      createFinding(
-        'RB1007',
-        ['storage', 'url'],
-        `'${storage.url}' is not nfs://host/export/path`,
-        suggestNfsUrl(storage.url),
-      ),
-    ]
+  if (storage.kind === 'local' && hosts.length > 1) {
+    const message = `${hosts.length} registry hosts would each store their own images: most pulls would fail`
+    return [createFinding('RB1001', path, message, "write 'storage' with kind path, nfs, s3 or swift")]
+  }
+  if (storage.kind === 'azure' || storage.kind === 'gcs') {
+    const message = `the registry is set up for file systems, S3 and Swift, not for ${storage.kind}`
+    return [createFinding('RB1003', path, message, 'use nfs, s3 or swift')]
+  }
+  if (storage.kind === 'nfs' && parseNfsUrl(storage.url) === undefined) {
+    const message = `'${storage.url}' is not nfs://host/export/path`
+    return [createFinding('RB1007', ['storage', 'url'], message, suggestNfsUrl(storage.url))]
+  }
   return []
 }
 
@@ -148,14 +129,10 @@ function checkExternalUrl({ loadBalancer }: Topology, { externalUrl }: RegistryS
   const frontend = loadBalancer?.registry
   if (frontend === undefined) return []
   const { hostname, port, protocol } = new URL(externalUrl)
-  const urlPort = Number(port === '' ? (protocol === 'https:' ? 443 : 80) : port)
-  if (frontend.name.toLowerCase() === hostname.replace(/^\[|\]$/g, '') && frontend.port === urlPort) return []
-  return [
-    createFinding(
-      'RB1006',
-      ['registry', 'externalUrl'],
-      `the external URL leads to ${hostname} port ${urlPort}, the balancer is ${frontend.name} port ${frontend.port}`,
-      "delete 'externalUrl', or write the balancer's name and port",
-    ),
-  ]
+  const defaultPort = protocol === 'https:' ? 443 : 80
+  const urlPort = Number(port || defaultPort)
+  if (frontend.name.toLowerCase() === stripIpv6Brackets(hostname) && frontend.port === urlPort) return []
+  const message = `the external URL leads to ${hostname} port ${urlPort}, the balancer is ${frontend.name} port ${frontend.port}`
+  const help = "delete 'externalUrl', or write the balancer's name and port"
+  return [createFinding('RB1006', ['registry', 'externalUrl'], message, help)]
 }

@@ -4,11 +4,11 @@ import type { RegistrySpec } from '../../playbook/topology.ts'
 import { getProperty } from '../os/text.ts'
 import { loadedCopyPath, registryPaths } from './paths.ts'
 
-/** The settings of a running member that clients, balancers and the other members depend on. */
+/** The settings of a running registry host that clients, load balancers and the other registry hosts depend on. */
 export type RunningSettings = {
   readonly port: number
   readonly scheme: 'http' | 'https'
-  /** True if the member signs uploads with the playbook's secret. */
+  /** True if the registry on this host signs upload URLs with the playbook's secret. */
   readonly sameSecret: boolean
   /** The folder, bucket or container with the images, as formatted by `parseStorageLocation`. */
   readonly storage: string
@@ -46,15 +46,13 @@ export const runningFact: Fact<RunningSettings> = {
   },
 }
 
-/**
- * Returns the lines in which the secret may appear: the environment variable in its current and older quoting, and the container's config
- * line.
- */
+/** Returns each line that may hold the registry's secret: the environment variable (new and old quoting), or the config.yml entry. */
 function listAcceptedSecretLines(secret: RegistrySpec['secret']): Value {
   const quoted = { json: secret }
+  const quotedTwice = { json: quoted }
   return {
     join: [
-      ...['REGISTRY_HTTP_SECRET=', { json: quoted }, '\n'],
+      ...['REGISTRY_HTTP_SECRET=', quotedTwice, '\n'],
       ...['REGISTRY_HTTP_SECRET=', quoted, '\n'],
       ...['  secret: ', quoted, '\n'],
     ],
@@ -66,9 +64,8 @@ function listAcceptedSecretLines(secret: RegistrySpec['secret']): Value {
  * have several names.
  */
 export function parseStorageLocation(config: string): string {
-  return [...config.matchAll(new RegExp(`^ {4}(${LOCATION_KEYS}): "(.*?)/*"$`, 'gm'))]
-    .map(([, key = '', value = '']) => `${key} "${value}"`)
-    .join(', ')
+  const locationLine = new RegExp(`^ {4}(${LOCATION_KEYS}): "(.*?)/*"$`, 'gm')
+  return [...config.matchAll(locationLine)].map(([, key = '', value = '']) => `${key} "${value}"`).join(', ')
 }
 
 export function askRunning({ secret }: RegistrySpec, host: HostName): Question<RunningSettings> {

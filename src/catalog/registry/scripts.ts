@@ -7,7 +7,7 @@ import { loadedCopyPath, ownFiles, registryPaths, UNIT } from './paths.ts'
 const folder = dirname(registryPaths.config)
 
 /** Builds an operation that runs a shell script with `runbook-registry-NAME` as its `$0`. */
-export function scriptOp(
+export function registryScriptOp(
   script: string,
   name: string,
   args: readonly string[] = [],
@@ -116,7 +116,7 @@ chown "$uid:$uid" "$folder" && can "$folder" && exit
 echo "runbook: user $uid cannot write to $folder" >&2
 exit 1`
 
-/** Writes a test file to FOLDER as user UID, so that full or read-only storage is detected before the member is drained. */
+/** Writes a test file to the storage as the registry's user, to detect a full or read-only disk before a restart. Arguments: FOLDER UID. */
 export const canStoreScript = `exec setpriv --reuid="$2" --regid="$2" --clear-groups sh -c '
 cd "$1/docker/registry/v2/repositories" 2>/dev/null || cd "$1" || exit
 file=.runbook-write-test.$(uname -n)
@@ -140,7 +140,7 @@ rm -f ${registryPaths.unfinished}`
 export const unmountScript = `if systemctl is-active --quiet ${UNIT}.service; then systemctl stop ${UNIT}.service || exit; fi
 ! grep -q ' ${registryPaths.shared} ' /proc/self/mounts || umount ${registryPaths.shared}`
 
-/** Reloads systemd's unit files and restarts the registry. Open transfers get `draintimeout` to finish. */
+/** Reloads systemd's unit files and restarts the registry. Running transfers get 60 seconds to finish (`draintimeout`). */
 export const startScript = `systemctl daemon-reload && systemctl enable --quiet ${UNIT}.service && systemctl restart ${UNIT}.service`
 
 /** Checks that the htpasswd FILE has exactly these users and passwords. Arguments: FILE NAME…; standard input: one password per line. */
@@ -193,9 +193,8 @@ login=$(cat)
 call() { printf '%s\\n' "$login" | curl -sS -k --max-time 60 --config - "$@"; }`
 
 /**
- * Returns shell code that exchanges the login for a bearer token. The password is sent only if the registry names the playbook's token server.
- * @param realm a shell expression, as is `service`
- * @param onMismatch shell code to run if the registry names another token server or does not answer
+ * Returns shell code that exchanges the registry login for a bearer token. `realm` and `service` are shell expressions.
+ * If the registry names another token server than the playbook, the password is not sent and `onMismatch` runs instead.
  */
 const tokenAuthPrelude = (
   realm: string,
@@ -232,7 +231,7 @@ echo whole`
  */
 export const readScript = buildReadScript(BASIC_AUTH_PRELUDE)
 
-/** Like `readScript`, but logs in through a token server. Extra arguments: REALM SERVICE. */
+/** Script that pulls and verifies the test image after logging in through a token server. Last arguments: REALM SERVICE. */
 export const readByTokenScript = buildReadScript(tokenAuthPrelude('$5', '$6', '{ echo down; exit; }'))
 
 const buildPushScript = (prelude: string): string => `${prelude}
@@ -248,13 +247,10 @@ case $at in http*://*) at=/\${at#*://*/} ;; esac
 made 201 -X PUT -H 'Content-Type: application/octet-stream' --data-binary "$4" "$own$at&digest=$5"
 made 201 -X PUT -H 'Content-Type: application/vnd.docker.distribution.manifest.v2+json' --data-binary "$6" "$own$base/manifests/$3"`
 
-/**
- * Pushes a test image through this member. Arguments: PORT SCHEME TAG CONFIG CONFIG-DIGEST MANIFEST; standard input: curl configuration with
- * the login.
- */
+/** Pushes a test image to the local registry. Arguments: PORT SCHEME TAG CONFIG CONFIG-DIGEST MANIFEST. Stdin: curl login. */
 export const pushScript = buildPushScript(BASIC_AUTH_PRELUDE)
 
-/** Like `pushScript`, but logs in through a token server. Extra arguments: REALM SERVICE. */
+/** Script that pushes the test image after logging in through a token server. Last arguments: REALM SERVICE. */
 export const pushByTokenScript = buildPushScript(
   tokenAuthPrelude(
     '$7',

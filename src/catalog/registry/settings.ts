@@ -2,7 +2,7 @@ import type Yaml from 'yaml'
 import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
 import { isSecretName } from '../../plan/secretNames.ts'
 import type { HostName, Json } from '../../plan/step.ts'
-import { parseKeyValueLines, isObject, getProperty } from '../os/text.ts'
+import { parseKeyValueLines, getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
 import { registryPaths, UNIT } from './paths.ts'
 
 /** The settings of an existing registry, without secrets. */
@@ -21,7 +21,7 @@ export type RegistrySettings = {
   readonly externalUrl?: string
   /** True if clients fetch layers directly from the object store. Absent for file system storage. */
   readonly redirect?: boolean
-  /** `http.prefix`: the path in front of /v2/. */
+  /** The URL path prefix under which the registry serves its API (`http.prefix`). */
   readonly prefix?: string
   /** The container image. Absent if the registry is installed as a package. */
   readonly image?: string
@@ -35,7 +35,7 @@ export type RegistrySettings = {
   }
 }
 
-const LOOK = `set -u
+const PRINT_SETTINGS = `set -u
 [ -e ${registryPaths.config} ] || exit 3
 # The container that runbook makes.
 run=$(sed -n 's/^ExecStart=.* --user \\([0-9]*\\):.* \\([^ ]*\\) serve .*/\\1 \\2/p' ${registryPaths.unit} 2>/dev/null)
@@ -67,7 +67,7 @@ export const settingsFact: Fact<RegistrySettings> = {
   about:
     'How the registry on a host is set up: null if there is none, or {version, port, uid, tls, users, driver, storage, mirrorOf, externalUrl, redirect, prefix, image, tokenServer}, without secrets; the last five only if it has them. Used only to write a playbook from what runs.',
   scope: 'host',
-  probe: () => ({ argv: ['sh', '-c', LOOK, 'runbook-registry-settings'] }),
+  probe: () => ({ argv: ['sh', '-c', PRINT_SETTINGS, 'runbook-registry-settings'] }),
   parse({ code, stdout }) {
     if (code === 3) return null
     const configStart = stdout.indexOf('\n\n')
@@ -75,47 +75,38 @@ export const settingsFact: Fact<RegistrySettings> = {
     const version = /^\d+(\.\d+)*/.exec(fields.get('version')?.replace(/^v/, '') ?? '')?.[0]
     const config = code === 0 && configStart > 0 ? parseConfigYaml(stdout.slice(configStart)) : undefined
     const [driver, parameters] =
-      Object.entries(getObjectProperty(config, 'storage')).find(([name]) => !NOT_DRIVERS.includes(name)) ?? []
-    const port = Number(
-      /:(\d+)$/.exec(getStringProperty(getObjectProperty(config, 'http'), 'addr'))?.[1] ?? 5000,
-    )
+      Object.entries(objectAt(config, 'storage')).find(([name]) => !NOT_DRIVERS.includes(name)) ?? []
     if (version === undefined || driver === undefined) return undefined
-    const proxy = getObjectProperty(config, 'proxy')
-    const externalUrl = getStringProperty(getObjectProperty(config, 'http'), 'host')
-    const prefix = getStringProperty(getObjectProperty(config, 'http'), 'prefix')
+    const externalUrl = stringAt(config, 'http.host')
+    const prefix = stringAt(config, 'http.prefix')
+    const upstreamUrl = stringAt(config, 'proxy.remoteurl')
     const image = fields.get('image')
-    const tokens = getObjectProperty(getObjectProperty(config, 'auth'), 'token')
+    const token = objectAt(config, 'auth.token')
     return {
       version,
-      port,
+      port: Number(/:(\d+)$/.exec(stringAt(config, 'http.addr'))?.[1] ?? 5000),
       uid: Number(fields.get('uid') ?? 0),
-      tls:
-        getStringProperty(getObjectProperty(getObjectProperty(config, 'http'), 'tls'), 'certificate') !== '',
+      tls: stringAt(config, 'http.tls.certificate') !== '',
       users: fields.get('users')?.trim().split(' ').filter(Boolean) ?? null,
       driver,
       storage: Object.fromEntries(
-        Object.entries(isObject(parameters) ? parameters : {}).filter(([name]) => !isSecretName(name)),
+        Object.entries(objectOrEmpty(parameters)).filter(([name]) => !isSecretName(name)),
       ),
       mirrorOf:
-        getStringProperty(proxy, 'remoteurl') === ''
+        upstreamUrl === ''
           ? null
-          : {
-              url: getStringProperty(proxy, 'remoteurl'),
-              username: getStringProperty(proxy, 'username') || null,
-            },
+          : { url: upstreamUrl, username: stringAt(config, 'proxy.username') || null },
       ...(externalUrl !== '' && { externalUrl }),
-      ...(driver !== 'filesystem' && {
-        redirect: getObjectProperty(getObjectProperty(config, 'storage'), 'redirect')['disable'] !== true,
-      }),
+      ...(driver !== 'filesystem' && { redirect: valueAt(config, 'storage.redirect.disable') !== true }),
       ...(!['', '/'].includes(prefix) && { prefix }),
       ...(image !== undefined && { image }),
-      ...(getStringProperty(tokens, 'realm') !== '' && {
+      ...(stringAt(token, 'realm') !== '' && {
         tokenServer: {
-          realm: getStringProperty(tokens, 'realm'),
-          service: getStringProperty(tokens, 'service'),
-          issuer: getStringProperty(tokens, 'issuer'),
-          certificates: getStringProperty(tokens, 'rootcertbundle') !== '',
-          keys: getStringProperty(tokens, 'jwks') !== '',
+          realm: stringAt(token, 'realm'),
+          service: stringAt(token, 'service'),
+          issuer: stringAt(token, 'issuer'),
+          certificates: stringAt(token, 'rootcertbundle') !== '',
+          keys: stringAt(token, 'jwks') !== '',
         },
       }),
     }
@@ -134,15 +125,12 @@ function parseConfigYaml(text: string): Json | undefined {
   }
 }
 
-function getObjectProperty(value: Json | undefined, name: string): { readonly [key: string]: Json } {
-  const found = getProperty(value, name)
-  return isObject(found) ? found : {}
+function valueAt(config: Json | undefined, dottedPath: string): Json | undefined {
+  return dottedPath.split('.').reduce(getProperty, config)
 }
 
-function getStringProperty(value: Json | undefined, name: string): string {
-  const found = getProperty(value, name)
-  return typeof found === 'string' ? found : ''
-}
+const objectAt = (config: Json | undefined, path: string) => objectOrEmpty(valueAt(config, path))
+const stringAt = (config: Json | undefined, path: string) => stringOrEmpty(valueAt(config, path))
 
 export function askSettings(host: HostName): Question<RegistrySettings> {
   return factQuery(settingsFact, host)

@@ -20,38 +20,36 @@ export function getLoadedFiles(estate: Estate, host: string): LoadedFiles | unde
   const simulatedHost = estate.hosts[host]
   if (simulatedHost?.up !== true || getOsState(estate, host).services[UNIT]?.active !== true) return undefined
   const loaded = simulatedHost.state['registry'] as LoadedFiles | undefined
-  return loaded?.[registryPaths.image] !== undefined && !isEngineUp(estate, host) ? undefined : loaded
+  const runsInContainer = loaded?.[registryPaths.image] !== undefined
+  return runsInContainer && !isEngineUp(estate, host) ? undefined : loaded
 }
 
 /** Simulates a start of the registry, which loads the files that its unit names. */
 export function loadUnitFiles(estate: Estate, host: string): void {
   const simulatedHost = estate.hosts[host]
-  const unit = simulatedHost?.files[registryPaths.unit]?.content
-  const loaded = Object.entries(readCurrentFiles(estate, host)).filter(
-    ([path]) => unit?.includes(path) !== false,
-  )
-  if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loaded)
+  const unitText = simulatedHost?.files[registryPaths.unit]?.content
+  const isNamedInUnit = (path: string): boolean => unitText === undefined || unitText.includes(path)
+  const loadedFiles = Object.entries(readCurrentFiles(estate, host)).filter(([path]) => isNamedInUnit(path))
+  if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loadedFiles)
 }
 
 /** Returns the name of the simulated store that a registry configuration points to on this host. */
 export function resolveStoreName(estate: Estate, host: string, config: string): string {
   const rootDirectory = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
   const hostSuffix = getStorageHost(estate, host).ownDisk ? `@${host}` : ''
-  if (rootDirectory === undefined)
-    return (/^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? '') + hostSuffix
+  const objectStoreSettings = /^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? ''
+  if (rootDirectory === undefined) return objectStoreSettings + hostSuffix
   const nfsSource = readStepState(estate, host).mounts[rootDirectory]?.source
   if (nfsSource !== undefined) return `nfs://${nfsSource.replace(':', '')}${hostSuffix}`
-  return rootDirectory === registryPaths.data
-    ? `path:${rootDirectory}@${host}`
-    : `path:${rootDirectory}${hostSuffix}`
+  const isLocalDisk = rootDirectory === registryPaths.data
+  return `path:${rootDirectory}${isLocalDisk ? `@${host}` : hostSuffix}`
 }
 
-/** Returns the name of the simulated store behind a folder of the host. */
 export function resolveFolderStore(estate: Estate, host: string, folder: string): string {
   return resolveStoreName(estate, host, `filesystem:\n    rootdirectory: "${folder}"\n`)
 }
 
-/** Returns the HTTP status of a request for /v2/, or 0 if nothing listens on the port. */
+/** Returns the HTTP status of the simulated registry's API root, or 0 if nothing listens on the port. */
 export function simulateHttpStatus(estate: Estate, host: string, port: number): number {
   const config = getLoadedFiles(estate, host)?.[registryPaths.config]
   if (config === undefined || !config.includes(`\n  addr: ':${port}'\n`)) return 0

@@ -9,7 +9,6 @@ import { askMember, schemeOf } from './facts.ts'
 import { askRunning } from './running.ts'
 import { buildRestartFinishedCheck } from './desiredState.ts'
 
-/** Returns a status row for each member, followed by the results of a test push and pull. */
 export function buildRegistryStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { registry } = topology
   if (!registry) return []

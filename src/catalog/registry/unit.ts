@@ -5,12 +5,7 @@ import { getStorageFolder } from './config.ts'
 import { loadedCopyPath, registryPaths, UNIT } from './paths.ts'
 
 /** Lists the files that the registry reads when it starts. */
-export function listStartupFiles({
-  certificates,
-  users,
-  tokenServer,
-  image,
-}: RegistrySpec): readonly string[] {
+function listStartupFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
   return [
     registryPaths.config,
     image === undefined ? registryPaths.secrets : registryPaths.image,
@@ -22,8 +17,8 @@ export function listStartupFiles({
 }
 
 /**
- * Renders the systemd unit that replaces the package's. The registry reads copies of root's files, so comparing them shows whether it needs a
- * restart. It refuses to start without the shared folder, since other members would not see its pushes.
+ * Renders the registry's systemd unit. At each start it copies the configuration to /run, so a comparison shows a pending restart.
+ * The unit does not start while the shared storage is unmounted, since the other hosts would not see what is pushed.
  */
 export function renderUnit(topology: Topology, spec: RegistrySpec, host: HostName): string {
   const { name, storage } = topology

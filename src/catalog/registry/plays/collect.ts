@@ -1,3 +1,4 @@
+import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
 import { stepDefaults } from '../../os/steps.ts'
@@ -7,11 +8,11 @@ import { buildRegistryConfigFile } from '../config.ts'
 import { askMember } from '../facts.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { balancerOpsFor, buildOtherMemberServingChecks, listMembersInRolloutOrder } from '../rollout.ts'
-import { collectInContainerScript, collectScript } from '../scripts.ts'
+import { collectInContainerScript, collectScript, registryScriptOp } from '../scripts.ts'
 import { buildDockerRunArgs } from '../unit.ts'
 import { buildRestartFinishedCheck } from '../desiredState.ts'
 import {
-  COVERED_WITHIN_SECONDS,
+  BACK_IN_SERVICE_SECONDS,
   buildMemberStep,
   withMemberDrained,
   buildRestartAndWaitOps,
@@ -23,44 +24,38 @@ const LIMIT_SECONDS = 12 * 3600
 /** An empty undo, for steps that a rollback can skip: deleting garbage and re-enabling pushes. */
 const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
-/** Makes all members read-only, collects garbage, and re-enables pushes. The collector would otherwise delete the layers of running pushes. */
+/** Plans garbage collection with all registry hosts read-only meanwhile, since it would delete the layers of running pushes. */
 export const planGarbageCollection: Play = context => {
   const { registry } = context.topology
   const [first] = registry?.hosts ?? []
   if (!registry || first === undefined) return []
-  const steps: Step[] = []
-  const needs = (): readonly StepId[] => steps.slice(-1).map(step => step.id)
-  for (const { host } of listMembersInRolloutOrder(context.topology, registry, context.facts))
-    steps.push(refusePushesStep(context, registry, host, steps.length === 0 ? context.after : needs()))
-  steps.push(collectGarbageStep(context, registry, first, needs()))
-  return [...steps, ...allowPushesSteps(context, registry, needs())]
+  const members = listMembersInRolloutOrder(context.topology, registry, context.facts)
+  return chainSteps(context.after, [
+    ...members.map(({ host }) => refusePushesStep(context, registry, host, [])),
+    collectGarbageStep(context, registry, first),
+    ...allowPushesSteps(context, registry, []),
+  ])
 }
 
-/** Returns steps that make the members writable again, one at a time. */
 export function allowPushesSteps(
   context: Context,
   spec: RegistrySpec,
   after: readonly StepId[],
 ): readonly Step[] {
-  let needs = after
-  return spec.hosts.map((host, i) => {
-    const step: Step = {
-      ...buildMemberStep(context, spec, { host, previous: spec.hosts[i - 1], order: [], needs }),
-      title: `Have ${host} take pushes again`,
-      section,
-      undo: NO_UNDO,
-    }
-    needs = [step.id]
-    return step
-  })
+  const steps = spec.hosts.map((host, i) => ({
+    ...buildMemberStep(context, spec, { host, previous: spec.hosts[i - 1], order: [] }),
+    title: `Have ${host} take pushes again`,
+    section,
+    undo: NO_UNDO,
+  }))
+  return chainSteps(after, steps)
 }
 
-/** Builds a check that the member is running in read-only mode. */
-export function readOnlyCheck(spec: RegistrySpec, host: HostName): Check {
-  return { ...askMember(spec, host), is: { loaded: true, readOnly: true, serves: true } }
+function buildModeCheck(spec: RegistrySpec, host: HostName, readOnly: boolean): Check {
+  return { ...askMember(spec, host), is: { loaded: true, readOnly, serves: true } }
 }
 
-/** Builds the step that restarts a member in read-only mode. */
+/** Builds the step that restarts the registry on one host in read-only mode. */
 export function refusePushesStep(
   context: Context,
   spec: RegistrySpec,
@@ -72,7 +67,7 @@ export function refusePushesStep(
   const restart = (isReadOnly: boolean): Change => {
     const { path, mode, content } = buildRegistryConfigFile(topology, spec, isReadOnly)
     const balancers = balancerOpsFor(topology, spec, facts, order, host)
-    const readyCheck = { ...askMember(spec, host), is: { loaded: true, readOnly: isReadOnly, serves: true } }
+    const readyCheck = buildModeCheck(spec, host, isReadOnly)
     return {
       run: withMemberDrained(balancers, [
         { write: path, content, mode },
@@ -97,20 +92,22 @@ export function refusePushesStep(
     section,
     host,
     needs,
-    requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
+    requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
     risk: 'interrupts',
     takes: { p50Seconds: 5, p90Seconds: 70 },
     undo: restart(false),
   }
 }
 
-function collectGarbageStep(
-  { topology }: Context,
-  spec: RegistrySpec,
-  host: HostName,
-  needs: readonly StepId[],
-): Step {
-  const name = 'runbook-registry-collect'
+function collectGarbageStep({ topology }: Context, spec: RegistrySpec, host: HostName): Step {
+  const dockerCommand = [
+    'docker',
+    ...buildDockerRunArgs(topology, spec),
+    'garbage-collect',
+    loadedCopyPath(registryPaths.config),
+  ]
+  const [script, args] =
+    spec.image === undefined ? [collectScript, [String(spec.uid)]] : [collectInContainerScript, dockerCommand]
   return {
     ...stepDefaults,
     id: `registry.collect@${host}`,
@@ -118,30 +115,10 @@ function collectGarbageStep(
     title: `Delete the layers that no image of ${topology.name} names`,
     section,
     host,
-    needs,
-    // A push to a writable member could lose its layers to the collector.
-    requires: spec.hosts.map(member => readOnlyCheck(spec, member)),
-    run: [
-      {
-        exec: {
-          argv:
-            spec.image === undefined
-              ? ['sh', '-c', collectScript, name, String(spec.uid)]
-              : [
-                  ...[
-                    'sh',
-                    '-c',
-                    collectInContainerScript,
-                    name,
-                    'docker',
-                    ...buildDockerRunArgs(topology, spec),
-                  ],
-                  ...['garbage-collect', loadedCopyPath(registryPaths.config)],
-                ],
-        },
-        timeoutSeconds: LIMIT_SECONDS,
-      },
-    ],
+    needs: [],
+    // All registry hosts must be read-only, or the garbage collector could delete the layers of a running push.
+    requires: spec.hosts.map(member => buildModeCheck(spec, member, true)),
+    run: [registryScriptOp(script, 'collect', args, { timeoutSeconds: LIMIT_SECONDS })],
     goal: [],
     opaque: true,
     withinSeconds: 0,

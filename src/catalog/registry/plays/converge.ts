@@ -1,5 +1,6 @@
+import { chainSteps } from '../../../plan/dependencies.ts'
 import { factQuery } from '../../../plan/fact.ts'
-import type { HostName, Step, StepId } from '../../../plan/step.ts'
+import type { HostName, Step } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
 import { askEngine } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
@@ -8,16 +9,13 @@ import { pulledImageFact } from '../facts.ts'
 import { describeNfsMount, findOutdatedNfsExport } from '../mount.ts'
 import { UNIT } from '../paths.ts'
 import { listMembersInRolloutOrder } from '../rollout.ts'
-import { pullScript, scriptOp } from '../scripts.ts'
+import { pullScript, registryScriptOp } from '../scripts.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
 import { pruneMembers } from './remove.ts'
 
 const section = 'Registry'
 
-/**
- * Prepares packages, images and mounts on all hosts in parallel, then restarts members one at a time, so that a bad configuration breaks only
- * one member. Former members are stopped last.
- */
+/** Plans the registry: prepares all hosts in parallel, then restarts them one at a time, so a bad configuration breaks only one. */
 export const convergeRegistry: Play = context => {
   const { topology, facts } = context
   const { registry } = topology
@@ -29,16 +27,19 @@ export const convergeRegistry: Play = context => {
     ),
   ]
   const order = listMembersInRolloutOrder(topology, registry, facts)
-  let needs: readonly StepId[] = prepared.map(step => step.id)
-  const members = order.map(({ host }, i) => {
-    const step = buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order, needs })
-    needs = [step.id]
-    return step
-  })
-  return [...prepared, ...members, ...pruneMembers({ ...context, after: needs })]
+  const restarts = order.map(({ host }, i) =>
+    buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order }),
+  )
+  const preparedIds = prepared.map(step => step.id)
+  const lastRestartId = restarts.slice(-1).map(step => step.id)
+  return [
+    ...prepared,
+    ...chainSteps(preparedIds, restarts),
+    ...pruneMembers({ ...context, after: lastRestartId }),
+  ]
 }
 
-/** Plans a permanent mount of the NFS export. An existing mount that must change is remounted during the member's restart instead. */
+/** Plans mounting the NFS export on a registry host. A mount that exists but must change is redone during the host's restart. */
 function buildNfsMountSteps({ topology, facts, after }: Context, host: HostName): readonly Step[] {
   const mount = describeNfsMount(topology, host)
   if (mount === undefined || findOutdatedNfsExport(topology, facts, host) !== undefined) return []
@@ -72,7 +73,7 @@ function buildInstallPackageStep({ after }: Context, { version }: RegistrySpec, 
   }
 }
 
-/** Builds the step that pulls the image before the member is drained. Returns undefined if the registry is installed as a package. */
+/** Builds the step that pulls the registry's container image ahead of the restart; undefined if it is installed as a package. */
 function buildPullImageStep(
   { topology, after }: Context,
   spec: RegistrySpec,
@@ -89,7 +90,9 @@ function buildPullImageStep(
     host,
     needs: after,
     requires: [{ ...askEngine(topology, host), is: { running: true } }],
-    run: [scriptOp(pullScript, 'pull', [image, version, users ? 'yes' : 'no'], { timeoutSeconds: 1200 })],
+    run: [
+      registryScriptOp(pullScript, 'pull', [image, version, users ? 'yes' : 'no'], { timeoutSeconds: 1200 }),
+    ],
     goal: [{ ...factQuery(pulledImageFact, host, { image, version }), is: { asWanted: true } }],
     withinSeconds: 10,
     takes: { p50Seconds: 10, p90Seconds: 120 },

@@ -1,14 +1,19 @@
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { Check, HostName, Op, Step } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
-import { curlLoginConfig } from '../../dtr/facts.ts'
 import { buildInServiceChecks } from '../../loadBalancer/drain.ts'
 import type { BalancerOps } from '../../loadBalancer/rolling.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
 import { accountScript } from '../account.ts'
 import { getStorageFolder } from '../config.ts'
-import { askMember, passwordLines, schemeOf, buildSeesTestImageCheck, chooseTestAccount } from '../facts.ts'
+import {
+  askMember,
+  passwordLines,
+  schemeOf,
+  buildSeesTestImageCheck,
+  buildTestLoginCurlConfig,
+} from '../facts.ts'
 import { testImage } from '../image.ts'
 import { buildMirrorTestPullOps, buildUpstreamCheckOps } from '../mirror.ts'
 import { describeNfsMount, findOutdatedNfsExport } from '../mount.ts'
@@ -27,7 +32,7 @@ import {
   installScript,
   pushByTokenScript,
   pushScript,
-  scriptOp,
+  registryScriptOp,
   setUsersScript,
   startScript,
   unmountScript,
@@ -37,26 +42,19 @@ import { buildMemberReadyCheck, buildRegistryHostChecks, memberFiles } from '../
 /** The position of a registry host in the order of a rolling restart. */
 export interface MemberTurn {
   readonly host: HostName
-  /**
-   * The registry host restarted before this one.
-   * This host must be able to serve the test image pushed through that host.
-   */
+  /** The registry host that was restarted just before. Its test image must be readable here, which proves shared storage. */
   readonly previous: HostName | undefined
-  /** All members in restart order; empty if all have the same settings. */
+  /** All registry hosts in restart order; empty if they all have the same settings. */
   readonly order: readonly MemberState[]
-  readonly needs: readonly StepId[]
 }
 
 /** Time allowed for the balancer's health checks to mark a re-enabled member as up. */
-export const COVERED_WITHIN_SECONDS = 30
+export const BACK_IN_SERVICE_SECONDS = 30
 
-/**
- * Builds the step that updates and restarts a member. The member gets clients again only after a test push and a pull of the previous member's
- * image.
- */
+/** Builds the step that updates and restarts one registry host. The host gets clients again only after a test push and pull. */
 export function buildMemberStep(context: Context, spec: RegistrySpec, turn: MemberTurn): Step {
   const { topology, facts } = context
-  const { host, previous, order, needs } = turn
+  const { host, previous, order } = turn
   const current = order.find(member => member.host === host)
   const balancers = balancerOpsFor(topology, spec, facts, order, host)
   const isMirror = spec.mirrorOf !== undefined
@@ -74,16 +72,16 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     title: `Have ${host} serve the registry`,
     section: 'Registry',
     host,
-    needs,
-    requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: COVERED_WITHIN_SECONDS })),
+    needs: [],
+    requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
     run: [
       ...buildUpstreamCheckOps(spec),
-      ...(spec.image === undefined ? [scriptOp(accountScript, 'account', [String(spec.uid)])] : []),
+      ...(spec.image === undefined ? [registryScriptOp(accountScript, 'account', [String(spec.uid)])] : []),
       ...(remount ? [] : buildPrepareStorageOps(topology, spec)),
       ...withMemberDrained(balancers, [
         ...(remount
           ? [
-              scriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }),
+              registryScriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }),
               ...remount.run,
               ...buildPrepareStorageOps(topology, spec),
             ]
@@ -110,36 +108,36 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   }
 }
 
-/** Typical duration of one member's restart. */
+/** Typical duration of the registry's restart on one host. */
 export const RESTART_SECONDS = 8
 
-/** Wraps `work` in draining and re-enabling the member. A marker file exists meanwhile, so that a later run detects an interrupted restart. */
+/** Runs `work` while the registry host is out of the load balancer. A marker file lets a later run detect an interruption. */
 export function withMemberDrained({ takeOut, putBack }: BalancerOps, work: readonly Op[]): readonly Op[] {
   return [
-    scriptOp(beginRestartScript, 'begin'),
+    registryScriptOp(beginRestartScript, 'begin'),
     ...takeOut,
     ...work,
     ...putBack,
-    scriptOp(finishRestartScript, 'finish'),
+    registryScriptOp(finishRestartScript, 'finish'),
   ]
 }
 
 export function buildRestartAndWaitOps(readyCheck: Check): readonly Op[] {
   return [
-    scriptOp(startScript, 'start', [], { timeoutSeconds: 150 }),
+    registryScriptOp(startScript, 'start', [], { timeoutSeconds: 150 }),
     { await: [readyCheck], withinSeconds: 60 },
   ]
 }
 
 export function buildInstallOp(version: string): Op {
-  return scriptOp(installScript, 'install', [version], { timeoutSeconds: 1200 })
+  return registryScriptOp(installScript, 'install', [version], { timeoutSeconds: 1200 })
 }
 
 function buildPrepareStorageOps({ storage }: Topology, { uid }: RegistrySpec): readonly Op[] {
   const folder = getStorageFolder(storage)
   if (folder === undefined) return []
   const args = [folder, String(uid)]
-  return [scriptOp(folderScript, 'folder', args), scriptOp(canStoreScript, 'can-store', args)]
+  return [registryScriptOp(folderScript, 'folder', args), registryScriptOp(canStoreScript, 'can-store', args)]
 }
 
 function buildInstallFilesOps(
@@ -155,7 +153,7 @@ function buildInstallFilesOps(
     ...(users === undefined
       ? []
       : [
-          scriptOp(setUsersScript, 'set-users', [registryPaths.users, ...Object.keys(users)], {
+          registryScriptOp(setUsersScript, 'set-users', [registryPaths.users, ...Object.keys(users)], {
             stdin: passwordLines(users),
           }),
         ]),
@@ -165,13 +163,9 @@ function buildInstallFilesOps(
 function buildPushTestImageOp(topology: Topology, spec: RegistrySpec, host: HostName): Op {
   const { tag, config, configDigest, manifest } = testImage(topology.name, host)
   const { tokenServer } = spec
-  const testAccount = chooseTestAccount(spec)
   const args = [String(spec.port), schemeOf(spec), tag, config, configDigest, manifest]
-  const options = {
-    stdin: testAccount ? curlLoginConfig(testAccount.username, testAccount.password) : '',
-    timeoutSeconds: 120,
-  }
+  const options = { stdin: buildTestLoginCurlConfig(spec), timeoutSeconds: 120 }
   return tokenServer
-    ? scriptOp(pushByTokenScript, 'push', [...args, tokenServer.realm, tokenServer.service], options)
-    : scriptOp(pushScript, 'push', args, options)
+    ? registryScriptOp(pushByTokenScript, 'push', [...args, tokenServer.realm, tokenServer.service], options)
+    : registryScriptOp(pushScript, 'push', args, options)
 }

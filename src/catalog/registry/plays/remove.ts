@@ -6,13 +6,13 @@ import type { Context, Play } from '../../product.ts'
 import { getStorageFolder } from '../config.ts'
 import { askBelongs, listHostsToPrune, findFormerMembersByMarker } from '../formerMembers.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
-import { removeScript, scriptOp } from '../scripts.ts'
+import { removeScript, registryScriptOp } from '../scripts.ts'
 
-/** Plans stopping and disabling all members in parallel. Packages, mounts and images are kept. */
+/** Plans stopping and disabling the registry on all its hosts in parallel. Packages, mounts and images are kept. */
 export const removeMembers: Play = context =>
   (context.topology.registry?.hosts ?? []).map(host => buildRemoveStep(context, host))
 
-/** With `--prune`, stops the registry on former members and deletes their markers in the shared folder. */
+/** With `--prune`, stops the registry on hosts that left `registry.hosts`, and deletes their marker files from the storage. */
 export const pruneMembers: Play = context => {
   const { topology, facts } = context
   const folder = getStorageFolder(topology.storage)
@@ -20,19 +20,19 @@ export const pruneMembers: Play = context => {
   const member = topology.registry?.hosts[0]
   return listHostsToPrune(topology).flatMap(host => {
     const belongs = lookUpAnswer(askBelongs(topology, host), facts)
-    const isMarked = folder !== undefined && member !== undefined && marked.includes(host)
-    // Keep the marker of a host that did not answer, since its registry may still be running.
-    if (belongs === undefined || (belongs !== true && !isMarked)) return []
+    const hasMarker = folder !== undefined && member !== undefined && marked.includes(host)
+    // Leave the storage marker file of an unreachable host in place, since its registry may still be running.
+    if (belongs === undefined || (belongs !== true && !hasMarker)) return []
     const step = buildRemoveStep(context, host)
     const marker = `${folder ?? ''}/.runbook-${topology.name}.${host}`
     const stop = belongs
       ? { run: [...takeOutOfBalancers(topology, facts, host, ['registry']), ...step.run], goal: step.goal }
       : { run: [], goal: [] }
-    if (!isMarked) return [{ ...step, ...stop }]
+    if (!hasMarker) return [{ ...step, ...stop }]
     return [
       {
         ...step,
-        run: [...stop.run, { ...scriptOp('rm -f "$1"', 'unmark', [marker]), on: member }],
+        run: [...stop.run, { ...registryScriptOp('rm -f "$1"', 'unmark', [marker]), on: member }],
         goal: [...stop.goal, { fact: 'os.file', host: member, args: { path: marker }, is: null }],
       },
     ]
@@ -48,9 +48,8 @@ function buildRemoveStep({ topology, after }: Context, host: HostName): Step {
     section: 'Registry goes',
     host,
     needs: after,
-    run: [scriptOp(removeScript, 'remove', [topology.name], { timeoutSeconds: 150 })],
-    // Also check that the runtime copy of the configuration is gone, since that copy exists for as long as the
-    // registry runs.
+    run: [registryScriptOp(removeScript, 'remove', [topology.name], { timeoutSeconds: 150 })],
+    // systemd deletes the copy of the configuration in /run when the registry stops, so its absence proves the stop.
     goal: [registryPaths.unit, loadedCopyPath(registryPaths.config)].map(path => ({
       fact: 'os.file',
       host,
