@@ -6,13 +6,10 @@ import type { Step } from './step.ts'
 /** The type of change that a step makes, as shown in the summary of a merge request. */
 export type ChangeType = 'create' | 'update' | 'delete'
 
-/**
- * Classifies a step as 'create' if nothing that it sets up exists yet, 'delete' if it removes something, and
- * otherwise 'update'.
- */
+/** A step is a 'create' if nothing in its goal exists yet, a 'delete' if it only removes things, else an 'update'. */
 export function classifyChange(step: Step, facts: Facts): ChangeType {
-  const unmet = step.goal.filter(check => !checkHolds(check, facts))
-  if (unmet.length === 0) return 'update'
-  if (unmet.every(check => check.is === null && check.fact !== OWED_FACT)) return 'delete'
-  return unmet.every(check => facts.get(factKey(check)) === null) ? 'create' : 'update'
+  const unmetChecks = step.goal.filter(check => !checkHolds(check, facts))
+  if (unmetChecks.length === 0) return 'update'
+  if (unmetChecks.every(check => check.is === null && check.fact !== OWED_FACT)) return 'delete'
+  return unmetChecks.every(check => facts.get(factKey(check)) === null) ? 'create' : 'update'
 }

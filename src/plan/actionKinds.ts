@@ -1,7 +1,4 @@
-/**
- * The actions that a step under `steps:` can have. After adding one here, the compiler asks for its key in the playbook schema,
- * its defaults and its implementation.
- */
+/** The actions that a playbook step can have. The compiler requires a schema and an implementation for each. */
 export const ACTION_KINDS = [
   'command',
   'file',

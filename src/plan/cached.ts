@@ -3,7 +3,6 @@ interface Cache<Key, Value> {
   set(key: Key, value: Value): unknown
 }
 
-/** Returns the cached value for `key`, and computes and stores it on first use. */
 export function getOrCompute<Key, Value>(
   cache: Cache<Key, Value>,
   key: Key,

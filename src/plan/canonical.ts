@@ -28,7 +28,6 @@ function createNotJsonError(value: unknown): TypeError {
   return new TypeError(`not JSON, so it has no canonical form: ${String(value)}`)
 }
 
-/** Returns the sha256 of a value's canonical JSON. */
 export function digest(value: Json | object): Digest {
   return createHash('sha256').update(canonicalJson(value)).digest('hex')
 }

@@ -3,23 +3,17 @@ import { factKey, type Facts } from './fact.ts'
 
 /** True if `actual` contains every member of `wanted`, recursively. Arrays must have the same length and match item by item. */
 export function matchesSubset(wanted: Json, actual: Json | undefined): boolean {
-  if (actual === undefined) return false
-  if (Array.isArray(wanted)) {
+  if (Array.isArray(wanted))
     return (
       Array.isArray(actual) &&
       wanted.length === actual.length &&
       wanted.every((item, i) => matchesSubset(item as Json, actual[i] as Json))
     )
-  }
-  if (isObject(wanted)) {
-    return (
-      isObject(actual) &&
-      Object.entries(wanted).every(
-        ([key, value]) => Object.hasOwn(actual, key) && matchesSubset(value, actual[key]),
-      )
-    )
-  }
-  return wanted === actual
+  if (!isObject(wanted)) return actual !== undefined && wanted === actual
+  if (!isObject(actual)) return false
+  return Object.entries(wanted).every(
+    ([key, value]) => Object.hasOwn(actual, key) && matchesSubset(value, actual[key]),
+  )
 }
 
 /** True if `actual` has a value that conflicts with `wanted`. Unlike in `matchesSubset`, a missing member is not a conflict. */
@@ -35,7 +29,7 @@ export function isObject(value: Json | undefined): value is { readonly [key: str
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** True if the fact is known and matches the check. An unknown fact never holds. */
+/** True if the host's answer matches what the check expects. False if the answer is unknown. */
 export function checkHolds(check: Check, facts: Facts): boolean {
   return matchesSubset(check.is, facts.get(factKey(check)))
 }

@@ -1,7 +1,6 @@
 import type { Value } from './step.ts'
 import { unwrapCommand } from './wrapped.ts'
 
-/** The paths a command reads and writes. */
 export interface AccessedPaths {
   readonly reads: readonly string[]
   readonly writes: readonly string[]
@@ -35,7 +34,7 @@ const WRITING_PROGRAMS: { readonly [program: string]: number } = {
   touch: 0,
 }
 
-/** Folders in which any program may change any file. */
+/** Folders whose files any running program may change, so their state cannot be predicted. */
 export const VOLATILE_FOLDERS = ['/run', '/tmp', '/var/tmp', '/proc', '/dev']
 
 /** Symlinks that every distribution has, such as /var/run and /bin. */
@@ -44,25 +43,20 @@ const STANDARD_SYMLINKS = [
   [/^\/(?=(?:bin|sbin|lib)(?:\/|$))/, '/usr/'],
 ] as const
 
-/** Removes trailing slashes and resolves the standard symlinks. */
 export function normalizePath(path: string): string {
   const trimmed = path.length > 1 ? path.replace(/\/+$/, '') : path
   return STANDARD_SYMLINKS.reduce((current, [link, target]) => current.replace(link, target), trimmed)
 }
 
-/** True if `path` is `folder` or lies inside it. */
 export function isInFolder(path: string, folder: string): boolean {
-  // This function is on a hot path, so it avoids building strings.
+  // Planning calls this function very often, so it avoids building strings.
   return (
     path.startsWith(folder) &&
     (folder === '/' || path.length === folder.length || path[folder.length] === '/')
   )
 }
 
-/**
- * Returns the files that a command reads and writes, if it only runs well-known programs on absolute paths. Returns undefined
- * if the command may do anything else.
- */
+/** Returns undefined unless the command runs only well-known programs, such as `cat` or `rm`, on absolute paths. */
 export function findAccessedPaths(argv: readonly Value[]): AccessedPaths | undefined {
   if (!accessedPathsCache.has(argv)) accessedPathsCache.set(argv, analyzeCommand(argv))
   return accessedPathsCache.get(argv)
@@ -74,17 +68,19 @@ const accessedPathsCache = new WeakMap<readonly Value[], AccessedPaths | undefin
 function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
   const argv = unwrapCommand(wrapped)
   if (!argv.every(word => typeof word === 'string')) return undefined
-  const [program, flag, line, ...more] = argv
-  const isShell = program === 'sh' && flag === '-c' && line !== undefined && more.length === 0
-  const commands = isShell ? parseShellLine(line) : [{ words: argv, into: [], from: [] }]
-  const found = commands?.map(({ words, into, from }) => {
+  const [program, flag, line, ...extraArgs] = argv
+  const isShell = program === 'sh' && flag === '-c' && line !== undefined && extraArgs.length === 0
+  const commands = isShell ? parseShellLine(line) : [{ words: argv, outputFiles: [], inputFiles: [] }]
+  const pathsByCommand = commands?.map(({ words, outputFiles, inputFiles }) => {
     const operands = findPathsAccessedByProgram(words)
-    return operands && { reads: [...operands.reads, ...from], writes: [...operands.writes, ...into] }
+    return (
+      operands && { reads: [...operands.reads, ...inputFiles], writes: [...operands.writes, ...outputFiles] }
+    )
   })
-  if (found === undefined || !found.every(paths => paths !== undefined)) return undefined
+  if (pathsByCommand === undefined || !pathsByCommand.every(paths => paths !== undefined)) return undefined
   const isFile = (path: string): boolean => path !== '/dev/null'
-  const reads = found.flatMap(paths => paths.reads).filter(isFile)
-  const writes = found.flatMap(paths => paths.writes).filter(isFile)
+  const reads = pathsByCommand.flatMap(paths => paths.reads).filter(isFile)
+  const writes = pathsByCommand.flatMap(paths => paths.writes).filter(isFile)
   // Give up on relative paths, and on writes to /proc, /sys or /dev, which change more than a file.
   if (![...reads, ...writes].every(path => path.startsWith('/'))) return undefined
   if (writes.some(path => /^\/(?:proc|sys|dev)\//.test(path) || /\/\.\.?(?:\/|$)/.test(path)))
@@ -92,17 +88,20 @@ function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
   return { reads: reads.map(normalizePath), writes: writes.map(normalizePath) }
 }
 
+const TEST_OPERATOR_OR_NUMBER = /^(?:-[a-zA-Z]{1,2}|!|\]|\d+)$/
+const SHORT_OPTION = /^-[A-Za-z]+$/
+
 function findPathsAccessedByProgram(argv: readonly string[]): AccessedPaths | undefined {
-  const [program = '', ...words] = argv[0] === '!' ? argv.slice(1) : argv
+  const [program = '', ...args] = argv[0] === '!' ? argv.slice(1) : argv
   if (PROGRAMS_WITHOUT_FILES.has(program)) return { reads: [], writes: [] }
   if (program === 'test' || program === '[') {
-    const paths = words.filter(word => word.startsWith('/'))
-    const isPlain = words.every(word => paths.includes(word) || /^(?:-[a-zA-Z]{1,2}|!|\]|\d+)$/.test(word))
-    return isPlain ? { reads: paths, writes: [] } : undefined
+    const paths = args.filter(arg => arg.startsWith('/'))
+    const onlyTestsPaths = args.every(arg => paths.includes(arg) || TEST_OPERATOR_OR_NUMBER.test(arg))
+    return onlyTestsPaths ? { reads: paths, writes: [] } : undefined
   }
-  const operands = words.filter(word => !/^-[A-Za-z]+$/.test(word))
-  // An option's value, as in `mkdir -m 0755`, looks like a relative path.
-  // The caller then safely treats the command's effects as unknown.
+  const operands = args.filter(arg => !SHORT_OPTION.test(arg))
+  // The value of an option, as in `mkdir -m 0755`, is taken for a relative path. That is safe: the command is then
+  // assumed to change anything.
   const files = operands.slice(READING_PROGRAMS[program] ?? WRITING_PROGRAMS[program] ?? 0)
   if (Object.hasOwn(READING_PROGRAMS, program)) return { reads: files, writes: [] }
   if (Object.hasOwn(WRITING_PROGRAMS, program)) return { reads: [], writes: files }
@@ -111,57 +110,62 @@ function findPathsAccessedByProgram(argv: readonly string[]): AccessedPaths | un
 
 interface SimpleCommand {
   readonly words: string[]
-  readonly into: string[]
-  readonly from: string[]
+  readonly outputFiles: string[]
+  readonly inputFiles: string[]
 }
 
 /** Parses a shell line into commands. Returns undefined if it uses more than plain words, quotes, redirections and `&& || ; |`. */
 function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
-  const token =
+  const shellToken =
     /[ \t]*(?:(&&|\|\||[;|\n])|(2>&1)|([12]?>>?|<)|(\[(?=\s)|\](?=\s|[;&|]|$)|(?:'[^']*'|"[^"$`\\]*"|[^\s'"$`\\*?[\]{}()<>|&;~#])+))[ \t]*/y
-  const commands: SimpleCommand[] = [{ words: [], into: [], from: [] }]
-  let into: 'words' | 'into' | 'from' = 'words'
-  while (token.lastIndex < line.length) {
-    const [, separator, , redirect, word] = token.exec(line) ?? []
-    if (token.lastIndex === 0) return undefined
-    if (separator !== undefined) commands.push({ words: [], into: [], from: [] })
-    else if (redirect !== undefined) into = redirect === '<' ? 'from' : 'into'
+  const commands: SimpleCommand[] = [{ words: [], outputFiles: [], inputFiles: [] }]
+  let nextWordGoesTo: keyof SimpleCommand = 'words'
+  while (shellToken.lastIndex < line.length) {
+    const [, separator, , redirect, word] = shellToken.exec(line) ?? []
+    if (shellToken.lastIndex === 0) return undefined
+    if (separator !== undefined) commands.push({ words: [], outputFiles: [], inputFiles: [] })
+    else if (redirect !== undefined) nextWordGoesTo = redirect === '<' ? 'inputFiles' : 'outputFiles'
     else if (word !== undefined) {
-      commands.at(-1)?.[into].push(word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
-      into = 'words'
+      commands.at(-1)?.[nextWordGoesTo].push(word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
+      nextWordGoesTo = 'words'
     }
   }
-  return commands.filter(({ words, into: files }) => words.length + files.length > 0)
+  return commands.filter(({ words, outputFiles }) => words.length + outputFiles.length > 0)
 }
 
 /** True if a command's text mentions the path or a parent folder. A glob counts up to its first wildcard. */
-export function mentionsPath(text: string, path: string, mustExist: boolean): boolean {
-  const candidates = [...text.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(([word]) => word)
-  return candidates.some(word => {
-    const wildcard = /[*?[{$]/.exec(word)
-    if (wildcard !== null) return path.startsWith(word.slice(0, wildcard.index))
-    const mentioned = normalizePath(word)
-    // A folder that should be absent is also recreated by writing a path inside it.
+export function mentionsPath(commandText: string, path: string, mustExist: boolean): boolean {
+  const absolutePaths = [...commandText.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(
+    ([candidate]) => candidate,
+  )
+  return absolutePaths.some(candidate => {
+    const wildcard = /[*?[{$]/.exec(candidate)
+    if (wildcard !== null) return path.startsWith(candidate.slice(0, wildcard.index))
+    const mentioned = normalizePath(candidate)
+    // Writing a file inside a folder also creates the folder, which matters if the folder must be absent.
     return isInFolder(path, mentioned) || (!mustExist && isInFolder(mentioned, path))
   })
 }
 
 const PROGRAM = /^(?:(?:\/usr)?\/s?bin\/)?([A-Za-z0-9_.:+[\]-]+)$/
+const QUOTED_TEXT = /'[^']*'|"[^"$`]*"/g
+const LEADING_ASSIGNMENTS = /^(?:\w+=\S*\s*)+/
 const INTERPRETER = /^(?:\.|source|eval|sh|bash|dash|python[\d.]*|perl|ruby|node|make)$/
-/** Matches the operators and keywords that separate the commands of a shell line. */
 const COMMAND_SEPARATOR = /&&|\|\||[;|&\n(){}`!]|\b(?:if|then|elif|else|while|until|do|exec|sudo|env|nohup)\s/
 
-/** True if a command runs a script, a custom program or generated code, so that its effects cannot be read from its text. */
+/** True for a script or custom program, whose effects cannot be inferred from the command line. */
 export function runsUnknownCode(argv: readonly Value[]): boolean {
-  const [program = '', flag, line = ''] = unwrapCommand(argv).map(word =>
+  const [program = '', flag, script = ''] = unwrapCommand(argv).map(word =>
     typeof word === 'string' ? word : '$',
   )
   if (!/^(?:ba|da)?sh$/.test(program) || flag !== '-c') return isUnknownProgram(program)
-  return line
-    .replaceAll(/'[^']*'|"[^"$`]*"/g, 'text')
+  return script
+    .replaceAll(QUOTED_TEXT, 'text')
     .split(COMMAND_SEPARATOR)
-    .map(part => part.trim().replace(/^(?:\w+=\S*\s*)+/, ''))
-    .some(part => part !== '' && !part.startsWith('#') && isUnknownProgram(part.split(/\s/)[0] ?? ''))
+    .map(command => command.trim().replace(LEADING_ASSIGNMENTS, ''))
+    .some(
+      command => command !== '' && !command.startsWith('#') && isUnknownProgram(command.split(/\s/)[0] ?? ''),
+    )
 }
 
 function isUnknownProgram(program: string): boolean {

@@ -1,10 +1,9 @@
 import type { Step, StepId } from './step.ts'
 
-/** Makes each step depend on the previous step, and the first step on `after`. */
-export function chainSteps(after: readonly StepId[], steps: readonly Step[]): readonly Step[] {
+export function chainSteps(needsOfFirstStep: readonly StepId[], steps: readonly Step[]): readonly Step[] {
   return steps.map((step, i) => {
     const previous = steps[i - 1]
-    return { ...step, needs: previous === undefined ? after : [previous.id] }
+    return { ...step, needs: previous === undefined ? needsOfFirstStep : [previous.id] }
   })
 }
 

@@ -2,7 +2,6 @@ import { canonicalJson, digest } from './canonical.ts'
 import { showOp } from './show.ts'
 import type { Digest, Op, Plan, Step, StepId } from './step.ts'
 
-/** A step that exists in both plans but differs. */
 export interface ChangedStep {
   readonly step: StepId
   /** Sorted names of the members that differ, such as 'goal' or 'run'. */
@@ -23,22 +22,22 @@ export interface PlanDifference {
   readonly inputs: readonly string[]
 }
 
-/** Compares two plans. If no difference is reported, both have the same digest. */
 export function comparePlans(before: Plan, after: Plan): PlanDifference {
   const oldSteps = new Map(before.steps.map(step => [step.id, step]))
   const newSteps = new Map(after.steps.map(step => [step.id, step]))
-  const common = after.steps.flatMap(step => {
+  const changed = after.steps.flatMap(step => {
     const oldStep = oldSteps.get(step.id)
-    return oldStep === undefined ? [] : [{ was: oldStep, step }]
+    return oldStep === undefined || canonicalJson(oldStep) === canonicalJson(step)
+      ? []
+      : [compareSteps(oldStep, step)]
   })
-  const changed = common.filter(({ was: oldStep, step }) => canonicalJson(oldStep) !== canonicalJson(step))
   return {
     from: digest(before),
     to: digest(after),
     added: after.steps.filter(step => !oldSteps.has(step.id)).map(step => step.id),
     removed: before.steps.filter(step => !newSteps.has(step.id)).map(step => step.id),
-    changed: changed.map(({ was: oldStep, step }) => compareSteps(oldStep, step)),
-    unchanged: common.length - changed.length,
+    changed,
+    unchanged: after.steps.filter(step => oldSteps.has(step.id)).length - changed.length,
     inputs: listChangedPlanParts(before, after),
   }
 }
@@ -52,13 +51,13 @@ function compareSteps(oldStep: Step, newStep: Step): ChangedStep {
   const changedFields = [...new Set([...oldMembers.keys(), ...newMembers.keys()])]
     .filter(name => oldMembers.get(name) !== newMembers.get(name))
     .sort()
-  const [before, after] = [oldStep.run.map(describeOp), newStep.run.map(describeOp)]
+  const [oldCommands, newCommands] = [oldStep.run.map(describeOp), newStep.run.map(describeOp)]
   return {
     step: newStep.id,
     members: changedFields,
     commands: {
-      removed: before.filter(command => !after.includes(command)),
-      added: after.filter(command => !before.includes(command)),
+      removed: oldCommands.filter(command => !newCommands.includes(command)),
+      added: newCommands.filter(command => !oldCommands.includes(command)),
     },
   }
 }
@@ -76,8 +75,8 @@ function serializeMembers(step: Step): ReadonlyMap<string, string> {
 function listChangedPlanParts(before: Plan, after: Plan): readonly string[] {
   const serializeSharedStepOrder = (plan: Plan): string =>
     canonicalJson(plan.steps.map(step => step.id).filter(id => sharedIds.has(id)))
-  const ids = new Set(before.steps.map(step => step.id))
-  const sharedIds = new Set(after.steps.map(step => step.id).filter(id => ids.has(id)))
+  const oldIds = new Set(before.steps.map(step => step.id))
+  const sharedIds = new Set(after.steps.map(step => step.id).filter(id => oldIds.has(id)))
   return [
     ...(before.name === after.name ? [] : ['name']),
     ...(before.from.playbook === after.from.playbook ? [] : ['playbook']),

@@ -1,8 +1,6 @@
 import type { Command, Digest, HostName } from './step.ts'
 import type { Exit } from './fact.ts'
 
-/** Types for disaster-recovery drills: the injected faults, the recovery phases and the measurements. */
-
 /**
  * How realistic a drill is:
  * - tabletop: people decide and take notes, and no host is contacted.
@@ -35,19 +33,18 @@ export const faultKinds = [
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
 
-/** A fault that is injected on some hosts. */
 export interface FaultSpec {
   readonly do: FaultKind
   readonly hosts: readonly HostName[]
   /** For 'partition': the hosts that become unreachable. */
   readonly peers: readonly HostName[]
-  /** A timer on the host undoes the fault after this time, even if the controller has died. */
+  /** A timer on the host undoes the injected fault after this time, even if runbook has crashed. */
   readonly undoAfterSeconds: number
   /** For 'stop-containers': the prefix of the container names. */
   readonly match?: string
   /** For 'stop-service': the systemd unit. */
   readonly unit?: string
-  /** For 'fill-disk': a folder on the file system to fill. `leaveMb` stays free. */
+  /** For the 'fill-disk' fault: a folder on the file system that is filled until `leaveMb` megabytes remain. */
   readonly path?: string
   readonly leaveMb?: number
   /** For 'slow-storage': the delay added to each packet. */
@@ -57,7 +54,7 @@ export interface FaultSpec {
 }
 
 interface PhaseHead {
-  /** The phase's own name, or its kind with a counter ('fault', 'fault-2'). Used to name answers and steps. */
+  /** The name of the drill phase. Defaults to its kind with a counter, such as 'fault-2'. */
   readonly id: string
   readonly title: string
   /** Name of a checkpoint after the phase, at which the team confirms that the drill continues. */
@@ -71,7 +68,7 @@ export type AnswerType = 'integer' | 'number' | 'string' | 'boolean'
 export type Phase = PhaseHead &
   (
     | { readonly kind: 'fault'; readonly faults: readonly FaultSpec[] }
-    /** Creates a backup set like `runbook backup create`, for a later phase to restore. */
+    /** This drill phase takes a backup, which a later phase restores. */
     | { readonly kind: 'backup' }
     /** Waits until the outage is detected, either by the drill's own checks ('monitor') or by a person ('human'). */
     | {
@@ -97,7 +94,7 @@ export type Phase = PhaseHead &
         readonly kind: 'verify'
         readonly withinSeconds: number
         readonly soakSeconds: number
-        /** 'full' requires as many members up as before the drill. 'majority' requires more than half. */
+        /** When a cluster counts as recovered: with as many members up as before the drill, or with a majority. */
         readonly groups: 'full' | 'majority'
       }
     | {
@@ -108,7 +105,7 @@ export type Phase = PhaseHead &
       }
   )
 
-/** Aborts the drill and undoes its faults once the condition has held for `forSeconds`. Absent members are ignored. */
+/** Aborts the drill and undoes its faults if a quorum stays too small, or test requests keep failing, for `forSeconds`. */
 export interface AbortRule {
   readonly quorum?: string
   readonly below?: number
@@ -122,17 +119,14 @@ export type Requirement = (typeof drillRequirements)[number]
 /** A weakness that an earlier drill revealed. */
 export interface Shortcoming {
   readonly what: string
-  /** The person responsible for the fix. */
   readonly owner: string
-  /** The due date, as 'YYYY-MM-DD'. */
+  /** YYYY-MM-DD */
   readonly due: string
 }
 
 /** Optional records that business-continuity standards require of a drill, copied from the drill file. */
 export interface DrillRecords {
-  /** The analysis that the scenario is based on. */
   readonly analysis?: string
-  /** The suppliers whose services the drill involves. */
   readonly suppliers?: readonly string[]
   readonly shortcomings?: readonly Shortcoming[]
 }
@@ -152,7 +146,7 @@ export interface Drill extends DrillRecords {
   readonly owner?: string
   /** The drill is overdue if its last complete run is older than this. */
   readonly cadenceDays?: number
-  /** Controls of compliance standards for which the report provides evidence. */
+  /** Ids of the compliance requirements (controls) for which the drill report is evidence. */
   readonly controls: readonly string[]
   readonly mode: DrillMode
   readonly objectives: {
@@ -192,12 +186,12 @@ export interface CanaryLine {
 
 /** The test requests that exercise a service as a client would. */
 export interface Canaries {
-  /** Creates the repository that the other requests write to. Idempotent. */
+  /** Creates the image repository that the drill's test pushes write to. Idempotent. */
   readonly prepare: CanaryLine
   readonly pull: (digest: string) => CanaryLine
   readonly push: (tag: string) => CanaryLine
   readonly metadata: (name: string) => CanaryLine
-  /** Checks that a tag exists, is complete and has this digest. */
+  /** Verifies that an image tag is still in the registry, with all its layers and this digest. */
   readonly find: (tag: string, digest: string) => CanaryLine
   readonly findMetadata: (name: string) => CanaryLine
 }

@@ -3,7 +3,7 @@ import { stripNoteHandling } from './owed.ts'
 import { normalizePath, findAccessedPaths } from './commandPaths.ts'
 import type { Check, Command, HostName, Json, Step, Touches } from './step.ts'
 
-/** True for a step of the playbook's `steps:`, as opposed to a step of a product. */
+/** True for a step that the user wrote in the playbook, false for a built-in step. */
 export function isPlaybookAction({ kind }: Pick<Step, 'kind'>): boolean {
   return kind.startsWith('step.')
 }
@@ -15,21 +15,17 @@ export interface Effects {
   readonly touches: Touches | undefined
   /** Paths whose state after the step is known: null if the path is removed, otherwise its expected status. */
   readonly results: readonly { readonly path: string; readonly is: Json }[]
-  /** Paths that the step writes directly, to an unknown state. */
+  /** Paths that the step writes, with content that the plan cannot predict. */
   readonly writes: readonly string[]
-  /** All paths that the step may change: `writes` plus the paths in `touches`. */
+  /** Every path that the step may change, directly or as a side effect. */
   readonly paths: readonly string[]
-  /** The text of commands that are too complex to determine which paths they write. */
+  /** The source of shell commands that are too complex to analyze. It is searched for paths instead. */
   readonly text: string
 }
 
-/**
- * The assumed effects of a built-in step: it may start programs, but changes user-managed files only by writing
- * them directly.
- */
+/** A built-in step is assumed to start programs, and to change no files except those that it writes. */
 const PRODUCT_TOUCHES: Touches = { programs: { spare: [] } }
 
-/** Returns the effects of a step for each host that it changes. */
 export function computeEffects(step: Step): readonly (readonly [HostName, Effects])[] {
   const touches = step.touches ?? (isPlaybookAction(step) ? undefined : PRODUCT_TOUCHES)
   if (touches !== undefined && Object.keys(touches).length === 0) return []
@@ -66,7 +62,6 @@ export function listStepCommands({ run }: Pick<Step, 'run'>): readonly Command[]
   return run.flatMap(op => ('exec' in op ? (stripNoteHandling(op.exec) ?? []) : []))
 }
 
-/** Returns the arguments, environment values and input of a command, one per line. */
 export function commandText({ argv, env, stdin }: Command): string {
   return [...argv, ...Object.values(env ?? {}), stdin].filter(value => typeof value === 'string').join('\n')
 }
@@ -74,7 +69,6 @@ export function commandText({ argv, env, stdin }: Command): string {
 /** Cached, because each check is compared with every earlier step. */
 const checkedPathCache = new WeakMap<Check, string | undefined>()
 
-/** Returns the path that a check asks about, if any. */
 export function getPathOfCheck(check: Check): string | undefined {
   if (!checkedPathCache.has(check)) {
     const path = getMember(check.args, 'path')

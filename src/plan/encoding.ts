@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Digest } from './step.ts'
 
-/** Returns the byte order of UTF-16 that a byte order mark announces, or undefined without such a mark. */
 export function detectUtf16Order([first, second]: Uint8Array): 'little' | 'big' | undefined {
   if (first === 0xff && second === 0xfe) return 'little'
   return first === 0xfe && second === 0xff ? 'big' : undefined
@@ -13,11 +12,12 @@ export function detectUtf16Order([first, second]: Uint8Array): 'little' | 'big' 
  */
 export function toUtf8(content: Uint8Array): Buffer {
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length)
-  if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) return bytes.subarray(3)
-  const order = detectUtf16Order(bytes)
-  if (order === undefined) return bytes
+  const hasUtf8ByteOrderMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
+  if (hasUtf8ByteOrderMark) return bytes.subarray(3)
+  const byteOrder = detectUtf16Order(bytes)
+  if (byteOrder === undefined) return bytes
   try {
-    const littleEndian = order === 'little' ? bytes : Buffer.from(bytes).swap16()
+    const littleEndian = byteOrder === 'little' ? bytes : Buffer.from(bytes).swap16()
     const text = new TextDecoder('utf-16le', { fatal: true }).decode(littleEndian)
     return Buffer.from(text.replaceAll('\r\n', '\n'))
   } catch {
@@ -25,17 +25,13 @@ export function toUtf8(content: Uint8Array): Buffer {
   }
 }
 
-/** Decodes a file that a user brings: UTF-8, or UTF-16 with a byte order mark. */
 export function decodeText(content: Uint8Array): string {
   return toUtf8(content).toString()
 }
 
-/**
- * Returns the file's text in the form that has this digest: unchanged, or converted to UTF-8. Undefined if the
- * file has changed.
- */
-export function findPinnedText(content: Buffer, sha256: Digest): string | undefined {
+/** Returns the file's text if its sha256 still matches, either as it is or after conversion to UTF-8. */
+export function findPinnedText(content: Buffer, expectedSha256: Digest): string | undefined {
   return [content, toUtf8(content)]
-    .find(bytes => createHash('sha256').update(bytes).digest('hex') === sha256)
+    .find(bytes => createHash('sha256').update(bytes).digest('hex') === expectedSha256)
     ?.toString()
 }

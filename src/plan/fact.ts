@@ -13,7 +13,7 @@ export interface Exit {
   readonly timedOut?: true
   /** The user aborted the command and its process group was killed. `code` is undefined. */
   readonly aborted?: true
-  /** The command was already aborted when first polled, so an earlier run may have aborted it. */
+  /** True if the command had been aborted before this run first polled it, for example by an earlier run. */
   readonly atOnce?: true
   /** The command was still running, long past its timeout, when runbook gave up. `code` is undefined. */
   readonly atWork?: true
@@ -21,16 +21,10 @@ export interface Exit {
   readonly asking?: { readonly askedMs: number; readonly answeredMs: number }
 }
 
-/**
- * A read-only command that queries a host, with optional optimizations for running it less often.
- * Plans show only the command.
- */
+/** The read-only command that queries a host, with optional ways to get the same answer faster. */
 export type Probe = Command & {
   readonly shortcut?: Shortcut
-  /**
-   * A read-only command that blocks until the query's result may have changed, then exits with 0. Lets a wait
-   * poll again at once.
-   */
+  /** A command that blocks until the host's state may have changed, so that polling need not wait for its interval. */
   readonly wake?: readonly string[]
 }
 
@@ -46,26 +40,20 @@ export interface Fact<Answer extends Json = Json> {
   readonly secret?: true
   /** 'host' if only changes on that host affect the answer, 'cluster' if changes on any host can. */
   readonly scope: 'host' | 'cluster'
-  /** The answer changes on its own, like a clock or free disk space. It may produce findings but is not part of the plan's digest. */
+  /** The answer changes by itself, like a clock or free disk space, so it is left out of the plan's digest. */
   readonly volatile?: true
   /** True if the command returns immediately and so needs no timeout. A timeout would cost the host two extra processes. */
   readonly quick?: true
-  /**
-   * For each field of the answer, a shell command that extracts it from the raw output.
-   * Used in the printed manual procedure.
-   */
+  /** Shell commands that extract each field of the answer from the output, for operators who follow a printed plan. */
   readonly picks?: { readonly [pick: string]: string }
   /** Names what is being waited for in progress messages, such as 'UCP on m2'. */
   subject?(args: Json | undefined, host: HostName): string
-  /** Explains why an answer is not the awaited one, or what to do about it. Returns undefined if there is no explanation. */
-  reason?(seen: Answer | null, host: HostName): string | undefined
+  /** Explains to the user why the host has not reached the awaited state yet, or what to do about it. */
+  reason?(answer: Answer | null, host: HostName): string | undefined
   probe(args: Json | undefined): Probe
-  /** @param masked hides secrets in quoted output. Call it before truncating, or part of a secret could remain visible */
+  /** Parses the command's output. Call `masked` to hide secrets before truncating a text, or part of a secret could leak. */
   parse(exit: Exit, args: Json | undefined, masked?: (text: string) => string): Answer | null | undefined
-  /**
-   * Returns shell patterns with which the host can evaluate a check itself, or undefined if the output must be
-   * parsed by `parse`.
-   */
+  /** Returns glob patterns that let the host judge the command's output itself, which saves a round trip. */
   shellCheck?(args: Json | undefined, is: Json): ShellCheck | undefined
 }
 
@@ -89,15 +77,15 @@ export function factQuery<Answer extends Json>(
 
 /** Returns the answer to a query: null if the thing does not exist, undefined if the answer is unknown. */
 export function lookUpAnswer<Answer extends Json>(
-  question: Question<Answer>,
+  query: Question<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
-  return facts.get(factKey(question)) as Answer | null | undefined
+  return facts.get(factKey(query)) as Answer | null | undefined
 }
 
 /** Returns the key of a query: `fact@host`, followed by the canonical JSON of its arguments, if any. */
-export function factKey(ref: FactRef): string {
-  return `${ref.fact}@${ref.host}${ref.args === undefined ? '' : ` ${canonicalArgs(ref.args)}`}`
+export function factKey(query: FactRef): string {
+  return `${query.fact}@${query.host}${query.args === undefined ? '' : ` ${canonicalArgs(query.args)}`}`
 }
 
 /** Cached, because keys are computed very often and query arguments are immutable. */

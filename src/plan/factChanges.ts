@@ -10,29 +10,33 @@ export interface FactChange {
   readonly question: string
   /** Dotted path of the member that differs, or '' for the whole answer. */
   readonly at: string
-  /** The old value as canonical JSON, 'nothing' for null, or 'could not be told' if unknown. */
+  /** The old value as JSON. The text 'nothing' stands for null, and 'could not be told' for an unknown value. */
   readonly was: string
   readonly is: string
 }
 
 const MAX_SHOWN_CHARS = 120
 
-/** Returns the differences between two sets of facts, one per changed member, sorted by host. */
 export function diffFacts(before: Facts, after: Facts): readonly FactChange[] {
   const keys = [...new Set([...before.keys(), ...after.keys()])].sort()
   return keys
     .flatMap(key => {
       const { host, question } = parseFactKey(key)
-      return diffValues('', before.get(key), after.get(key)).map(leaf => ({ host, question, ...leaf }))
+      return diffValues('', before.get(key), after.get(key)).map(change => ({ host, question, ...change }))
     })
     .sort((a, b) => (a.host === b.host ? 0 : a.host < b.host ? -1 : 1))
 }
 
-/** Formats a change as in `web.node@web-1 up was true, is false`. */
-export function formatFactChange({ host, question, at, was, is }: FactChange): string {
-  const [fact = '', ...args] = question.split(' ')
-  const place = [`${fact}@${host}`, ...args, ...(at === '' ? [] : [at])].join(' ')
-  return `${place} was ${was}, is ${is}`
+export function formatFactChange({
+  host,
+  question: query,
+  at: memberPath,
+  was: oldValue,
+  is: newValue,
+}: FactChange): string {
+  const [fact = '', ...args] = query.split(' ')
+  const subject = [`${fact}@${host}`, ...args, ...(memberPath === '' ? [] : [memberPath])].join(' ')
+  return `${subject} was ${oldValue}, is ${newValue}`
 }
 
 export function parseFactKey(key: string): { readonly host: HostName; readonly question: string } {
@@ -41,22 +45,22 @@ export function parseFactKey(key: string): { readonly host: HostName; readonly q
 }
 
 function diffValues(
-  at: string,
-  was: Json | undefined,
-  is: Json | undefined,
+  memberPath: string,
+  before: Json | undefined,
+  after: Json | undefined,
 ): { at: string; was: string; is: string }[] {
-  if (isObject(was) && isObject(is)) {
-    const keys = [...new Set([...Object.keys(was), ...Object.keys(is)])].sort()
+  if (isObject(before) && isObject(after)) {
+    const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort()
     return keys.flatMap(key =>
       diffValues(
-        at === '' ? key : `${at}.${key}`,
-        Object.hasOwn(was, key) ? was[key] : undefined,
-        Object.hasOwn(is, key) ? is[key] : undefined,
+        memberPath === '' ? key : `${memberPath}.${key}`,
+        Object.hasOwn(before, key) ? before[key] : undefined,
+        Object.hasOwn(after, key) ? after[key] : undefined,
       ),
     )
   }
-  const [a, b] = [formatAnswer(was), formatAnswer(is)]
-  return a.whole === b.whole ? [] : [{ at, was: a.shown, is: b.shown }]
+  const [oldText, newText] = [formatAnswer(before), formatAnswer(after)]
+  return oldText.whole === newText.whole ? [] : [{ at: memberPath, was: oldText.shown, is: newText.shown }]
 }
 
 function formatAnswer(value: Json | undefined): { readonly whole: string; readonly shown: string } {

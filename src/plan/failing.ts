@@ -4,19 +4,18 @@ import { createExcludedHostDependencyFinder } from './without.ts'
 
 /** Tracks the failed hosts of step groups that tolerate some failures (`mayFail`). */
 export class FailedHosts {
-  /** Failed hosts by group name. */
-  readonly #hosts = new Map<string, Set<HostName>>()
+  readonly #hostsByGroup = new Map<string, Set<HostName>>()
 
   /** Records a failed step. Returns true if its group is still within its failure limit. */
   tolerates({ host, mayFail }: Step): boolean {
     if (mayFail === undefined) return false
-    const hosts = this.#hosts.get(mayFail.group) ?? new Set()
-    this.#hosts.set(mayFail.group, hosts.add(host))
+    const hosts = this.#hostsByGroup.get(mayFail.group) ?? new Set()
+    this.#hostsByGroup.set(mayFail.group, hosts.add(host))
     return hosts.size <= mayFail.hosts
   }
 
   hosts(): readonly HostName[] {
-    return [...new Set([...this.#hosts.values()].flatMap(hosts => [...hosts]))]
+    return [...new Set([...this.#hostsByGroup.values()].flatMap(hosts => [...hosts]))]
   }
 }
 
@@ -37,7 +36,7 @@ export function listContinuableSteps(
     plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(stepIdWithoutHost),
   )
   const postponed = new Set<StepId>()
-  /** Postponed steps that do not block their dependents, each mapped to the dependencies that those dependents inherit. */
+  /** Maps a postponed step to its own dependencies, which the steps after it wait for instead. */
   const bypassed = new Map<StepId, readonly StepId[]>()
   const continuable: Step[] = []
   for (const step of plan.steps) {

@@ -1,6 +1,6 @@
 import type { Finding, RulePage } from './finding.ts'
 
-/** Returns a function that creates findings with the severity from their explain page. That function throws for a code without a page. */
+/** A finding takes its severity from the help page of its code, so a code without a page throws. */
 export function createFindingFactory(pages: readonly RulePage[]) {
   const severities = new Map(pages.map(page => [page.code, page.severity]))
   return (code: string, path: Finding['path'], message: string, help?: string): Finding => {

@@ -4,11 +4,9 @@ export interface Finding {
   readonly code: string
   readonly severity: 'error' | 'warning' | 'note'
   readonly message: string
-  /** Keys and indexes from the playbook's root. Empty for the file as a whole. */
+  /** The finding's position in the playbook, as YAML keys and list indexes. Empty for the whole file. */
   readonly path: readonly (string | number)[]
-  /** Advice on how to fix the problem. */
   readonly help?: string
-  /** The host concerned, if the finding comes from facts. */
   readonly host?: string
 }
 
@@ -17,9 +15,7 @@ export interface RulePage {
   readonly code: string
   readonly title: string
   readonly severity: Finding['severity']
-  /** Why the rule exists. */
   readonly why: string
-  /** How to fix the problem. */
   readonly fix: string
   /** A playbook may accept the finding with `accept: [{code, reason}]`, which turns it into a note. */
   readonly acceptable?: true

@@ -3,20 +3,12 @@ import { OWED_FACT } from './owed.ts'
 import { isInFolder, mentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
 import type { Check, Json, Step } from './step.ts'
 
-/**
- * How a step affects a later check. 'may': the effect is unknown. 'makes': the check will pass. 'breaks': the
- * check will fail.
- */
+/** The predicted effect of a step on a later check: none, unknown ('may'), it passes ('makes') or it fails ('breaks'). */
 export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
-/**
- * Predicts how a step affects a check of a later user-defined step on the same host.
- * Compares what the step declares that it changes with the check's subject: a command (`argv`), a `path`, the
- * network (`port`, `url`) or a `name`.
- */
+/** Predicts whether a step's changes alter the result of a check that a later step makes on the same host. */
 export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: Step): Influence {
-  // Ignore pending `onChange` triggers, which are predicted separately, and preconditions, which never cause a
-  // step to run.
+  // Skip `onChange` triggers, which are predicted elsewhere, and preconditions, which never make a step run.
   if (check.fact === OWED_FACT || laterStep.requires.some(({ fact }) => fact === check.fact)) return 'none'
   const { touches } = effects
   if (touches === undefined || touches.facts?.includes(check.fact) === true) return 'may'
@@ -24,14 +16,13 @@ export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: 
   if (Array.isArray(argv))
     return mayChangeCommandResult(effects, argv as readonly string[], laterStep) ? 'may' : 'none'
   const path = getPathOfCheck(check)
-  // A mount step lists its mount point among its changed paths, but checks it as a mount.
-  // Do not treat that as a file check.
-  const checksForeignFile = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
-  for (const result of checksForeignFile ? effects.results : []) {
+  // The check of a mount step also has a path, but it examines the mount and not a file.
+  const isFileCheck = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
+  for (const result of isFileCheck ? effects.results : []) {
     const verdict = compareResult(result, path ?? '', check)
     if (verdict !== 'none') return verdict
   }
-  const mayChange = checksForeignFile
+  const mayChange = isFileCheck
     ? mayChangeFile(effects, path, check)
     : mayChangeSetting(effects, check, laterStep)
   return mayChange || mayChangeNamedObject(effects, check) ? 'may' : 'none'
@@ -48,8 +39,7 @@ function mayChangeCommandResult(
   const changedPaths = [...paths, ...results.map(({ path }) => path)]
   if (accessed.reads.some(path => changedPaths.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
-  // Assume that programs started by other steps do not change a file that the checked step writes itself.
-  // User commands still might.
+  // Assume that only the user's commands, and no background service, change a file that the later step writes.
   const ownFiles = touches.commands
     ? []
     : listStepCommands(laterStep).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
@@ -59,12 +49,17 @@ function mayChangeCommandResult(
   )
 }
 
-function mayChangeFile({ touches, paths, text }: Effects, path: string, check: Check): boolean {
+function mayChangeFile(
+  { touches, paths: changedPaths, text: commandText }: Effects,
+  path: string,
+  check: Check,
+): boolean {
   const mustExist = wantsPresence(check)
-  if (paths.some(other => isInFolder(path, other) || (!mustExist && isInFolder(other, path)))) return true
+  if (changedPaths.some(changed => isInFolder(path, changed) || (!mustExist && isInFolder(changed, path))))
+    return true
   if (touches?.programs !== undefined && isVolatile(path)) return true
-  // Any command might delete the path in a step's `creates`, even without mentioning it.
-  return text !== '' && (check.is === true || mentionsPath(text, path, mustExist))
+  // A check that a file exists (`creates:`) is affected by any command, since any command might delete the file.
+  return commandText !== '' && (check.is === true || mentionsPath(commandText, path, mustExist))
 }
 
 /** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
@@ -82,33 +77,31 @@ function mayChangeSetting(
   )
     return true
   if (subject !== undefined && containsWordStartingWith(text, subject)) return true
-  // A setting can also change through the files that store it.
-  // The step that manages the setting lists those files in `touches`.
+  // A setting also changes if a step writes the files that store it, such as /etc/passwd for a user.
   return (laterStep.touches?.paths ?? []).some(
-    store =>
+    settingFile =>
       results.some(
         ({ path, is }) =>
-          isInFolder(path, store) || ((is === null || is === 'same') && isInFolder(store, path)),
+          isInFolder(path, settingFile) || ((is === null || is === 'same') && isInFolder(settingFile, path)),
       ) ||
-      writes.some(path => pathsOverlap(path, store)) ||
-      (text !== '' && mentionsPath(text, store, false)),
+      writes.some(path => pathsOverlap(path, settingFile)) ||
+      (text !== '' && mentionsPath(text, settingFile, false)),
   )
 }
 
-/**
- * True if the step may affect a check about a package or account: the step changes that name, or may add
- * something that the check wants absent.
- */
+/** True if the step may install, remove or change the package or account that the check examines. */
 function mayChangeNamedObject({ touches }: Effects, check: Check): boolean {
   if (touches?.addsUnknown && !wantsPresence(check)) return true
-  const names = touches?.names
-  if (names === undefined) return false
+  const changedNames = touches?.names
+  if (changedNames === undefined) return false
   return [checkSubject(check), getMember(check.is, 'owner'), getMember(check.is, 'group')].some(
-    word => typeof word === 'string' && names.some(name => containsWordStartingWith(word, name)),
+    checkedName =>
+      typeof checkedName === 'string' &&
+      changedNames.some(name => containsWordStartingWith(checkedName, name)),
   )
 }
 
-/** Predicts a check on `path`, given the known state of one path that the step changes. */
+/** Predicts whether a check of `path` will pass after an earlier step has created, changed or removed `result.path`. */
 function compareResult(result: Effects['results'][number], path: string, check: Check): Influence {
   const isWanted = wantsPresence(check)
   const asksExistence = check.is === true
@@ -130,7 +123,7 @@ function compareResult(result: Effects['results'][number], path: string, check: 
   if (result.is === 'same' || check.is === 'same') return 'may'
   const verdicts = Object.entries(check.is as { readonly [name: string]: Json }).map(([name, wanted]) => {
     const value = getMember(result.is, name)
-    // The field `same` stands for content with a secret, which cannot be compared here.
+    // File content that contains a secret (the field `same`) is not in the plan, so it cannot be compared.
     return value === undefined || name === 'same' ? 'may' : value === wanted ? 'makes' : 'breaks'
   })
   return verdicts.includes('breaks') ? 'breaks' : verdicts.includes('may') ? 'may' : 'makes'
@@ -145,10 +138,9 @@ function checkSubject(check: Check): string | undefined {
   return getPathOfCheck(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
 }
 
-/** True if a word of the text is the name or begins with it (chrony, chronyd). */
-function containsWordStartingWith(text: string, name: string): boolean {
-  for (let at = text.indexOf(name); at >= 0; at = text.indexOf(name, at + 1))
-    if (!/[A-Za-z0-9]/.test(text[at - 1] ?? '')) return true
+function containsWordStartingWith(text: string, prefix: string): boolean {
+  for (let index = text.indexOf(prefix); index >= 0; index = text.indexOf(prefix, index + 1))
+    if (!/[A-Za-z0-9]/.test(text[index - 1] ?? '')) return true
   return false
 }
 

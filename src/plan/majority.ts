@@ -6,7 +6,7 @@ import { assumeChecks, assumeChecksInPlace } from './project.ts'
 import { countQuorum } from './quorum.ts'
 import type { Plan, Quorum, Step, StepId } from './step.ts'
 
-/** Accepting this finding code allows a step to take a quorum below its majority. */
+/** A playbook that lists this code under `accept:` allows a step to make the cluster lose its quorum. */
 export const MAJORITY_LOSS_CODE = 'RB0868'
 
 export const majorityPages: readonly RulePage[] = [
@@ -20,7 +20,6 @@ export const majorityPages: readonly RulePage[] = [
   },
 ]
 
-/** A quorum that would lose its majority, with its member counts at that moment. */
 export interface BrokenQuorum {
   readonly quorum: Quorum
   readonly up: number
@@ -41,32 +40,34 @@ export function findBrokenQuorums(
 ): readonly BrokenQuorum[] {
   if (step.during.length === 0) return []
   const guessed = new Set([...others, ...step.during].map(factKey).filter(key => !expected.has(key)))
-  const before = assumeChecks(expected, others)
-  const together = assumeChecks(before, step.during)
+  const factsBefore = assumeChecks(expected, others)
+  const factsDuring = assumeChecks(factsBefore, step.during)
   return quorums.flatMap((quorum): readonly BrokenQuorum[] => {
-    const now = countQuorum(quorum, before, guessed)
-    const then = countQuorum(quorum, together, guessed)
-    if (now.members === 0 || then.spare >= 0 || then.spare >= now.spare) return []
-    if (now.spare === 0 && now.up === now.members && then.up === now.up - 1) return []
-    return [{ quorum, up: then.up, members: then.members }]
+    const marginBefore = countQuorum(quorum, factsBefore, guessed)
+    const marginDuring = countQuorum(quorum, factsDuring, guessed)
+    if (marginBefore.members === 0 || marginDuring.spare >= 0 || marginDuring.spare >= marginBefore.spare)
+      return []
+    if (
+      marginBefore.spare === 0 &&
+      marginBefore.up === marginBefore.members &&
+      marginDuring.up === marginBefore.up - 1
+    )
+      return []
+    return [{ quorum, up: marginDuring.up, members: marginDuring.members }]
   })
 }
 
-/** Returns the steps that would cost a quorum its majority even if they ran alone. Pure. */
 export function findQuorumBreakingSteps(
   plan: Plan,
   facts: Facts,
 ): readonly { readonly step: StepId; readonly groups: readonly BrokenQuorum[] }[] {
-  const outlooks = new Map(forecastPlan(plan, facts).map(forecast => [forecast.step, forecast.will]))
-  const expected = new Map(facts)
+  const forecastByStep = new Map(forecastPlan(plan, facts).map(forecast => [forecast.step, forecast.will]))
+  const expectedFacts = new Map(facts)
   return plan.steps.flatMap(step => {
-    if (
-      outlooks.get(step.id) === 'hold' ||
-      (step.goal.length > 0 && step.goal.every(check => checkHolds(check, expected)))
-    )
-      return []
-    const groups = findBrokenQuorums(step, [], plan.quorums, expected)
-    assumeChecksInPlace(expected, step.goal)
-    return groups.length === 0 ? [] : [{ step: step.id, groups }]
+    const isGoalMet = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expectedFacts))
+    if (forecastByStep.get(step.id) === 'hold' || isGoalMet) return []
+    const brokenQuorums = findBrokenQuorums(step, [], plan.quorums, expectedFacts)
+    assumeChecksInPlace(expectedFacts, step.goal)
+    return brokenQuorums.length === 0 ? [] : [{ step: step.id, groups: brokenQuorums }]
   })
 }

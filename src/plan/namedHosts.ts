@@ -1,28 +1,16 @@
+import { visitNestedObjects } from './collections.ts'
 import type { HostName, Plan } from './step.ts'
 
-/** Returns the hosts that a plan's steps or quorums refer to. Pure jump hosts and unused hosts are left out. */
-export function listInvolvedHosts({
-  hosts,
-  steps,
-  quorums,
-}: Pick<Plan, 'hosts' | 'steps' | 'quorums'>): readonly HostName[] {
-  const involved = new Set<string>()
-  const visit = (value: unknown): void => {
-    if (typeof value !== 'object' || value === null) return
-    if (Array.isArray(value)) {
-      value.forEach(visit)
-      return
-    }
-    for (const [key, member] of Object.entries(value)) {
-      if ((key === 'host' || key === 'on') && typeof member === 'string') involved.add(member)
-      else visit(member)
-    }
-  }
-  visit([steps, quorums])
-  return Object.keys(hosts).filter(host => involved.has(host))
+export function listInvolvedHosts(plan: Pick<Plan, 'hosts' | 'steps' | 'quorums'>): readonly HostName[] {
+  const mentionedHosts = new Set<unknown>()
+  visitNestedObjects([plan.steps, plan.quorums], object => {
+    if ('host' in object) mentionedHosts.add(object.host)
+    if ('on' in object) mentionedHosts.add(object.on)
+  })
+  return Object.keys(plan.hosts).filter(host => mentionedHosts.has(host))
 }
 
-/** Returns every host that a run of this plan may have locked, in any version of runbook: all except pure jump hosts. */
+/** Returns every host that any version of runbook may have locked for this plan: all except pure SSH jump hosts. */
 export function listLockableHosts(plan: Plan): readonly HostName[] {
   const involved = new Set(listInvolvedHosts(plan))
   const jumpHosts = new Set(Object.values(plan.hosts).flatMap(({ jump }) => jump ?? []))

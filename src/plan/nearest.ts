@@ -4,11 +4,11 @@ import { distance } from 'fastest-levenshtein'
 export function findClosestMatch(word: string, candidates: readonly string[]): string | undefined {
   const lower = word.toLowerCase()
   const maxDistance = Math.max(1, Math.floor(word.length / 3))
-  let best: { candidate: string; apart: number } | undefined
+  let best: { candidate: string; edits: number } | undefined
   for (const candidate of candidates) {
     if (Math.abs(word.length - candidate.length) > maxDistance) continue
-    const apart = typoDistance(lower, candidate.toLowerCase())
-    if (apart <= maxDistance && (best === undefined || apart < best.apart)) best = { candidate, apart }
+    const edits = typoDistance(lower, candidate.toLowerCase())
+    if (edits <= maxDistance && (best === undefined || edits < best.edits)) best = { candidate, edits }
   }
   return best?.candidate
 }
@@ -19,11 +19,13 @@ function typoDistance(a: string, b: string): number {
   return a !== b && a.length === b.length && sortLetters(a) === sortLetters(b) ? 1 : distance(a, b)
 }
 
-/** Returns "did you mean …" with the closest candidate, or else a list of up to 12 candidates. */
+const MAX_LISTED_NAMES = 12
+
 export function suggestName(word: string, candidates: readonly string[], label: string): string {
   const closest = findClosestMatch(word, candidates)
   if (closest !== undefined) return `did you mean '${closest}'?`
   if (candidates.length === 0) return `there is no ${label}`
-  const shown = candidates.slice(0, 12).join(', ')
-  return `${label}: ${shown}${candidates.length > 12 ? `, and ${candidates.length - 12} more` : ''}`
+  const listed = candidates.slice(0, MAX_LISTED_NAMES).join(', ')
+  const omittedCount = candidates.length - MAX_LISTED_NAMES
+  return `${label}: ${listed}${omittedCount > 0 ? `, and ${omittedCount} more` : ''}`
 }

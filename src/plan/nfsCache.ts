@@ -1,9 +1,8 @@
 /**
- * True if an NFS client with these mount options remembers for 30 s that a file was missing [man 5 nfs]. A push asks one member for a
- * layer and sends it to another; the first member then refuses the manifest with "blob unknown".
+ * True if an NFS client with these mount options caches "file not found" [man 5 nfs]. A registry replica then misses a
+ * layer that was just pushed to another replica, and rejects the image with "blob unknown".
  */
-export function cachesMissingFiles(options = ''): boolean {
-  return !options
-    .split(',')
-    .some(option => /^(lookupcache=(pos|positive|none)|noac|actimeo=0|acdirmax=0)$/.test(option))
+export function cachesMissingFiles(nfsMountOptions = ''): boolean {
+  const disablesCache = /^(lookupcache=(pos|positive|none)|noac|actimeo=0|acdirmax=0)$/
+  return !nfsMountOptions.split(',').some(option => disablesCache.test(option))
 }

@@ -6,36 +6,30 @@ export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
 }
 
-/**
- * Returns the hosts that the plan skips although they should have been included.
- * Hosts that `--only` did not select do not count.
- */
+/** Returns the hosts that the plan leaves out, except those that the user deselected with `--only`. */
 export function listMissingHosts({ without, only }: Pick<Plan, 'without' | 'only'>): readonly HostName[] {
   const hosts = without?.hosts ?? []
   return only === undefined ? hosts : hosts.filter(host => only.hosts.includes(host))
 }
 
-/**
- * Returns the `onChange` steps that `--only` excludes and that this plan will trigger, either certainly (`sure`)
- * or possibly (`may`).
- */
+/** Returns the `onChange` handlers that this plan will or may trigger, but will not run because of `--only`. */
 export function listPendingFollowers(
   { only, steps }: Pick<Plan, 'only' | 'steps'>,
-  outlooks: readonly StepForecast[],
+  forecasts: readonly StepForecast[],
 ): { readonly sure: readonly Follower[]; readonly may: readonly Follower[] } {
-  const will = new Map(outlooks.map(outlook => [outlook.step, outlook.will]))
-  const notesLeftBy = (forecast: StepForecast['will']): ReadonlySet<string> =>
+  const forecastByStep = new Map(forecasts.map(forecast => [forecast.step, forecast.will]))
+  const markersWrittenBy = (forecast: StepForecast['will']): ReadonlySet<string> =>
     new Set(
       steps
-        .filter(({ id }) => will.get(id) === forecast)
+        .filter(({ id }) => forecastByStep.get(id) === forecast)
         .flatMap(({ leaves = [] }) => leaves.map(({ args }) => readStepArgument(args))),
     )
-  const [run, depend] = [notesLeftBy('run'), notesLeftBy('depend')]
-  const isSure = ({ owed, since }: Follower): boolean => since !== undefined || run.has(owed)
+  const [certainMarkers, possibleMarkers] = [markersWrittenBy('run'), markersWrittenBy('depend')]
+  const isSure = ({ owed, since }: Follower): boolean => since !== undefined || certainMarkers.has(owed)
   const followers = only?.follow ?? []
   return {
     sure: followers.filter(isSure),
-    may: followers.filter(follower => !isSure(follower) && depend.has(follower.owed)),
+    may: followers.filter(follower => !isSure(follower) && possibleMarkers.has(follower.owed)),
   }
 }
 

@@ -30,7 +30,6 @@ export function sortByDependencies(steps: readonly Step[]): readonly Step[] {
   return sorted
 }
 
-/** True if two steps on the same host may run at the same time. */
 export function canRunConcurrently(step: Step, other: Step): boolean {
   return step.beside?.includes(other.id) === true || other.beside?.includes(step.id) === true
 }
@@ -41,10 +40,7 @@ export function listStepHosts(step: Step): readonly HostName[] {
   return [step.host, ...step.run.flatMap(remoteHost)]
 }
 
-/**
- * Returns the resources that a step holds exclusively while it runs: its hosts and its named lock (lane).
- * A step that only waits holds none.
- */
+/** A running step locks its hosts and its named lock (`lane`). A barrier step only waits, so it locks nothing. */
 export function listExclusiveResources(step: Step): readonly string[] {
   if (step.barrier) return []
   const hosts = new Set(listStepHosts(step))

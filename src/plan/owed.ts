@@ -1,12 +1,9 @@
 import type { Check, Command, HostName, Op, Step } from './step.ts'
 
 /**
- * `onChange` is implemented with marker files on the hosts, called notes.
- * Before a step changes anything, it writes a note for each step that it triggers.
- * The triggered step deletes its notes when done.
- * A pending restart therefore survives a crash of runbook, and is seen from any machine.
- * A note is the file `STEP/CAUSE` under /var/lib/runbook/owed (root) or ~/.runbook/owed, and contains the id of
- * the run.
+ * `onChange` is implemented with marker files on the hosts, so that a pending restart survives a crash of runbook.
+ * Before a step changes anything, it writes a marker for each handler that it triggers; the handler deletes its markers.
+ * A marker is the file `HANDLER/CAUSE` under /var/lib/runbook/owed or ~/.runbook/owed, and contains the id of the run.
  */
 
 /**
@@ -18,18 +15,12 @@ export type NoteName = string
 /** Name of the host query that lists the marker files of a pending `onChange` step. */
 export const OWED_FACT = 'step.owed'
 
-/**
- * Shell code that sets `runbook_owed` to the folder for `onChange` marker files: under /var/lib/runbook if the
- * user owns that, else under the home folder.
- */
+/** Shell code that picks the folder for `onChange` marker files: in /var/lib/runbook for its owner, else in $HOME. */
 export const SET_NOTES_FOLDER =
   'runbook_owed=$HOME/.runbook/owed; [ ! -O /var/lib/runbook ] || runbook_owed=/var/lib/runbook/owed'
 export const REBOOT_NOTES_FOLDER = '/run/runbook/owed'
 
-/**
- * Writes the marker files of pending `onChange` steps.
- * An existing file is kept, so that it names the run that first triggered the step.
- */
+/** Marks `onChange` handlers as pending. An existing marker file is kept, because it names the first triggering run. */
 const WRITE_NOTE_SCRIPT = `${SET_NOTES_FOLDER}
 run=$1 cause=$2
 shift 2
@@ -51,59 +42,48 @@ shift
 rm -rf -- "$runbook_owed"`
 export const RUN_AND_CLEAR_SCRIPT_NAME = 'runbook-owed-once'
 
-export function noNotePendingCheck(host: HostName, step: NoteName): Check {
-  return { fact: OWED_FACT, host, args: { step }, is: null }
+export function noNotePendingCheck(host: HostName, marker: NoteName): Check {
+  return { fact: OWED_FACT, host, args: { step: marker }, is: null }
 }
 
-export function notePendingCheck(host: HostName, step: NoteName): Check {
-  return { ...noNotePendingCheck(host, step), is: {} }
+export function notePendingCheck(host: HostName, marker: NoteName): Check {
+  return { ...noNotePendingCheck(host, marker), is: {} }
 }
 
-/** Returns an operation that marks the steps as pending. `cause` names the step that triggers them. */
-export function writeNotesOp(cause: string, steps: readonly NoteName[]): Op {
+export function writeNotesOp(triggeringStep: string, markers: readonly NoteName[]): Op {
+  const scriptArgs = [{ run: 'id' } as const, triggeringStep, ...markers]
   return {
-    exec: { argv: ['sh', '-c', WRITE_NOTE_SCRIPT, WRITE_NOTE_SCRIPT_NAME, { run: 'id' }, cause, ...steps] },
+    exec: { argv: ['sh', '-c', WRITE_NOTE_SCRIPT, WRITE_NOTE_SCRIPT_NAME, ...scriptArgs] },
     timeoutSeconds: 30,
   }
 }
 
-/** Returns an operation that deletes the marker files of a pending `onChange` step on the host `on`. */
-export function clearNotesOp(host: HostName, step: NoteName): Op {
+export function clearNotesOp(host: HostName, marker: NoteName): Op {
   return {
-    exec: { argv: ['sh', '-c', CLEAR_NOTES_SCRIPT, CLEAR_NOTES_SCRIPT_NAME, step] },
+    exec: { argv: ['sh', '-c', CLEAR_NOTES_SCRIPT, CLEAR_NOTES_SCRIPT_NAME, marker] },
     on: host,
     timeoutSeconds: 30,
   }
 }
 
 /** Wraps a command so that, on success, it deletes the marker files that record the step as pending. */
-export function clearNotesOnSuccess(command: Command, step: NoteName): Command {
+export function clearNotesOnSuccess(command: Command, marker: NoteName): Command {
   return {
     ...command,
-    argv: ['sh', '-c', RUN_AND_CLEAR_SCRIPT, RUN_AND_CLEAR_SCRIPT_NAME, step, ...command.argv],
+    argv: ['sh', '-c', RUN_AND_CLEAR_SCRIPT, RUN_AND_CLEAR_SCRIPT_NAME, marker, ...command.argv],
   }
 }
 
-/**
- * Returns the command without the code that maintains `onChange` marker files, or undefined if the command does
- * nothing else.
- */
+/** Unwraps a command from its `onChange` bookkeeping. Returns undefined if the command is only bookkeeping. */
 export function stripNoteHandling(command: Command): Command | undefined {
-  switch (command.argv[3]) {
-    case WRITE_NOTE_SCRIPT_NAME:
-    case CLEAR_NOTES_SCRIPT_NAME:
-      return undefined
-    case RUN_AND_CLEAR_SCRIPT_NAME:
-      return { ...command, argv: command.argv.slice(5) }
-    default:
-      return command
-  }
+  const [, , , scriptName, , ...wrappedArgv] = command.argv
+  if (scriptName === WRITE_NOTE_SCRIPT_NAME || scriptName === CLEAR_NOTES_SCRIPT_NAME) return undefined
+  return scriptName === RUN_AND_CLEAR_SCRIPT_NAME ? { ...command, argv: wrappedArgv } : command
 }
 
-/** Returns the verb that plans show for a pending step: 'restart', 'reload', 'reboot' or 'run'. */
 export function describePendingAction({ run }: Pick<Step, 'run'>): string {
-  const words = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
-  if (words.includes('restart')) return 'restart'
-  if (words.includes('reload-or-restart')) return 'reload'
-  return words.some(word => typeof word === 'string' && word.endsWith('+boot')) ? 'reboot' : 'run'
+  const scriptArgs = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
+  if (scriptArgs.includes('restart')) return 'restart'
+  if (scriptArgs.includes('reload-or-restart')) return 'reload'
+  return scriptArgs.some(arg => typeof arg === 'string' && arg.endsWith('+boot')) ? 'reboot' : 'run'
 }

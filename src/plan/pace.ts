@@ -1,3 +1,4 @@
+import { groupByKey } from './collections.ts'
 import type { Step } from './step.ts'
 
 /** How long steps of one kind took in earlier runs, as multiples of the built-in estimate (`takes.p50Seconds`). */
@@ -8,10 +9,9 @@ export interface Pace {
   readonly steps: number
 }
 
-/** Measured durations by step kind. */
 export type Paces = { readonly [kind: string]: Pace }
 
-/** The measured duration of one step, as a multiple (`share`) of the built-in estimate. */
+/** How long one step took. `share` is the measured time divided by the built-in estimate. */
 export interface DurationSample {
   readonly kind: string
   readonly share: number
@@ -19,17 +19,14 @@ export interface DurationSample {
 
 const MIN_SAMPLES = 3
 
-/** Returns the median and 90th percentile for each step kind that has enough samples. */
 export function computeDurationPercentilesByKind(samples: readonly DurationSample[]): Paces {
-  const byKind = new Map<string, number[]>()
-  for (const { kind, share } of samples) byKind.set(kind, [...(byKind.get(kind) ?? []), share])
   return Object.fromEntries(
-    [...byKind]
-      .filter(([, shares]) => shares.length >= MIN_SAMPLES)
+    [...groupByKey(samples, sample => sample.kind)]
+      .filter(([, samplesOfKind]) => samplesOfKind.length >= MIN_SAMPLES)
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([kind, shares]) => {
-        const sorted = [...shares].sort((a, b) => a - b)
-        return [kind, { p50: percentile(sorted, 0.5), p90: percentile(sorted, 0.9), steps: sorted.length }]
+      .map(([kind, samplesOfKind]) => {
+        const ratios = samplesOfKind.map(sample => sample.share).sort((a, b) => a - b)
+        return [kind, { p50: percentile(ratios, 0.5), p90: percentile(ratios, 0.9), steps: ratios.length }]
       }),
   )
 }
@@ -42,11 +39,14 @@ function percentile(sorted: readonly number[], fraction: number): number {
 
 /** Estimates a step's duration from earlier runs of its kind, and falls back to the catalog's estimate. */
 export function estimateStepDuration(
-  { kind, takes }: Pick<Step, 'kind' | 'takes'>,
-  paces: Paces = {},
+  { kind, takes: defaultEstimate }: Pick<Step, 'kind' | 'takes'>,
+  historyByKind: Paces = {},
 ): Step['takes'] {
-  const pace = Object.hasOwn(paces, kind) ? paces[kind] : undefined
-  if (pace === undefined) return takes
-  const seconds = (factor: number): number => Math.round(takes.p50Seconds * factor * 10) / 10
-  return { p50Seconds: seconds(pace.p50), p90Seconds: seconds(Math.max(pace.p50, pace.p90)) }
+  const measuredRatio = Object.hasOwn(historyByKind, kind) ? historyByKind[kind] : undefined
+  if (measuredRatio === undefined) return defaultEstimate
+  const scaleEstimate = (factor: number): number => Math.round(defaultEstimate.p50Seconds * factor * 10) / 10
+  return {
+    p50Seconds: scaleEstimate(measuredRatio.p50),
+    p90Seconds: scaleEstimate(Math.max(measuredRatio.p50, measuredRatio.p90)),
+  }
 }

@@ -22,9 +22,8 @@ const PROBE_ARGV: { readonly [asks in PathQuestion]: readonly string[] } = {
   file: ['sh', '-c', STAT_AND_HASH_SCRIPT, 'runbook-step-file'],
 }
 
-/** Returns the command line that probes an absolute path. */
-export function buildPathProbe(asks: PathQuestion, path: string): readonly string[] {
-  return [...PROBE_ARGV[asks], path]
+export function buildPathProbe(probeType: PathQuestion, path: string): readonly string[] {
+  return [...PROBE_ARGV[probeType], path]
 }
 
 /** Recognizes a command line from `buildPathProbe`. Returns undefined for any other command. */
@@ -33,8 +32,8 @@ export function parsePathProbe(
 ): { readonly asks: PathQuestion; readonly path: string } | undefined {
   const path = argv[4]
   if (argv.length !== 5 || path === undefined) return undefined
-  const asks = (['there', 'path', 'file'] as const).find(question =>
-    PROBE_ARGV[question].every((word, i) => argv[i] === word),
+  const probeType = (['there', 'path', 'file'] as const).find(type =>
+    PROBE_ARGV[type].every((word, i) => argv[i] === word),
   )
-  return asks && { asks, path }
+  return probeType && { asks: probeType, path }
 }

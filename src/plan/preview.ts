@@ -8,17 +8,13 @@ import { assumeChecks, assumeChecksInPlace } from './project.ts'
 import { type Margin, computeMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
 
-/** The prediction of what a step will do. */
 export interface StepForecast {
   readonly step: StepId
   /** 'run': the step is needed. 'hold': its goal is already met. 'depend': the outcome is known only at run time. */
   readonly will: 'run' | 'hold' | 'depend'
-  /** If the outcome is known only at run time: earlier steps that may make this step unnecessary as a side effect. */
+  /** Earlier steps that may reach this step's goal as a side effect, so that the step may be skipped. */
   readonly after?: readonly StepId[]
-  /**
-   * If the outcome is known only at run time: earlier steps that may make this step necessary, although it is not
-   * needed now.
-   */
+  /** Earlier steps that may undo this step's goal, so that the step may have to run although its goal is met now. */
   readonly changedBy?: readonly StepId[]
   /** Earlier steps whose changes trigger this step through `onChange`. */
   readonly because?: readonly StepId[]
@@ -30,11 +26,7 @@ export interface StepForecast {
   readonly margins: { readonly [quorum: string]: Margin }
 }
 
-/**
- * Predicts whether each step of a plan will run, by applying each step's expected result to the host facts in order.
- * Pure.
- * An unknown fact stays unknown until an earlier step determines it.
- */
+/** Predicts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order. */
 export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] {
   const expectedFacts = new Map(facts)
   const guessedFactKeys = new Set<string>()
@@ -43,33 +35,32 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   }
   const activeSteps: Step[] = []
   const activeIds = new Set<StepId>()
-  const influences = new EffectTracker()
-  const pendingNotes = new PendingNoteTracker()
+  const effectTracker = new EffectTracker()
+  const triggerTracker = new TriggerTracker()
   return plan.steps.map(step => {
     const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
-    if (knownAfter.length > 0) dropStaleLateAnswers(step, expectedFacts)
-    const changedBy = influences.on(step, expectedFacts)
-    const because = pendingNotes.against(step, expectedFacts)
-    const { will: needed, decided } = combineForecasts(
-      forecastStepFromGoal(step, expectedFacts, guessedFactKeys),
-      forecastWhetherStepIsNeeded(step, expectedFacts, guessedFactKeys, influences),
-    )
-    const after = needed === 'run' ? findStepsThatMaySatisfyGoal(step, decided, activeSteps) : []
+    if (knownAfter.length > 0) forgetAnswersThatNeedRuntimeValues(step, expectedFacts)
+    const changedBy = effectTracker.applyEarlierEffects(step, expectedFacts)
+    const because = triggerTracker.listTriggeringSteps(step, expectedFacts)
+    const { will: byGoal, failingChecks } = forecastStepFromGoal(step, expectedFacts, guessedFactKeys)
+    const byCondition = forecastStepFromCondition(step, expectedFacts, guessedFactKeys, effectTracker)
+    const needed = byCondition === 'run' || byGoal === 'hold' ? byGoal : byCondition
+    const after = needed === 'run' ? findStepsThatMaySatisfyGoal(step, failingChecks, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
     const will = isUnsure || (needed === 'hold' && changedBy.length > 0) ? 'depend' : needed
-    influences.add(step, will !== 'hold')
+    effectTracker.add(step, will !== 'hold')
     if (will !== 'hold') {
       activeSteps.push(step)
       activeIds.add(step.id)
+      guess([...step.during, ...step.goal])
     }
-    if (will !== 'hold') guess([...step.during, ...step.goal])
     const lowest = computeMargins(
       plan.quorums,
       will === 'hold' ? expectedFacts : assumeChecks(expectedFacts, step.during),
       guessedFactKeys,
     )
     if (will !== 'hold') assumeChecksInPlace(expectedFacts, step.goal)
-    pendingNotes.add(step, will, expectedFacts)
+    triggerTracker.add(step, will, expectedFacts)
     return {
       step: step.id,
       will,
@@ -83,38 +74,35 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   })
 }
 
-/** Discards the answers to checks whose arguments are known only at run time. An answer of "does not exist" stays valid. */
-function dropStaleLateAnswers({ goal, onlyFor = [] }: Step, expectedFacts: Map<string, Json>): void {
+/** Forgets the answers to checks that depend on a value read during the run, unless the answer is "does not exist". */
+function forgetAnswersThatNeedRuntimeValues(
+  { goal, onlyFor = [] }: Step,
+  expectedFacts: Map<string, Json>,
+): void {
   const affected = [...onlyFor, ...goal.filter(check => expectedFacts.get(factKey(check)) !== null)]
-  for (const check of affected) if (containsLateValue(check.args)) expectedFacts.delete(factKey(check))
+  for (const check of affected) if (containsRuntimeValue(check.args)) expectedFacts.delete(factKey(check))
 }
 
-function containsLateValue(value: Json | undefined): boolean {
+function containsRuntimeValue(value: Json | undefined): boolean {
   if (typeof value !== 'object' || value === null) return false
-  return 'pick' in value || Object.values(value).some(containsLateValue)
+  return 'pick' in value || Object.values(value).some(containsRuntimeValue)
 }
 
 /** Tracks how the steps that will run affect the checks of later user-defined steps. */
 class EffectTracker {
-  readonly #effects = new Map<HostName, Effects[]>()
-  /**
-   * For each fact: how many changes its host had seen when a step last verified that fact.
-   * Only later changes can affect it.
-   */
-  readonly #settled = new Map<string, number>()
+  readonly #effectsByHost = new Map<HostName, Effects[]>()
+  /** For each fact, the number of changes on its host when it was last verified. Only later changes can affect it. */
+  readonly #changeCountWhenVerified = new Map<string, number>()
 
-  /**
-   * Updates the expected results of a step's checks for the changes of earlier steps.
-   * Returns the steps whose effect on them is uncertain.
-   */
-  on(step: Step, expectedFacts: Map<string, Json>): readonly StepId[] {
+  /** Applies earlier steps' changes to the facts that `step` checks. Returns the steps whose effect is unknown. */
+  applyEarlierEffects(step: Step, expectedFacts: Map<string, Json>): readonly StepId[] {
     if (!isPlaybookAction(step)) return []
     const changedBy = new Set<StepId>()
     for (const check of step.goal) {
       const key = factKey(check)
-      const effects = this.#effects.get(check.host) ?? []
+      const effects = this.#effectsByHost.get(check.host) ?? []
       let possibleCauses: StepId[] = []
-      for (const effect of effects.slice(this.#settled.get(key) ?? 0)) {
+      for (const effect of effects.slice(this.#changeCountWhenVerified.get(key) ?? 0)) {
         const verdict = predictEffectOnCheck(effect, check, step)
         if (verdict === 'may') possibleCauses.push(effect.step.id)
         if (verdict !== 'makes' && verdict !== 'breaks') continue
@@ -129,49 +117,44 @@ class EffectTracker {
 
   add(step: Step, isActive: boolean): void {
     for (const [host, effects] of isActive ? computeEffects(step) : [])
-      getOrCompute(this.#effects, host, () => []).push(effects)
-    // Treat the step's checks as passing from here on: they are verified when it finishes, even if it had nothing
-    // to do.
+      getOrCompute(this.#effectsByHost, host, () => []).push(effects)
+    // Every step verifies its goal, even if it has nothing to do, so earlier changes no longer affect these checks.
     for (const check of step.goal)
-      this.#settled.set(factKey(check), this.#effects.get(check.host)?.length ?? 0)
+      this.#changeCountWhenVerified.set(factKey(check), this.#effectsByHost.get(check.host)?.length ?? 0)
   }
 }
 
-/** Tracks which steps trigger later steps through `onChange`. */
-class PendingNoteTracker {
-  /** The triggering steps, keyed by the fact that reports the pending trigger. */
-  readonly #by = new Map<string, StepId[]>()
+class TriggerTracker {
+  readonly #triggeringStepsByFact = new Map<string, StepId[]>()
 
-  /** Returns the earlier steps that may trigger this step through `onChange`. */
-  against({ goal }: Step, expectedFacts: Facts): readonly StepId[] {
-    if (this.#by.size === 0) return []
+  listTriggeringSteps({ goal }: Step, expectedFacts: Facts): readonly StepId[] {
+    if (this.#triggeringStepsByFact.size === 0) return []
     const missing = goal.filter(check => !checkHolds(check, expectedFacts))
-    return [...new Set(missing.flatMap(check => this.#by.get(factKey(check)) ?? []))]
+    return [...new Set(missing.flatMap(check => this.#triggeringStepsByFact.get(factKey(check)) ?? []))]
   }
 
-  /** Records the triggers that a step sets: as certain if the step will run, and as unknown if it only may run. */
+  /** Records the `onChange` handlers that a step triggers: as pending if it will run, and as unknown if it may run. */
   add({ id, leaves = [] }: Step, will: StepForecast['will'], expectedFacts: Map<string, Json>): void {
     if (will === 'hold') return
     for (const check of leaves) {
       const key = factKey(check)
-      this.#by.set(key, [...(this.#by.get(key) ?? []), id])
+      this.#triggeringStepsByFact.set(key, [...(this.#triggeringStepsByFact.get(key) ?? []), id])
       if (will === 'run') assumeChecksInPlace(expectedFacts, [check])
       else if (!checkHolds(check, expectedFacts)) expectedFacts.delete(key)
     }
   }
 }
 
-/** Returns the earlier steps whose side effects may make this step unnecessary (see `Step.mayFollow`). */
 function findStepsThatMaySatisfyGoal(
-  { mayFollow }: Step,
-  unmet: readonly Check[],
-  activeSteps: readonly Step[],
+  { mayFollow: sideEffects }: Step,
+  failingChecks: readonly Check[],
+  earlierSteps: readonly Step[],
 ): readonly StepId[] {
-  if (mayFollow === undefined) return []
-  const followingChecks = new Set(mayFollow.checks.map(checkKey))
-  if (!unmet.every(check => followingChecks.has(checkKey(check)))) return []
-  return activeSteps
-    .filter(step => listAffectedHosts(step).some(host => mayFollow.hosts.includes(host)))
+  if (sideEffects === undefined) return []
+  const satisfiableChecks = new Set(sideEffects.checks.map(checkKey))
+  if (!failingChecks.every(check => satisfiableChecks.has(checkKey(check)))) return []
+  return earlierSteps
+    .filter(step => listAffectedHosts(step).some(host => sideEffects.hosts.includes(host)))
     .map(step => step.id)
 }
 
@@ -183,43 +166,34 @@ function listAffectedHosts({ host, run, goal }: Step): readonly HostName[] {
   return [host, ...run.flatMap(op => ('on' in op ? [op.on ?? host] : [])), ...goal.map(check => check.host)]
 }
 
-/** Predicts whether a step is needed, judging only by its `onlyFor` condition. */
-function forecastWhetherStepIsNeeded(
+function forecastStepFromCondition(
   step: Step,
   expectedFacts: Map<string, Json>,
   guessedFactKeys: ReadonlySet<string>,
-  influences: EffectTracker,
+  effectTracker: EffectTracker,
 ): StepForecast['will'] {
   if (step.onlyFor === undefined) return 'run'
-  // `onlyFor` contains checks of user-defined steps, so evaluate it as if it were such a step.
+  // Predict the `onlyFor` condition in the same way as the goal of a user-defined step.
   const conditionStep = { ...step, kind: 'step.', goal: step.onlyFor }
-  const mayChange = influences.on(conditionStep, expectedFacts).length > 0
+  const mayChange = effectTracker.applyEarlierEffects(conditionStep, expectedFacts).length > 0
   const { will } = forecastStepFromGoal(conditionStep, expectedFacts, guessedFactKeys)
   return will === 'hold' && mayChange ? 'depend' : will
 }
 
-/** Combines two predictions. A step certainly runs only if its own checks and its `onlyFor` condition both require it. */
-function combineForecasts(
-  goalForecast: ReturnType<typeof forecastStepFromGoal>,
-  needed: StepForecast['will'],
-): ReturnType<typeof forecastStepFromGoal> {
-  if (needed === 'run' || goalForecast.will === 'hold') return goalForecast
-  return { ...goalForecast, will: needed }
-}
-
-/** Predicts whether a step will run, using only its own checks. `decided` lists the checks that are known to fail. */
+/** Predicts from its goal alone whether a step will run. Also returns the checks that are known to fail. */
 function forecastStepFromGoal(
   step: Step,
   expectedFacts: Facts,
   guessedFactKeys: ReadonlySet<string>,
-): { readonly will: StepForecast['will']; readonly decided: readonly Check[] } {
+): { readonly will: StepForecast['will']; readonly failingChecks: readonly Check[] } {
   const unmetChecks = step.goal.filter(check => !checkHolds(check, expectedFacts))
-  const decided = unmetChecks.filter(check => {
+  const failingChecks = unmetChecks.filter(check => {
     const key = factKey(check)
     return guessedFactKeys.has(key)
       ? contradictsExpectedJson(check.is, expectedFacts.get(key))
       : expectedFacts.has(key)
   })
-  if (step.goal.length === 0) return { will: step.barrier ? 'hold' : 'run', decided }
-  return { will: unmetChecks.length === 0 ? 'hold' : decided.length > 0 ? 'run' : 'depend', decided }
+  if (step.goal.length === 0) return { will: step.barrier ? 'hold' : 'run', failingChecks }
+  if (unmetChecks.length === 0) return { will: 'hold', failingChecks }
+  return { will: failingChecks.length > 0 ? 'run' : 'depend', failingChecks }
 }

@@ -5,12 +5,12 @@ import type { Check, Json } from './step.ts'
 /** Returns the facts as they would be once the checks hold. Members that the checks do not mention are kept. */
 export function assumeChecks(facts: Facts, checks: readonly Check[]): Facts {
   if (checks.length === 0) return facts
-  const after = new Map(facts)
-  assumeChecksInPlace(after, checks)
-  return after
+  const updatedFacts = new Map(facts)
+  assumeChecksInPlace(updatedFacts, checks)
+  return updatedFacts
 }
 
-/** Like `assumeChecks`, but modifies the map. Copying the map for every step would take quadratic time. */
+/** Updates the facts as if the checks had passed. In place, because a copy for every step would take quadratic time. */
 export function assumeChecksInPlace(facts: Map<string, Json>, checks: readonly Check[]): void {
   for (const check of checks) {
     const key = factKey(check)

@@ -2,7 +2,6 @@ import { contradictsExpectedJson, checkHolds, matchesSubset } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { Check, Quorum } from './step.ts'
 
-/** The size of a quorum, the number of members that are up, and how many more it can lose. */
 export interface Margin {
   readonly up: number
   readonly members: number
@@ -15,10 +14,10 @@ export interface Margin {
 const NONE: ReadonlySet<string> = new Set()
 
 /**
- * Counts the members of a quorum. A host whose membership is unknown counts as a member that is down.
- * @param guessed keys of predicted facts; a member missing from such a fact counts as unknown
+ * Counts a quorum's members. A host of unknown membership counts as a member that is down. `guessed` has the keys of
+ * facts that are only predicted, and so may be incomplete.
  */
-export function countQuorum(quorum: Quorum, facts: Facts, guessed = NONE): Margin {
+export function countQuorum(quorum: Quorum, facts: Facts, predictedKeys = NONE): Margin {
   let members = 0
   let up = 0
   let untold = 0
@@ -26,23 +25,21 @@ export function countQuorum(quorum: Quorum, facts: Facts, guessed = NONE): Margi
     const key = factKey(voter.member)
     const membership = facts.get(key)
     const isKnown = membership !== undefined
-    if (
-      guessed.has(key)
-        ? contradictsExpectedJson(voter.member.is, membership)
-        : isKnown && !matchesSubset(voter.member.is, membership)
-    )
-      continue
+    const isOutsider = predictedKeys.has(key)
+      ? contradictsExpectedJson(voter.member.is, membership)
+      : isKnown && !matchesSubset(voter.member.is, membership)
+    if (isOutsider) continue
     members += 1
     if (isKnown && checkHolds(voter.up, facts)) up += 1
-    else if (!isKnown || isPossiblyTrue(voter.up, facts, guessed)) untold += 1
+    else if (!isKnown || isPossiblyTrue(voter.up, facts, predictedKeys)) untold += 1
   }
   const spare = members === 0 ? 0 : up - (Math.floor(members / 2) + 1)
   return { up, members, spare, ...(untold > 0 && { untold }) }
 }
 
-function isPossiblyTrue(check: Check, facts: Facts, guessed: ReadonlySet<string>): boolean {
+function isPossiblyTrue(check: Check, facts: Facts, predictedKeys: ReadonlySet<string>): boolean {
   const key = factKey(check)
-  return !facts.has(key) || (guessed.has(key) && !contradictsExpectedJson(check.is, facts.get(key)))
+  return !facts.has(key) || (predictedKeys.has(key) && !contradictsExpectedJson(check.is, facts.get(key)))
 }
 
 /** True if the majority is lost even if all members of unknown state are up. */
@@ -53,7 +50,7 @@ export function isMajorityLost({ spare, untold = 0 }: Margin): boolean {
 export function computeMargins(
   quorums: readonly Quorum[],
   facts: Facts,
-  guessed = NONE,
+  predictedKeys = NONE,
 ): { readonly [quorum: string]: Margin } {
-  return Object.fromEntries(quorums.map(quorum => [quorum.name, countQuorum(quorum, facts, guessed)]))
+  return Object.fromEntries(quorums.map(quorum => [quorum.name, countQuorum(quorum, facts, predictedKeys)]))
 }

@@ -9,12 +9,11 @@ export function listPlanQueries(plan: Pick<Plan, 'steps' | 'quorums'>): readonly
   return uniqueQueries(checks)
 }
 
-/** Removes duplicate queries and strips the expected values (`is`). */
-export function uniqueQueries(refs: readonly FactRef[]): readonly FactRef[] {
+export function uniqueQueries(queries: readonly FactRef[]): readonly FactRef[] {
   const byKey = new Map<string, FactRef>()
-  for (const { fact, host, args } of refs) {
-    const ref: FactRef = args === undefined ? { fact, host } : { fact, host, args }
-    byKey.set(factKey(ref), ref)
+  for (const { fact, host, args } of queries) {
+    const query: FactRef = args === undefined ? { fact, host } : { fact, host, args }
+    byKey.set(factKey(query), query)
   }
   return [...byKey.values()]
 }

@@ -6,7 +6,7 @@ export interface RehearsalResult {
   readonly held?: number
   /** Number of steps with user-written commands that cannot be simulated and were assumed to succeed. */
   readonly taken?: number
-  /** Number of host calls in the run without failures. */
+  /** Number of calls to hosts in the simulated run without injected failures. */
   readonly calls: number
   /** Number of failures that could be injected: each remote call, times each way in which it can fail. */
   readonly faults: number
@@ -30,7 +30,6 @@ export function isRehearsalClean({ stuck, diverged, wrong }: RehearsalResult): b
   return stuck.length + diverged.length + wrong.length === 0
 }
 
-/** Returns a summary such as 'rehearsed on the twin from bare hosts: 400 of 1685 failures injected (seed 1), 0 stuck'. */
 export function summarizeRehearsal(result: RehearsalResult): string {
   const failuresText =
     result.seed === undefined

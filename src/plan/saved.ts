@@ -1,3 +1,4 @@
+import { groupByKey } from './collections.ts'
 import { canonicalJson, digest, planDigest } from './canonical.ts'
 import type { Facts } from './fact.ts'
 import type { Finding } from './finding.ts'
@@ -19,7 +20,6 @@ export interface SavedPlan {
   readonly tool: string
   readonly digest: Digest
   readonly plan: Plan
-  /** The playbook's path as given on the command line. */
   readonly playbook: string
   readonly level: FactSource
   /** True if the plan removes what is no longer in the playbook. */
@@ -28,14 +28,11 @@ export interface SavedPlan {
   readonly mayFail?: number
   /** Overrides for the playbook's variables, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
-  /**
-   * The host state that the plan is based on, keyed by `factKey`.
-   * Excludes values that change on their own, such as clocks.
-   */
+  /** The hosts' state at planning time, without values that change by themselves, such as clocks. */
   readonly facts: { readonly [key: string]: Json }
   /** The digest of each host's facts, used to tell which host has changed. */
   readonly perHost: { readonly [host: HostName]: Digest }
-  /** The plan's errors and warnings. `inherited` marks those that the previously applied playbook (`after`) has too. */
+  /** The plan's errors and warnings. `inherited` marks those that the previously applied playbook had too. */
   readonly findings: readonly {
     readonly finding: Finding
     readonly place?: string
@@ -57,30 +54,24 @@ export interface SavedPlan {
   readonly paces?: Paces
   /** The time at which the facts were read, as RFC 3339 in UTC. */
   readonly seen?: { readonly at: string }
-  /**
-   * For a plan made offline: the playbook that is assumed to be applied already.
-   * If absent, the hosts are assumed to be empty.
-   */
+  /** For an offline plan: the playbook that is assumed to be applied already. Without it, the hosts count as empty. */
   readonly after?: string
-  /** The result of the rehearsal on simulated hosts, if one was requested. */
   readonly rehearsed?: RehearsalResult
 }
 
-/** Thrown for a file that is not a saved plan or has been modified. */
 export class InvalidSavedPlanError extends Error {
   override readonly name = 'NotSaved'
 }
 
-/** Bundles a plan with its inputs. `facts` must be the non-volatile facts whose digest is `plan.from.facts`. */
+/** `facts` must be exactly the facts that the plan was made from, or the saved plan fails its digest check. */
 export function createSavedPlan(
   parts: Omit<SavedPlan, 'format' | 'digest' | 'facts' | 'perHost'> & { readonly facts: Facts },
 ): SavedPlan {
-  const facts = Object.fromEntries(parts.facts)
   return {
     ...parts,
     format: 'runbook.saved-plan/1',
     digest: planDigest(parts.plan),
-    facts,
+    facts: Object.fromEntries(parts.facts),
     perHost: digestFactsPerHost(parts.facts),
   }
 }
@@ -89,7 +80,6 @@ export function serializeSavedPlan(saved: SavedPlan): string {
   return `${canonicalJson(saved)}\n`
 }
 
-/** Parses a saved plan and verifies all its digests. @throws InvalidSavedPlanError */
 export function readSavedPlan(text: string): SavedPlan {
   let parsed: unknown
   try {
@@ -111,31 +101,21 @@ export function readSavedPlan(text: string): SavedPlan {
     throw new InvalidSavedPlanError(
       'what the plan was made from was changed afterwards: the digest does not fit',
     )
-  if (
-    canonicalJson(digestFactsPerHost(new Map(Object.entries(parsed.facts)))) !== canonicalJson(parsed.perHost)
-  )
+  const hostDigests = digestFactsPerHost(new Map(Object.entries(parsed.facts)))
+  if (canonicalJson(hostDigests) !== canonicalJson(parsed.perHost))
     throw new InvalidSavedPlanError('the digests of its hosts were changed afterwards')
   return parsed
 }
 
 /** True if a document declares the saved-plan format. Nothing else is validated. */
 export function isSavedPlan(document: unknown): document is SavedPlan {
-  return (
-    typeof document === 'object' &&
-    document !== null &&
-    (document as { readonly format?: unknown }).format === 'runbook.saved-plan/1'
-  )
+  return (document as { readonly format?: unknown } | null | undefined)?.format === 'runbook.saved-plan/1'
 }
 
 export function digestFactsPerHost(facts: Facts): { readonly [host: HostName]: Digest } {
-  const hosts = new Map<HostName, Map<string, Json>>()
-  for (const [key, value] of facts) {
-    const { host } = parseFactKey(key)
-    const hostFacts = hosts.get(host) ?? new Map<string, Json>()
-    hosts.set(host, hostFacts.set(key, value))
-  }
+  const factsByHost = groupByKey(facts, ([key]) => parseFactKey(key).host)
   return Object.fromEntries(
-    [...hosts]
+    [...factsByHost]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([host, hostFacts]) => [host, digest(Object.fromEntries(hostFacts))]),
   )

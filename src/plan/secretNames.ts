@@ -1,4 +1,4 @@
-/** Words that mark the value of a key, variable or flag as secret. Source of a regular expression, to be used without regard to case. */
+/** Source of a case-insensitive regular expression for words, such as "password", that mark a setting as secret. */
 export const SECRET_WORDS = [
   'pass(?:word|wd|phrase)|pwd(?! +[^:= ])|secret|token|credential',
   '(?:api|access|private|secret|account|encryption|signing|license|master|shared|tempurl)[_-]?key',
@@ -6,7 +6,6 @@ export const SECRET_WORDS = [
 
 const SECRET_NAME = new RegExp(`${SECRET_WORDS}|pass$|(?:^|[._-])key$|^auth$`, 'i')
 
-/** True if a key, flag or setting of this name holds a secret. */
 export function isSecretName(name: string): boolean {
   return SECRET_NAME.test(name)
 }

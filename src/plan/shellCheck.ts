@@ -1,3 +1,4 @@
+import { getOrCompute } from './cached.ts'
 import type { Exit } from './fact.ts'
 
 /**
@@ -7,25 +8,26 @@ import type { Exit } from './fact.ts'
  * A test enforces that.
  */
 export interface ShellCheck {
-  /** Matches only results for which the check holds. */
+  /** A glob pattern that matches the command's result only if the check passes. */
   readonly holds: string
-  /** Match only conclusive results. They are tried after `holds`, so a match means that the check fails. */
+  /** Glob patterns for any conclusive result. They are tried after `holds`, so a match means that the check fails. */
   readonly known: readonly [string, string]
-  /** True if the command returns immediately and so needs no timeout. */
   readonly quick?: true
 }
 
 export type ShellVerdict = 'holds' | 'lacks' | 'unknown'
 
+const TIMEOUT_EXIT_CODES = [124, 137]
+
 /** Evaluates the shell patterns against a command's result, as the host would. A timeout is inconclusive. */
 export function judgeAnswer(
-  { holds, known }: ShellCheck,
+  { holds: passPattern, known: conclusivePatterns }: ShellCheck,
   { code, stdout, stderr, timedOut }: Exit,
 ): ShellVerdict {
-  if (code === undefined || timedOut || code === 124 || code === 137) return 'unknown'
-  const text = `${code}|${stdout.replace(/\n+$/, '')}|${stderr.split('\n')[0] ?? ''}`
-  if (matchesGlob(holds, text)) return 'holds'
-  return known.some(pattern => matchesGlob(pattern, text)) ? 'lacks' : 'unknown'
+  if (code === undefined || timedOut || TIMEOUT_EXIT_CODES.includes(code)) return 'unknown'
+  const result = `${code}|${stdout.replace(/\n+$/, '')}|${stderr.split('\n')[0] ?? ''}`
+  if (matchesGlob(passPattern, result)) return 'holds'
+  return conclusivePatterns.some(pattern => matchesGlob(pattern, result)) ? 'lacks' : 'unknown'
 }
 
 /** Escapes text for a shell pattern. Returns undefined for text with NUL or a backslash, which shells treat differently. */
@@ -33,24 +35,21 @@ export function escapeGlob(text: string): string | undefined {
   return /[\\\u0000]/.test(text) ? undefined : text.replaceAll(/[*?[]/g, char => `[${char}]`)
 }
 
+const MAX_CACHED_GLOBS = 10_000
 const globCache = new Map<string, RegExp>()
 
 function matchesGlob(pattern: string, text: string): boolean {
-  let regex = globCache.get(pattern)
-  if (regex === undefined) {
-    const source = pattern.replaceAll(
-      /\*|\?|\[(!?)([^\]]+)\]|[^A-Za-z0-9]/g,
-      (piece, negation?: string, set?: string) => {
-        if (piece === '*') return '.*'
-        if (piece === '?') return '.'
-        return set === undefined
-          ? `\\u{${(piece.codePointAt(0) ?? 0).toString(16)}}`
-          : `[${negation === '!' ? '^' : ''}${set.replaceAll('[', '\\[')}]`
-      },
-    )
-    regex = new RegExp(`^${source}$`, 'su')
-    if (globCache.size > 10_000) globCache.clear()
-    globCache.set(pattern, regex)
-  }
-  return regex.test(text)
+  if (globCache.size > MAX_CACHED_GLOBS) globCache.clear()
+  return getOrCompute(globCache, pattern, () => globToRegExp(pattern)).test(text)
+}
+
+function globToRegExp(glob: string): RegExp {
+  const globToken = /\*|\?|\[(!?)([^\]]+)\]|[^A-Za-z0-9]/g
+  const source = glob.replaceAll(globToken, (token, negation?: string, characterSet?: string) => {
+    if (token === '*') return '.*'
+    if (token === '?') return '.'
+    if (characterSet === undefined) return `\\u{${(token.codePointAt(0) ?? 0).toString(16)}}`
+    return `[${negation === '!' ? '^' : ''}${characterSet.replaceAll('[', '\\[')}]`
+  })
+  return new RegExp(`^${source}$`, 'su')
 }

@@ -13,19 +13,13 @@ export interface HttpResponse {
  * If the requests fail, the original command runs instead.
  */
 export interface Shortcut {
-  /**
-   * A wrapper command that forwards additional arguments to curl.
-   * It fails if the HTTP requests cannot be used on this host.
-   */
+  /** A command that passes further arguments on to curl. It fails on a host that cannot make these requests. */
   readonly curl: readonly string[]
   readonly urls: readonly string[]
   /** True if the HTTP requests are faster only when combined with those of other queries. */
   readonly onlyIfShared?: true
-  /**
-   * Converts the HTTP responses to the result of the original command.
-   * Undefined means that the original command must run.
-   */
+  /** Converts the HTTP responses to the output of the command that they replace. If undefined, that command is run. */
   toExit(responses: readonly HttpResponse[]): Exit | undefined
-  /** Like `toExit`, but for the case that the `curl` wrapper printed something else instead of HTTP responses. */
+  /** Converts the output of a curl wrapper that printed something other than HTTP responses. */
   toExitWithoutResponses?(stdout: string): Exit | undefined
 }

@@ -15,15 +15,12 @@ export function showValue(value: Value): string {
   return `"${showValue(value.json)}"`
 }
 
-/** True if `pick` is a playbook expression that was left unevaluated because nothing is known about the host. */
+/** True for a playbook expression that was left unevaluated because its host has not been queried. */
 function isExpression(pick: string): boolean {
   return /\b(machine|facts)\b/.test(pick)
 }
 
-/**
- * Formats a command as a shell line.
- * Secrets and run-time values appear as references, and invisible characters are escaped.
- */
+/** Formats a command as a shell line for display. Secrets appear as references, and invisible characters are escaped. */
 export function showCommand(command: Command): string {
   const env = Object.entries(command.env ?? {}).map(([name, value]) => `${name}=${showArgument(value)}`)
   const line = [...env, ...command.argv.map(showArgument)].join(' ')
@@ -43,18 +40,27 @@ export function showOp(op: Op): string {
   return escapeToOneLine(describeTransferOp(op))
 }
 
-function describeImageCopy({ copy, into, also, except, last, ...op }: ImageCopy): string {
-  const untagged = also.length === 0 ? '' : `, and ${also.length} without a tag`
-  const exclusions = except.length === 0 ? '' : `, but ${except.join(', ')}`
-  const precondition = last ? `when ${copy.url} refuses pushes, ` : ''
+function describeImageCopy({
+  copy: source,
+  into: target,
+  also: untaggedImages,
+  except: excluded,
+  last: isFinalCopy,
+  ...options
+}: ImageCopy): string {
+  const untagged = untaggedImages.length === 0 ? '' : `, and ${untaggedImages.length} without a tag`
+  const exclusions = excluded.length === 0 ? '' : `, but ${excluded.join(', ')}`
+  const precondition = isFinalCopy ? `when ${source.url} refuses pushes, ` : ''
   const details = [
-    ...(op.only ? [`only ${op.only.join(', ')}`] : []),
-    ...(op.map ? [`rename${op.reverse ? ' back' : ''} by ${op.map.join(', ')}`] : []),
-    ...(op.keepNewer ? [`keep tags that were pushed to ${into.url}`] : []),
-    ...(op.quietSeconds === undefined ? [] : [`repeat until nothing was pushed for ${op.quietSeconds} s`]),
+    ...(options.only ? [`only ${options.only.join(', ')}`] : []),
+    ...(options.map ? [`rename${options.reverse ? ' back' : ''} by ${options.map.join(', ')}`] : []),
+    ...(options.keepNewer ? [`keep tags that were pushed to ${target.url}`] : []),
+    ...(options.quietSeconds === undefined
+      ? []
+      : [`repeat until nothing was pushed for ${options.quietSeconds} s`]),
     'compare every digest',
   ]
-  return `${precondition}copy every image that ${into.url} misses from ${copy.url}${untagged}${exclusions}; ${details.join('; ')}`
+  return `${precondition}copy every image that ${target.url} misses from ${source.url}${untagged}${exclusions}; ${details.join('; ')}`
 }
 
 function describeTransferOp(op: Transfer): string {
@@ -66,16 +72,12 @@ function describeTransferOp(op: Transfer): string {
 }
 
 export function showStore(store: StoreAddress): string {
-  const location =
-    'directory' in store
-      ? store.directory
-      : 'host' in store
-        ? `${store.host}:${store.path}`
-        : `s3://${store.s3.bucket}/${store.s3.prefix}`
-  return store.age === undefined ? location : `${location} (age)`
+  const encryptionSuffix = store.age === undefined ? '' : ' (age)'
+  if ('directory' in store) return `${store.directory}${encryptionSuffix}`
+  if ('host' in store) return `${store.host}:${store.path}${encryptionSuffix}`
+  return `s3://${store.s3.bucket}/${store.s3.prefix}${encryptionSuffix}`
 }
 
-/** Formats a check as in `web.ping@d1 is {"code":200}`. */
 export function showCheck(check: Check): string {
   const args = check.args === undefined ? '' : ` ${canonicalJson(check.args)}`
   return escapeForDisplay(`${check.fact}@${check.host}${args} is ${canonicalJson(check.is)}`)

@@ -19,10 +19,7 @@ export interface Check extends FactRef {
   readonly is: Json
 }
 
-/**
- * A check that must hold before a step starts. With `withinSeconds`, the step waits that long for the check. Without it, a
- * failing check means that the plan is stale.
- */
+/** A check that must pass before a step starts. The step waits `withinSeconds` for it; by default it fails at once. */
 export interface Precondition extends Check {
   readonly withinSeconds?: number
 }
@@ -54,11 +51,10 @@ export interface Command {
 
 /** A location outside the cluster for large files, such as backups. */
 export type StoreAddress = {
-  /** Files are encrypted with age for all `recipients` before they leave the controller. `identity` decrypts them. */
+  /** Backup files are encrypted with the tool `age` for all `recipients` before upload. `identity` is the private key. */
   readonly age?: { readonly recipients: readonly string[]; readonly identity: { readonly secret: string } }
 } & (
   | { readonly directory: string }
-  /** A folder on one of the playbook's hosts. */
   | { readonly host: HostName; readonly path: string }
   | {
       readonly s3: {
@@ -75,14 +71,13 @@ export type StoreAddress = {
 )
 
 /**
- * Criteria for a valid archive. Each of `entries` is a regular expression that must match a name in the archive. The form
- * 'images' is a tar of a registry's folder in which every tag has all its layers.
+ * What a backup archive must contain: each of `entries` is a regular expression that must match a file name in it. The
+ * form 'images' is a tar of a registry's storage, in which every tag must have all its layers.
  */
 export interface ArchiveCriteria {
   readonly form: 'tar' | 'json' | 'images'
   readonly entries: readonly string[]
   readonly atLeast: number
-  /** The passphrase, if the archive is symmetrically encrypted with OpenPGP. */
   readonly passphrase?: { readonly secret: string }
 }
 
@@ -125,23 +120,18 @@ export interface FileUpload {
   readonly continues?: true
 }
 
-/** An image registry as seen from the controller. */
 export interface ImageRegistry {
   /** The URL that clients use, such as 'https://registry.example.com'. Every member's certificate must be valid for it. */
   readonly url: string
-  /** The members as 'address:port'. If one refuses the connection, the next is tried. If empty, the URL is used. */
+  /** The registry's replicas as 'address:port', tried in order until one accepts the connection. If empty, `url` is used. */
   readonly members: readonly string[]
   /** The CA certificate in PEM format. Defaults to the controller's trust store. */
   readonly ca?: Value
   readonly login?: { readonly username: string; readonly password: { readonly secret: string } }
-  /** A bearer token, in place of `login`. */
   readonly token?: { readonly secret: string }
   /** Name of a local Docker credential helper to use instead of `login`. It is called again when its credentials expire. */
   readonly helper?: string
-  /**
-   * Path of a vendor API that lists repositories and creates them before the first push. Defaults to the catalog of the
-   * distribution API.
-   */
+  /** URL path of a vendor API that lists and creates repositories. By default, the registry's standard catalog is read. */
   readonly repositories?: string
 }
 
@@ -160,21 +150,15 @@ export interface ImageCopy {
   readonly only?: readonly string[]
   /** Renames repositories by the first rule that matches, such as 'a/*=team/a-*'. Repositories without a rule are skipped. */
   readonly map?: readonly string[]
-  /**
-   * True to apply the renaming rules in `map` from right to left.
-   * `except` and `only` then refer to names in the target registry.
-   */
+  /** Applies the renaming rules in `map` backwards. `except` and `only` then refer to names in the target registry. */
   readonly reverse?: true
   /** Keeps a tag in the target registry if it points to an image that the source registry does not have. */
   readonly keepNewer?: true
   /** Repeats the copy until the source registry has received nothing new for this long. */
   readonly quietSeconds?: number
-  /**
-   * Marks the final copy of a migration, which starts only when every reachable host of the source registry
-   * refuses pushes.
-   */
+  /** Marks the final image copy of a migration, which starts only once the source registry refuses pushes. */
   readonly last?: true
-  /** The host under which the copy is reported. The copy itself runs on the controller. */
+  /** The host under which progress is shown. The images are copied by the machine that runs runbook. */
   readonly on?: HostName
   readonly timeoutSeconds: number
 }
@@ -206,7 +190,6 @@ export type Op =
   | { readonly await: readonly Check[]; readonly withinSeconds: number }
   | { readonly ask: string; readonly answer: Json }
 
-/** A desired state (`goal`) and the operations that reach it (`run`). */
 export interface Change {
   readonly goal: readonly Check[]
   readonly run: readonly Op[]
@@ -218,11 +201,11 @@ export type Risk = 'none' | 'interrupts' | 'irreversible'
 
 /** The changes that a step may make on its host, used to predict later steps. An empty object means no changes. */
 export interface Touches {
-  /** True if the step changes the paths that its `goal` checks, to exactly the state described there. */
+  /** True if the step leaves each path in its goal exactly as the goal describes it. */
   readonly goalPaths?: true
   /** Other files and folders that the step may change, including their content. */
   readonly paths?: readonly string[]
-  /** Facts whose answers the step may change, for any arguments. */
+  /** Names of the host queries whose results the step may change. */
   readonly facts?: readonly string[]
   /** Names of packages or accounts. The step may affect any check that mentions one of them. */
   readonly names?: readonly string[]
@@ -251,27 +234,18 @@ export interface Step extends Change {
   readonly requires: readonly Precondition[]
   readonly during: readonly Check[]
   readonly risk: Risk
-  /**
-   * True if the step is irreversible because it deletes data, although the playbook does not declare that.
-   * runbook's backups do not cover such data.
-   */
+  /** True if runbook rated the step irreversible because it deletes data, although the playbook does not say so. */
   readonly inferredRisk?: true
-  /**
-   * What the step may change.
-   * If absent, a user-defined step may change anything, and a built-in step only its own files.
-   */
+  /** What the step may change. If absent, a user-defined step may change anything, a built-in step only its own files. */
   readonly touches?: Touches
   /** Whether to repeat `run` or ask the user when an earlier attempt's outcome is unknown. */
   readonly inDoubt: 'repeat' | 'ask'
-  /** Number of retries after `run` fails. Defaults to 0. */
   readonly retries?: number
   /** A named lock: steps with the same lane never run at the same time, for example because they use the same installer. */
   readonly lane?: string
   /** Steps on the same host that may run concurrently with this one. Listing the pair on either step is enough. */
   readonly beside?: readonly StepId[]
-  /** The median and 90th-percentile duration, for the time estimate. */
   readonly takes: { readonly p50Seconds: number; readonly p90Seconds: number }
-  /** The change that rolls the step back. Absent if there is none. */
   readonly undo?: Change
   /**
    * Checks of this step that may start to pass as a side effect of earlier steps on these hosts.
@@ -279,7 +253,7 @@ export interface Step extends Change {
    * If only these checks fail, the plan shows the step as "only if still needed".
    */
   readonly mayFollow?: { readonly checks: readonly Check[]; readonly hosts: readonly HostName[] }
-  /** Side effects of the step, as checks: the marker files that trigger later `onChange` steps. */
+  /** The marker files that this step leaves on the host to trigger later `onChange` handlers. */
   readonly leaves?: readonly Check[]
   /** The step is needed only while one of these checks fails. For example, a host is drained only if a later step will change it. */
   readonly onlyFor?: readonly Check[]
@@ -289,7 +263,7 @@ export interface Step extends Change {
   readonly mayFail?: { readonly group: string; readonly hosts: number }
   /** The step has no goal to check, so it runs on every apply. */
   readonly opaque?: true
-  /** A `when` condition that could not be evaluated during planning. `ask` is the host query needed to evaluate it. */
+  /** A `when` condition that could not be evaluated during planning, and the host query (`ask`) that it depends on. */
   readonly given?: { readonly condition: string; readonly ask: FactRef }
   /** The step only waits for its `needs`, so that many later steps can share one dependency. Its host is never contacted. */
   readonly barrier?: true
@@ -306,10 +280,7 @@ export interface Voter {
 export interface Quorum {
   readonly name: string
   readonly voters: readonly Voter[]
-  /**
-   * The user's reason for allowing a step to take this quorum below its majority. Such a step runs alone. If
-   * absent, this is forbidden.
-   */
+  /** The user's reason for allowing a step to break this quorum. Without a reason, such a step is refused. */
   readonly mayBreak?: string
 }
 
@@ -347,15 +318,14 @@ export interface Plan {
 
 /** The part of a playbook that `--only` selects. */
 export interface PlanSelection {
-  /** The hosts, roles and step names as given, sorted. */
+  /** The arguments of `--only`, sorted: hosts, roles and step names. */
   readonly chosen: readonly string[]
-  /** The hosts that may be changed. */
   readonly hosts: readonly HostName[]
   /** The `onChange` steps that were not selected, but that a change on the selected hosts can trigger. */
   readonly follow: readonly Follower[]
 }
 
-/** An `onChange` step on one host. `owed` names the marker files that record it as pending (see plan/owed.ts). */
+/** An `onChange` handler on one host. `owed` is the name of the marker files that record it as pending. */
 export interface Follower {
   readonly owed: string
   readonly name: string

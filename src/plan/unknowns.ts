@@ -1,3 +1,4 @@
+import { visitNestedObjects } from './collections.ts'
 import type { StepForecast } from './preview.ts'
 import type { FactRef, Plan, Step, StepId } from './step.ts'
 
@@ -5,13 +6,12 @@ import type { FactRef, Plan, Step, StepId } from './step.ts'
 export interface RuntimeValue {
   readonly fact: string
   readonly host: string
-  /** Dotted path into the answer. */
+  /** Dotted path of the value within the host's answer. */
   readonly pick: string
   /** The step after which the value is known at the latest. */
   readonly step: StepId
-  /** 'while' if the value becomes known during the very step that uses it. */
+  /** Whether the value becomes known after `step` has finished, or while `step` itself runs. */
   readonly when: 'after' | 'while'
-  /** The steps that use the value, in plan order. */
   readonly usedBy: readonly StepId[]
 }
 
@@ -25,43 +25,51 @@ const PREEXISTING_FACT_PREFIXES = new Set(['os.', 'step.'])
  * - the last earlier step whose goal checks the same product on the same host
  * A value without a producing step is already available and is not listed.
  */
-export function findRuntimeValues(plan: Plan, outlooks: readonly StepForecast[]): readonly RuntimeValue[] {
-  const held = new Set(outlooks.filter(forecast => forecast.will === 'hold').map(forecast => forecast.step))
-  const found = new Map<string, RuntimeValue & { readonly usedBy: StepId[] }>()
+export function findRuntimeValues(plan: Plan, forecasts: readonly StepForecast[]): readonly RuntimeValue[] {
+  const skippedSteps = new Set(
+    forecasts.filter(forecast => forecast.will === 'hold').map(forecast => forecast.step),
+  )
+  const valuesByKey = new Map<string, RuntimeValue & { readonly usedBy: StepId[] }>()
   const alreadyAvailable = new Set<string>()
   const producers = new ProducerIndex()
   for (const step of plan.steps) {
-    if (held.has(step.id)) continue
+    if (skippedSteps.has(step.id)) continue
     for (const { ref, pick } of listValuesResolvedAtRunTime(step)) {
       const key = `${ref.fact}@${ref.host} ${pick}`
       if (alreadyAvailable.has(key)) continue
-      const known = found.get(key)
-      const lastProducer = step.knownAfter?.findLast(id => !held.has(id))
+      const existing = valuesByKey.get(key)
+      const lastProducer = step.knownAfter?.findLast(id => !skippedSteps.has(id))
       const source =
-        known ??
+        existing ??
         (lastProducer === undefined ? producers.of(ref, step) : { step: lastProducer, when: 'after' })
       if (source === undefined) {
         alreadyAvailable.add(key)
         continue
       }
-      const usedBy = known?.usedBy ?? []
+      const usedBy = existing?.usedBy ?? []
       usedBy.push(step.id)
-      found.set(key, { fact: ref.fact, host: ref.host, pick, step: source.step, when: source.when, usedBy })
+      valuesByKey.set(key, {
+        fact: ref.fact,
+        host: ref.host,
+        pick,
+        step: source.step,
+        when: source.when,
+        usedBy,
+      })
     }
     producers.add(step)
   }
-  return [...found.values()]
+  return [...valuesByKey.values()]
 }
 
-/** Indexes the steps seen so far by the host facts that they establish. */
 class ProducerIndex {
-  readonly #first = new Map<string, StepId>()
-  readonly #last = new Map<string, StepId>()
+  readonly #firstStepByFact = new Map<string, StepId>()
+  readonly #lastStepByProduct = new Map<string, StepId>()
   add({ id, goal }: Step): void {
     for (const { fact, host } of goal) {
       const key = `${fact}@${host}`
-      if (!this.#first.has(key)) this.#first.set(key, id)
-      this.#last.set(`${factPrefix(fact)}@${host}`, id)
+      if (!this.#firstStepByFact.has(key)) this.#firstStepByFact.set(key, id)
+      this.#lastStepByProduct.set(`${factPrefix(fact)}@${host}`, id)
     }
   }
   of({ fact, host }: FactRef, consumer: Step): Pick<RuntimeValue, 'step' | 'when'> | undefined {
@@ -69,8 +77,8 @@ class ProducerIndex {
       return { step: consumer.id, when: 'while' }
     const product = factPrefix(fact)
     const step =
-      this.#first.get(`${fact}@${host}`) ??
-      (PREEXISTING_FACT_PREFIXES.has(product) ? undefined : this.#last.get(`${product}@${host}`))
+      this.#firstStepByFact.get(`${fact}@${host}`) ??
+      (PREEXISTING_FACT_PREFIXES.has(product) ? undefined : this.#lastStepByProduct.get(`${product}@${host}`))
     return step === undefined ? undefined : { step, when: 'after' }
   }
 }
@@ -80,19 +88,14 @@ function factPrefix(fact: string): string {
   return fact.slice(0, fact.indexOf('.') + 1)
 }
 
-/** Returns the distinct fact references in a step's operations. */
 function listValuesResolvedAtRunTime(
   step: Step,
 ): readonly { readonly ref: FactRef; readonly pick: string }[] {
   const valuesByKey = new Map<string, { readonly ref: FactRef; readonly pick: string }>()
-  const visit = (value: unknown): void => {
-    if (typeof value !== 'object' || value === null) return
-    if ('pick' in value && 'fact' in value && typeof value.fact === 'object') {
-      const { fact: ref, pick } = value as { readonly fact: FactRef; readonly pick: string }
-      valuesByKey.set(`${ref.fact}@${ref.host} ${pick}`, { ref, pick })
-    }
-    Object.values(value).forEach(visit)
-  }
-  visit(step.run)
+  visitNestedObjects(step.run, value => {
+    if (!('pick' in value && 'fact' in value && typeof value.fact === 'object')) return
+    const { fact: ref, pick } = value as { readonly fact: FactRef; readonly pick: string }
+    valuesByKey.set(`${ref.fact}@${ref.host} ${pick}`, { ref, pick })
+  })
   return [...valuesByKey.values()]
 }

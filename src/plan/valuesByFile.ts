@@ -1,19 +1,20 @@
 /** Values from a `varsFiles` entry whose file name depends on the host, such as `vars/${{ machine.family }}.yml`. */
+import { mapValues } from './collections.ts'
 import { isObject } from './check.ts'
 import type { Json } from './step.ts'
 
 export type NamedValues = { readonly [name: string]: Json }
 
-/** The key that marks a variable as a `FileChoice`. It contains `${{`, so that the variable is treated as an expression. */
+/** Marks a variable whose value depends on the host's variable file. The `${{` makes it count as an expression. */
 const CHOICE_KEY = '${{ varsFiles }}'
 
 /** The candidate values of a variable whose file depends on the host. The file is chosen once the host has been queried. */
 export type FileChoice = {
   /** File names with expressions, in order of preference. */
   readonly names: readonly string[]
-  /** Every existing file that a name could refer to, with the variable's value there, or null. */
+  /** The variable's value in each variable file that might be chosen, or null if that file does not define it. */
   readonly files: NamedValues
-  /** The value from a lower layer, used if the chosen file lacks the variable. */
+  /** The value with the next lower precedence, used if the host's variable file does not define the variable. */
   readonly otherwise?: Json
 }
 
@@ -31,21 +32,18 @@ export function overlayValues(lower: NamedValues, upper: NamedValues): NamedValu
 }
 
 /** Gives each host-dependent variable (`FileChoice`) a fallback: the value of the same name with lower precedence. */
-export function withFallbacks(values: NamedValues, lower: NamedValues): NamedValues {
-  return Object.fromEntries(
-    Object.entries(values).map(([name, value]) => [
-      name,
-      Object.hasOwn(lower, name) ? withFallback(value, lower[name] ?? null) : value,
-    ]),
+export function withFallbacks(values: NamedValues, fallbacks: NamedValues): NamedValues {
+  return mapValues(values, (value, name) =>
+    Object.hasOwn(fallbacks, name) ? withFallback(value, fallbacks[name] ?? null) : value,
   )
 }
 
 function withFallback(value: Json, fallback: Json): Json {
   const choice = getFileChoice(value)
   if (choice === undefined) return value
-  const { otherwise } = choice
+  const { otherwise: existingFallback } = choice
   return wrapFileChoice({
     ...choice,
-    otherwise: otherwise === undefined ? fallback : withFallback(otherwise, fallback),
+    otherwise: existingFallback === undefined ? fallback : withFallback(existingFallback, fallback),
   })
 }

@@ -1,7 +1,7 @@
 /** Parses '19.03.15-ce' as [19, 3, 15], ignoring everything after '-'. The rebuild '25.0.8m1' gives [25, 0, 8, 1]. */
 export function parseVersionNumbers(version: string): readonly number[] {
-  const [plain = ''] = version.split('-')
-  return plain
+  const [withoutSuffix = ''] = version.split('-')
+  return withoutSuffix
     .replace(/(\d)m(\d+)$/, '$1.$2')
     .split('.')
     .map(Number)

@@ -6,37 +6,35 @@ const PRINTABLE_ASCII = /^[\n\t -~]*$/
 /** Matches the start of a CI logging command, such as `::name …::` or `##vso[`. */
 const CI_COMMAND_START = /(?<!\S):(?=:[A-Za-z][\w-]*(?:\s[^\n]*?)?::)|(?<=#)#(?=(?:vso|teamcity)?\[[A-Za-z])/g
 
-/** Scripts that need zero-width joiners between their letters. */
-const JOINING =
+/** Writing systems, such as Arabic, that need zero-width joiners between their letters. */
+const ENDS_IN_JOINING_LETTER =
   /[\p{Script=Arabic}\p{Script=Syriac}\p{Script=Devanagari}\p{Script=Bengali}\p{Script=Gurmukhi}\p{Script=Gujarati}\p{Script=Oriya}\p{Script=Tamil}\p{Script=Telugu}\p{Script=Kannada}\p{Script=Malayalam}\p{Script=Sinhala}\p{Script=Khmer}\p{Script=Myanmar}]$/u
-/** An emoji, which a variation selector or a joiner may follow. */
-const EMOJI = /(?:\p{Extended_Pictographic}|\p{Emoji_Modifier})\uFE0F?$/u
+/** Matches a trailing emoji, after which an invisible joiner or variation selector is legitimate. */
+const ENDS_IN_EMOJI = /(?:\p{Extended_Pictographic}|\p{Emoji_Modifier})\uFE0F?$/u
 
-/** Replaces invisible characters and CI command markers. Keeps the joiners and selectors that a script or an emoji needs. */
+const LETTER_JOINERS = ['\u200C', '\u200D']
+const EMOJI_JOINERS = ['\u200D', '\uFE0F']
+
+/** Replaces invisible characters and CI log commands, except the invisible characters that Arabic or emoji need. */
 export function replaceInvisible(text: string, replace: (character: string) => string): string {
-  const withoutCommands = /::|##/.test(text) ? text.replace(CI_COMMAND_START, replace) : text
-  if (PRINTABLE_ASCII.test(withoutCommands)) return withoutCommands
-  return withoutCommands.replace(INVISIBLE, (character: string, at: number) => {
-    const before = withoutCommands.slice(Math.max(0, at - 3), at)
-    const isNeeded =
-      character === '\u200C'
-        ? JOINING.test(before)
-        : character === '\u200D'
-          ? JOINING.test(before) || EMOJI.test(before)
-          : character === '\uFE0F' && EMOJI.test(before)
-    return isNeeded ? character : replace(character)
+  const withoutCiCommands = /::|##/.test(text) ? text.replace(CI_COMMAND_START, replace) : text
+  if (PRINTABLE_ASCII.test(withoutCiCommands)) return withoutCiCommands
+  return withoutCiCommands.replace(INVISIBLE, (character: string, index: number) => {
+    const precedingText = withoutCiCommands.slice(Math.max(0, index - 3), index)
+    return isNeededAfter(precedingText, character) ? character : replace(character)
   })
 }
 
-/**
- * Escapes invisible characters for display, as `\x1b` or `<U+202E>`. Keeps newlines and tabs. Never use it on text that is run
- * or written.
- */
+function isNeededAfter(text: string, invisibleCharacter: string): boolean {
+  if (LETTER_JOINERS.includes(invisibleCharacter) && ENDS_IN_JOINING_LETTER.test(text)) return true
+  return EMOJI_JOINERS.includes(invisibleCharacter) && ENDS_IN_EMOJI.test(text)
+}
+
+/** Shows invisible characters as `\x1b` or `<U+202E>`. For display only: never run or write the result. */
 export function escapeForDisplay(text: string): string {
   return replaceInvisible(text, escapeCharacter)
 }
 
-/** Like `escapeForDisplay`, but also escapes newlines and tabs. */
 export function escapeToOneLine(text: string): string {
   return /[\n\t]/.test(text)
     ? escapeForDisplay(text.replaceAll('\n', '\\n').replaceAll('\t', '\\t'))

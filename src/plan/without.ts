@@ -1,4 +1,5 @@
-import { checkHolds } from './check.ts'
+import { groupByKey, visitNestedObjects } from './collections.ts'
+import { checkHolds, isObject } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { RulePage } from './finding.ts'
 import { comesFromPlaybook } from './only.ts'
@@ -24,17 +25,16 @@ export const withoutPages: readonly RulePage[] = [
 /** A quorum that has no majority without the excluded hosts, together with a planned step that would still disturb it. */
 export interface EndangeredQuorum {
   readonly quorum: string
-  /** The highest number of voters that can be up. */
+  /** Number of quorum members that are not excluded, and so can be up at best. */
   readonly up: number
   readonly voters: number
   readonly step: StepId
 }
 
-/** The part of a plan that can run while some hosts are excluded. */
 export interface ReducedPlan {
-  /** The plan keeps all its hosts and quorums. Its `without` lists the skipped steps and the reasons. */
+  /** The plan without the steps that need an excluded host. Its `without` lists those steps, each with the reason. */
   readonly plan: Plan
-  /** If this list is not empty, the plan must be refused. */
+  /** Quorums that the plan would put at risk. A plan with any must be refused. */
   readonly endangered: readonly EndangeredQuorum[]
 }
 
@@ -54,15 +54,11 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     only === undefined
       ? excluded
       : Object.keys(plan.hosts).filter(host => excluded.includes(host) || !only.hosts.includes(host))
-  const [needsOut, needsBeyond] = [
-    createExcludedHostDependencyFinder(plan, excluded),
-    createExcludedHostDependencyFinder(plan, excludedForProducts),
-  ]
-  const needs = (step: Step): string | undefined => (comesFromPlaybook(step) ? needsOut : needsBeyond)(step)
-  /**
-   * True if an already satisfied step can be dropped from the plan, because verifying it again would need an
-   * excluded host.
-   */
+  const blocksPlaybookStep = createExcludedHostDependencyFinder(plan, excluded)
+  const blocksProductStep = createExcludedHostDependencyFinder(plan, excludedForProducts)
+  const findSkipReason = (step: Step): string | undefined =>
+    comesFromPlaybook(step) ? blocksPlaybookStep(step) : blocksProductStep(step)
+  /** A step whose goal is already met is dropped if verifying that goal again would need an excluded host. */
   const needsNoRecheck = (step: Step): boolean =>
     excluded.includes(step.host) ||
     (only !== undefined &&
@@ -70,28 +66,22 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       (excludedForProducts.includes(step.host) || step.during.length > 0))
   const isMet = (step: Step): boolean =>
     step.goal.length > 0 && step.goal.every(check => checkHolds(check, facts))
-  const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : needs(step)]))
-  /** For each step id prefix, the number of steps that can run without the excluded hosts. */
-  const runnableCounts = new Map<string, number>()
-  for (const step of plan.steps)
-    if (reasons.get(step.id) === undefined)
-      runnableCounts.set(stepIdPrefix(step), (runnableCounts.get(stepIdPrefix(step)) ?? 0) + 1)
-  const left = new Map<StepId, string>()
-  /** Steps that others must no longer depend on, each mapped to the dependencies to use instead. */
+  const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : findSkipReason(step)]))
+  const runnableSteps = plan.steps.filter(step => reasons.get(step.id) === undefined)
+  const runnableByPrefix = groupByKey(runnableSteps, stepIdPrefix)
+  const skipped = new Map<StepId, string>()
+  /** Maps a removed step to the steps that its dependents wait for instead. */
   const bypassed = new Map<StepId, readonly StepId[]>()
-  /**
-   * Built-in steps skipped because of `--only`.
-   * User-defined steps do not wait for them, and rely on their own preconditions.
-   */
+  /** Built-in steps that `--only` skips. User-defined steps run without waiting for them. */
   const ignored = new Map<StepId, readonly StepId[]>()
   const steps: Step[] = []
   for (const step of plan.steps) {
     const direct = step.needs.flatMap(need => bypassed.get(need) ?? [need])
     const transitive = direct.flatMap(need => ignored.get(need) ?? [need])
     const dependencies = [...new Set(comesFromPlaybook(step) ? transitive : direct)]
-    const blocker = dependencies.find(need => left.has(need))
+    const blocker = dependencies.find(need => skipped.has(need))
     if (step.barrier) {
-      steps.push({ ...step, needs: dependencies.filter(need => !left.has(need)) })
+      steps.push({ ...step, needs: dependencies.filter(need => !skipped.has(need)) })
       if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
@@ -102,57 +92,61 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     const reason =
       reasons.get(step.id) ?? (blocker === undefined || isMet(step) ? undefined : `needs ${blocker}`)
     if (reason === undefined) {
-      steps.push({ ...step, needs: dependencies.filter(need => !left.has(need)) })
+      steps.push({ ...step, needs: dependencies.filter(need => !skipped.has(need)) })
       // This step comes after a skipped step, so its dependents must inherit the dependency on the skipped step.
       if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
-    left.set(step.id, reason)
+    skipped.set(step.id, reason)
     if (only !== undefined && !comesFromPlaybook(step)) ignored.set(step.id, transitive)
-    const others =
-      (runnableCounts.get(stepIdPrefix(step)) ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
-    if (others > 0 && blocker === undefined) bypassed.set(step.id, dependencies)
+    const runnableSiblings =
+      (runnableByPrefix.get(stepIdPrefix(step))?.length ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
+    if (runnableSiblings > 0 && blocker === undefined) bypassed.set(step.id, dependencies)
   }
-  const byId = new Map(plan.steps.map(step => [step.id, step]))
-  const undone = [...left].flatMap(([id, why]) => {
-    const { title = id, host = '' } = byId.get(id) ?? {}
-    return only === undefined || only.hosts.includes(host) ? [{ step: id, title, why }] : []
+  const without = recordExclusions(plan, excluded, skipped)
+  const changing = steps.filter(step => !isMet(step))
+  const endangered = plan.quorums.flatMap(quorum => {
+    if (only === undefined) return findEndangeredQuorum(quorum, changing, excluded)
+    const byPlaybookSteps = findEndangeredQuorum(quorum, changing.filter(comesFromPlaybook), excluded)
+    if (byPlaybookSteps.length > 0) return byPlaybookSteps
+    const productSteps = changing.filter(step => !comesFromPlaybook(step))
+    return findEndangeredQuorum(quorum, productSteps, excludedForProducts)
   })
-  const before = plan.without ?? { hosts: [], left: [] }
-  const without = {
-    hosts: [...new Set([...before.hosts, ...excluded])].sort(),
-    left: [...before.left, ...undone],
-  }
   return {
     plan: { ...plan, without, steps: countExcludedHostsAsFailures(plan, steps, excluded) },
-    endangered: plan.quorums.flatMap(quorum => {
-      const changing = steps.filter(step => !isMet(step))
-      if (only === undefined) return findEndangeredQuorum(quorum, changing, excluded)
-      const byPlaybookSteps = findEndangeredQuorum(quorum, changing.filter(comesFromPlaybook), excluded)
-      const others = changing.filter(step => !comesFromPlaybook(step))
-      return byPlaybookSteps.length > 0
-        ? byPlaybookSteps
-        : findEndangeredQuorum(quorum, others, excludedForProducts)
-    }),
+    endangered,
   }
 }
 
-/** Counts excluded hosts against each group's `mayFail` limit. */
+function recordExclusions(
+  { steps, only, without }: Plan,
+  excludedHosts: readonly HostName[],
+  skipReasons: ReadonlyMap<StepId, string>,
+): NonNullable<Plan['without']> {
+  const skippedSteps = steps.flatMap(({ id, title, host }) => {
+    const reason = skipReasons.get(id)
+    const isSelected = only === undefined || only.hosts.includes(host)
+    return reason !== undefined && isSelected ? [{ step: id, title, why: reason }] : []
+  })
+  const hosts = [...new Set([...(without?.hosts ?? []), ...excludedHosts])].sort()
+  return { hosts, left: [...(without?.left ?? []), ...skippedSteps] }
+}
+
 function countExcludedHostsAsFailures(
   plan: Plan,
   steps: readonly Step[],
-  excluded: readonly HostName[],
+  excludedHosts: readonly HostName[],
 ): readonly Step[] {
   const excludedByGroup = new Map<string, Set<HostName>>()
   for (const { host, mayFail } of plan.steps)
-    if (mayFail !== undefined && excluded.includes(host))
+    if (mayFail !== undefined && excludedHosts.includes(host))
       excludedByGroup.set(mayFail.group, (excludedByGroup.get(mayFail.group) ?? new Set()).add(host))
   if (excludedByGroup.size === 0) return steps
   return steps.map(step => {
     const { mayFail } = step
     if (mayFail === undefined) return step
-    const hosts = Math.max(0, mayFail.hosts - (excludedByGroup.get(mayFail.group)?.size ?? 0))
-    return { ...step, mayFail: { ...mayFail, hosts } }
+    const remainingFailures = Math.max(0, mayFail.hosts - (excludedByGroup.get(mayFail.group)?.size ?? 0))
+    return { ...step, mayFail: { ...mayFail, hosts: remainingFailures } }
   })
 }
 
@@ -168,10 +162,10 @@ export function createExcludedHostDependencyFinder(
   return step => {
     const host = [step.host, ...listOpHosts(step)].find(name => excluded.includes(name))
     if (host !== undefined) return `runs on ${host}`
-    const check = [...step.requires, ...step.goal, ...listAwaitedChecks(step)].find(candidate =>
-      mentionsAnyName(candidate, names),
-    )
-    if (check !== undefined) return `asks about ${findMentionedName(check, names) ?? ''} (${check.fact})`
+    for (const check of [...step.requires, ...step.goal, ...listAwaitedChecks(step)]) {
+      const name = findMentionedName(check, names)
+      if (name !== undefined) return `asks about ${name} (${check.fact})`
+    }
     return undefined
   }
 }
@@ -181,14 +175,11 @@ function stepIdPrefix({ id }: Step): string {
   return id.split('@')[0] ?? id
 }
 
-/**
- * Returns the member ids of the quorum's excluded hosts.
- * An id is a key that appears in only one member's membership check.
- */
+/** Finds the cluster's own ids, such as node ids, of the excluded hosts: keys that only one member's check expects. */
 function listMemberIdsOfExcludedVoters({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
   if (voters.length < 2) return []
-  const listExpectedKeys = ({ is }: Check): readonly string[] =>
-    typeof is === 'object' && is !== null && !Array.isArray(is) ? Object.keys(is) : []
+  const listExpectedKeys = (check: Check): readonly string[] =>
+    isObject(check.is) ? Object.keys(check.is) : []
   return voters
     .filter(voter => excluded.includes(voter.member.host))
     .flatMap(voter =>
@@ -203,50 +194,47 @@ function findEndangeredQuorum(
   steps: readonly Step[],
   excluded: readonly HostName[],
 ): readonly EndangeredQuorum[] {
-  const voters = quorum.voters.length
-  const up = quorum.voters.filter(
+  const voterCount = quorum.voters.length
+  const remainingCount = quorum.voters.filter(
     ({ member, up: check }) => !excluded.includes(member.host) && !excluded.includes(check.host),
   ).length
-  if (up === voters || up >= Math.floor(voters / 2) + 1) return []
-  const keys = new Set(quorum.voters.flatMap(({ member, up: check }) => [factKey(member), factKey(check)]))
-  const step = steps.find(candidate =>
-    [...candidate.goal, ...candidate.during].some(check => keys.has(factKey(check))),
+  if (remainingCount === voterCount || remainingCount >= Math.floor(voterCount / 2) + 1) return []
+  const quorumFactKeys = new Set(
+    quorum.voters.flatMap(({ member, up: check }) => [factKey(member), factKey(check)]),
   )
-  return step === undefined ? [] : [{ quorum: quorum.name, up, voters, step: step.id }]
+  const disturbingStep = steps.find(candidate =>
+    [...candidate.goal, ...candidate.during].some(check => quorumFactKeys.has(factKey(check))),
+  )
+  return disturbingStep === undefined
+    ? []
+    : [{ quorum: quorum.name, up: remainingCount, voters: voterCount, step: disturbingStep.id }]
 }
 
 function listAwaitedChecks(step: Step): readonly Check[] {
   return step.run.flatMap(op => ('await' in op ? op.await : []))
 }
 
-/** Returns the hosts that a step's operations run on, or read run-time values from. */
 function listOpHosts(step: Step): readonly HostName[] {
   const hosts: HostName[] = []
-  const visit = (value: unknown): void => {
-    if (Array.isArray(value)) value.forEach(visit)
-    else if (typeof value === 'object' && value !== null) {
-      if ('fact' in value && 'host' in value && typeof value.host === 'string') hosts.push(value.host)
-      Object.values(value).forEach(visit)
-    }
-  }
   for (const op of step.run) {
     if ('await' in op || 'ask' in op) continue
     if (op.on !== undefined) hosts.push(op.on)
-    visit(op)
+    visitNestedObjects(op, value => {
+      if ('fact' in value && 'host' in value && typeof value.host === 'string') hosts.push(value.host)
+    })
   }
   return hosts
 }
 
-function mentionsAnyName(check: Check, names: ReadonlySet<string>): boolean {
-  return findMentionedName(check, names) !== undefined
-}
-
-function findMentionedName({ host, args, is }: Check, names: ReadonlySet<string>): string | undefined {
+function findMentionedName(
+  { host, args, is: expected }: Check,
+  names: ReadonlySet<string>,
+): string | undefined {
   const find = (value: unknown): string | undefined => {
     if (typeof value === 'string') return names.has(value) ? value : undefined
     if (typeof value !== 'object' || value === null) return undefined
     const keys = Array.isArray(value) ? [] : Object.keys(value)
     return [...keys, ...(Object.values(value) as unknown[])].map(find).find(name => name !== undefined)
   }
-  return find([host, args, is])
+  return find([host, args, expected])
 }

@@ -14,7 +14,6 @@ export function acceptExitCodes(argv: readonly Value[], codes: readonly number[]
   return ['sh', '-c', ACCEPT_EXITS_SCRIPT, ACCEPT_EXITS_SCRIPT_NAME, codes.join(' '), ...argv]
 }
 
-/** Removes the wrappers that `runAsUser` and `acceptExitCodes` add. */
 export function unwrapCommand<Word extends Value>(argv: readonly Word[]): readonly Word[] {
   if (argv[0] === 'runuser' && argv[1] === '-u' && argv[3] === '--') return unwrapCommand(argv.slice(4))
   return argv[3] === ACCEPT_EXITS_SCRIPT_NAME ? unwrapCommand(argv.slice(5)) : argv

@@ -1,0 +1,21 @@
+import { getOrCompute } from './cached.ts'
+
+export function mapValues<From, To>(
+  object: { readonly [key: string]: From },
+  convert: (value: From, key: string) => To,
+): { [key: string]: To } {
+  return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, convert(value, key)]))
+}
+
+export function groupByKey<Item>(items: Iterable<Item>, keyOf: (item: Item) => string): Map<string, Item[]> {
+  const groups = new Map<string, Item[]>()
+  for (const item of items) getOrCompute(groups, keyOf(item), () => []).push(item)
+  return groups
+}
+
+/** Calls `visit` for every object and array in a nested value, parents before their children. */
+export function visitNestedObjects(value: unknown, visit: (object: object) => void): void {
+  if (typeof value !== 'object' || value === null) return
+  visit(value)
+  for (const child of Object.values(value)) visitNestedObjects(child, visit)
+}
