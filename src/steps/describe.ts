@@ -13,51 +13,46 @@ import { VALIDATE_SCRIPT_NAME } from './kinds/validatedWrite.ts'
 
 type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
 
-/** Returns the commands that the author wrote into one of the playbook's own steps. */
 export function listOwnStepCommands(step: Step): LabelledCommands {
   const commands = step.run.flatMap(op => ('exec' in op ? [op.exec] : []))
   const goalCommands = step.goal.flatMap(({ fact, args }) =>
     fact === commandFact.name && isObject(args) ? [{ argv: args['argv'] as readonly string[] }] : [],
   )
   return [
-    ...listValidations(step, commands).map(command => ({ label: 'validated by', command })),
-    ...listMainCommands(step, commands).map(command => ({ label: '$', command })),
+    ...listValidateCommands(step, commands).map(command => ({ label: 'validated by', command })),
+    ...listUserWrittenCommands(step, commands).map(command => ({ label: '$', command })),
     ...goalCommands.map(command => ({ label: 'checked by', command })),
   ]
 }
 
-/**
- * Returns the user-written commands of a step.
- * A user can name a command like one of runbook's scripts, so names alone never hide one.
- */
-function listMainCommands(step: Step, commands: readonly Command[]): readonly Command[] {
+/** A user's command could imitate the name of an internal script, so the name alone must never hide it from reviewers. */
+function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
-  const withoutNotes = commands.filter(command => stripNoteHandling(command) !== undefined)
-  if (withoutNotes.length === 0) return commands
+  const withoutBookkeeping = commands.filter(command => stripNoteHandling(command) !== undefined)
+  if (withoutBookkeeping.length === 0) return commands
   return isTriggeredByChange(step)
-    ? withoutNotes.flatMap(command => stripNoteHandling(command) ?? [])
-    : withoutNotes
+    ? withoutBookkeeping.flatMap(command => stripNoteHandling(command) ?? [])
+    : withoutBookkeeping
 }
 
 function isTriggeredByChange({ goal }: Step): boolean {
   return goal.some(({ fact }) => fact === OWED_FACT)
 }
 
-/** Returns the step's `validate` commands. Each is passed to a wrapper script, after the wrapper's own arguments. */
-function listValidations({ kind }: Step, commands: readonly Command[]): readonly Command[] {
+/** Extracts the user's `validate` commands, which follow the arguments of runbook's wrapper script. */
+function listValidateCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
   if (kind === 'step.command') return []
   return commands.flatMap(({ argv }, i) => {
-    if (argv[3] !== VALIDATE_SCRIPT_NAME) return []
-    const edit = commands.slice(i + 1).find(later => later.argv[2] === argv[2])
-    return [{ argv: argv.slice(edit?.argv.length ?? 5) }]
+    const [, , script, scriptName] = argv
+    if (scriptName !== VALIDATE_SCRIPT_NAME) return []
+    const editWithSameScript = commands.slice(i + 1).find(later => later.argv[2] === script)
+    const wrapperArgCount = editWithSameScript?.argv.length ?? 5
+    return [{ argv: argv.slice(wrapperArgCount) }]
   })
 }
 
-/**
- * Checks to omit when describing a step: internal bookkeeping, and checks that are already shown as commands or
- * upgrades.
- */
+/** Facts left out of a step's description: internal bookkeeping, and whatever is shown as a command or an upgrade. */
 const UNDESCRIBED_FACTS = [
   OWED_FACT,
   'step.decided',
@@ -99,10 +94,8 @@ function describeTriggeredAction(step: Step, [service]: readonly Check[]): reado
 }
 
 function listUrls({ run }: Step): readonly string[] {
-  const words = run.flatMap(op => ('exec' in op ? op.exec.argv : []))
-  return [
-    ...new Set(words.filter(word => typeof word === 'string').filter(word => /^\w+:\/\/\S+$/.test(word))),
-  ]
+  const args = run.flatMap(op => ('exec' in op ? op.exec.argv : [])).filter(arg => typeof arg === 'string')
+  return [...new Set(args.filter(arg => /^\w+:\/\/\S+$/.test(arg)))]
 }
 
 const SUBJECT_ARGUMENTS = ['name', 'path', 'url', 'port']
@@ -131,14 +124,10 @@ function describeState(check: Check, actual: Json | undefined, isDiffed: boolean
   )
   const fields = isObject(wanted) ? listChangedFields(wanted, actual, isDiffed) : []
   if (isDiffed) return fields.join(', ')
-  return (
-    [
-      ...settings.map(
-        ([name, value]) => `${name === getSubjectNoun(check) ? '' : `${name} `}${formatValue(value)}`,
-      ),
-      ...fields,
-    ].join(', ') || 'present'
+  const settingTexts = settings.map(([name, value]) =>
+    name === getSubjectNoun(check) ? formatValue(value) : `${name} ${formatValue(value)}`,
   )
+  return [...settingTexts, ...fields].join(', ') || 'present'
 }
 
 function listChangedFields(

@@ -1,18 +1,15 @@
+import { groupByKey } from '../plan/collections.ts'
 import type { Finding } from '../plan/finding.ts'
 
 /** Merges findings that have the same code and path, so that an error on several hosts is reported once. */
 export function mergeDuplicateFindings(findings: readonly Finding[]): readonly Finding[] {
-  const byPlace = new Map<string, Finding[]>()
-  for (const finding of findings)
-    byPlace.set(findingKey(finding), [...(byPlace.get(findingKey(finding)) ?? []), finding])
-  return [...byPlace.values()].flatMap(([first, ...duplicates]) => {
+  return [...groupByKey(findings, findingKey).values()].flatMap(([first, ...duplicates]) => {
     if (first === undefined) return []
     const otherCount = duplicates.filter(({ message }) => message !== first.message).length
     return [otherCount === 0 ? first : { ...first, message: `${first.message} (and on ${otherCount} more)` }]
   })
 }
 
-/** Returns a key that is equal for findings with the same code and path. */
 export function findingKey({ code, path }: Finding): string {
   return JSON.stringify([code, path])
 }

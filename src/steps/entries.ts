@@ -1,22 +1,19 @@
 import { getOrCompute } from '../plan/cached.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { StepSpec } from '../playbook/steps.ts'
+import type { KeyPath } from './errors.ts'
 
 /** A step or group of the playbook, with its position. */
 export interface StepEntry {
   readonly spec: StepSpec
-  /** Key path from the playbook's root, such as ['steps', 3] or ['steps', 3, 'steps', 0]. */
-  readonly path: Finding['path']
+  readonly path: KeyPath
   /** The enclosing groups, outermost first. */
   readonly groups: readonly StepSpec[]
 }
 
-/** Lists all steps except groups, in playbook order. */
 export function listStepEntries(specs: readonly StepSpec[]): readonly StepEntry[] {
   return indexEntries(specs).entries
 }
 
-/** Lists all groups, parents before their children. */
 export function listGroupEntries(specs: readonly StepSpec[]): readonly StepEntry[] {
   return indexEntries(specs).groups
 }
@@ -40,7 +37,7 @@ function indexEntries(specs: readonly StepSpec[]): EntryIndex {
 
 function flattenEntries(
   specs: readonly StepSpec[],
-  parentPath: Finding['path'] = [],
+  parentPath: KeyPath = [],
   groups: readonly StepSpec[] = [],
 ): readonly StepEntry[] {
   return specs.flatMap((spec, i): readonly StepEntry[] => {
@@ -49,23 +46,27 @@ function flattenEntries(
   })
 }
 
-/**
- * Returns a step's enclosing groups, up to the included (`uses`) file that defines it.
- * Names, loop items and conditions are local to that file.
- */
+/** Names, loop items and conditions are local to an included (`uses`) file, so groups outside that file are dropped. */
 export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec[] {
   return groups.slice(groups.findLastIndex(({ uses }) => uses !== undefined) + 1)
 }
 
-/** True if `name`, written in the step `from`, refers to `other` or to a group around it. Names are visible only within one file. */
+/** True if the `referrer` step can use `name` for `candidate` or a group around it. Step names are local to a file. */
 export function isReferredToAs(
   candidate: StepEntry,
   name: string,
   referrer: Pick<StepEntry, 'groups'>,
 ): boolean {
-  const depth = referrer.groups.length - groupsInSameFile(referrer.groups).length
-  if (referrer.groups.slice(0, depth).some((group, i) => candidate.groups[i] !== group)) return false
-  const chain = [...candidate.groups, candidate.spec].slice(depth)
-  const fileBoundary = chain.findIndex(({ uses }) => uses !== undefined)
-  return chain.slice(0, fileBoundary < 0 ? undefined : fileBoundary + 1).some(spec => spec.name === name)
+  const fileDepth = referrer.groups.length - groupsInSameFile(referrer.groups).length
+  if (referrer.groups.slice(0, fileDepth).some((group, i) => candidate.groups[i] !== group)) return false
+  const candidateAncestry = [...candidate.groups, candidate.spec].slice(fileDepth)
+  const fileBoundary = candidateAncestry.findIndex(({ uses }) => uses !== undefined)
+  return candidateAncestry
+    .slice(0, fileBoundary < 0 ? undefined : fileBoundary + 1)
+    .some(spec => spec.name === name)
+}
+
+/** Returns a step's actions, including those that are written as a single `${{ … }}` expression. */
+export function listActions({ actions, whole = [] }: StepSpec) {
+  return [...actions, ...whole]
 }

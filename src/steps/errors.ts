@@ -1,16 +1,19 @@
 import type { Finding } from '../plan/finding.ts'
 import type { FactRef } from '../plan/step.ts'
 
+/** A position in the playbook as YAML keys and list indexes, such as ['steps', 3, 'file']. */
+export type KeyPath = Finding['path']
+
 /** An error in a playbook step. The error becomes a finding, and the step is left out of the plan. */
 export class StepError extends Error {
   override readonly name = 'StepError'
   readonly code: string
   /** Key path relative to the step, such as ['file', 'mode']. Empty for the step as a whole. */
-  readonly path: Finding['path']
+  readonly path: KeyPath
   readonly help: string | undefined
-  /** Key path from the playbook's root, if the error is in a variable that the step uses. */
-  readonly where: Finding['path'] | undefined
-  constructor(code: string, path: Finding['path'], message: string, help?: string, where?: Finding['path']) {
+  /** The position of the faulty variable in the playbook, if the error comes from a variable that the step uses. */
+  readonly where: KeyPath | undefined
+  constructor(code: string, path: KeyPath, message: string, help?: string, where?: KeyPath) {
     super(message)
     this.code = code
     this.path = path
@@ -22,7 +25,7 @@ export class StepError extends Error {
 /** Thrown when an expression needs a fact that a host has not reported yet. */
 export class UndecidedError extends Error {
   override readonly name = 'UndecidedError'
-  /** The query that would provide the fact. Undefined means the `os.machine` query. */
+  /** The host query that would provide the missing value. Defaults to the query for the machine's details. */
   readonly ask: FactRef | undefined
   constructor(message: string, ask?: FactRef) {
     super(message)
@@ -30,12 +33,10 @@ export class UndecidedError extends Error {
   }
 }
 
-/** Returns the error for a value that has the wrong form (RB0907). */
-export function invalidValue(path: Finding['path'], message: string, help?: string): StepError {
+export function invalidValue(path: KeyPath, message: string, help?: string): StepError {
   return new StepError('RB0907', path, message, help)
 }
 
-/** Returns the error for keys that are missing or exclude each other (RB0903). */
-export function invalidKeys(path: Finding['path'], message: string, help?: string): StepError {
+export function invalidKeys(path: KeyPath, message: string, help?: string): StepError {
   return new StepError('RB0903', path, message, help)
 }

@@ -1,3 +1,4 @@
+import { groupByKey } from '../plan/collections.ts'
 import { getOrCompute } from '../plan/cached.ts'
 import { lookUpAnswer, type Fact, type Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
@@ -12,7 +13,7 @@ import { draftUnresolvedOps } from './language/unresolvedOps.ts'
 import { addRuntimeConditions } from './language/runtimeCondition.ts'
 import { addDrainSteps } from './placing/drain.ts'
 import { mergeDuplicateFindings } from './duplicateFindings.ts'
-import { listStepEntries, type StepEntry, groupsInSameFile } from './entries.ts'
+import { listStepEntries, type StepEntry, groupsInSameFile, listActions } from './entries.ts'
 import { type ExpressionLanguage, createLanguageWithFacts, createLanguage } from './language/expression.ts'
 import { type StepInstance, expandLoops, selectLanguage, mentionsItem } from './language/loops.ts'
 import { splitIntoBatches } from './placing/batches.ts'
@@ -20,7 +21,7 @@ import { evaluateWholeAction } from './language/actionFromValue.ts'
 import { omitNullKeys } from './language/omittedKeys.ts'
 import { applyFailureLimits } from './placing/mayFail.ts'
 import { affectsSelection, partitionBySelection } from './placing/only.ts'
-import { StepError, UndecidedError } from './errors.ts'
+import { StepError, UndecidedError, type KeyPath } from './errors.ts'
 import { stepFinding } from './pages.ts'
 import { findChangeTrigger, addChangeNotes } from './placing/onChange.ts'
 import { fileFact } from './kinds/paths.ts'
@@ -36,10 +37,7 @@ import { undoableFact } from './kinds/undoNote.ts'
 import { listUpgradeQueries, readAvailableUpgrades } from './kinds/upgrade.ts'
 import { type ValueReader, createValueReader } from './language/reader.ts'
 
-/**
- * A precondition that is always false.
- * It is added to steps that could not be evaluated during planning, so the run stops instead of guessing.
- */
+/** A precondition that always fails. It stops the run at a step that could not be built during planning. */
 export const decidedFact: Fact = {
   name: 'step.decided',
   about:
@@ -55,14 +53,13 @@ export interface ExpandedEntry extends StepEntry {
   readonly name: string
   /** The label of the current item of each enclosing loop, outermost first. */
   readonly items: readonly string[]
-  /** The form of the name that is used in step ids. */
+  /** The step's name as it appears in step ids, such as 'account-ann'. */
   readonly slug: string
   readonly steps: readonly Step[]
 }
 
 export interface Expansion {
   readonly made: readonly ExpandedEntry[]
-  /** Entries that `--only` leaves out. */
   readonly others: readonly ExpandedEntry[]
   readonly findings: readonly Finding[]
   /** Steps that could not be built yet, because they depend on a host's answer. */
@@ -71,7 +68,6 @@ export interface Expansion {
 
 interface UndecidedStep extends Pick<StepEntry, 'path'> {
   readonly host: HostName
-  /** The host whose answer is missing. */
   readonly asked: HostName
   readonly why: string
 }
@@ -79,7 +75,6 @@ interface UndecidedStep extends Pick<StepEntry, 'path'> {
 const languageCache = new WeakMap<object, ExpressionLanguage>()
 const noVars = {}
 
-/** Returns the playbook's `vars` and those of each host. */
 export function listVarSets({ vars = noVars, hostVars = {} }: Topology): readonly RawVars[] {
   return [vars, ...Object.values(hostVars)]
 }
@@ -88,18 +83,14 @@ export function listVarSets({ vars = noVars, hostVars = {} }: Topology): readonl
 export function getPlaybookLanguage(topology: Topology): ExpressionLanguage {
   const key = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
   return getOrCompute(languageCache, key, () => {
-    const all = listVarSets(topology)
-    return topology.facts === undefined
-      ? createLanguage(...all)
-      : createLanguageWithFacts(listFactTypes(topology), ...all)
+    const factTypes = topology.facts && listFactTypes(topology)
+    const varSets = listVarSets(topology)
+    return factTypes ? createLanguageWithFacts(factTypes, ...varSets) : createLanguage(...varSets)
   })
 }
 
 /** Caches the last two results of expanding each playbook into steps, keyed by the host facts that they depend on. */
-const expansionCache = new WeakMap<
-  Topology,
-  readonly { readonly known: string; readonly making: Expansion }[]
->()
+const expansionCache = new WeakMap<Topology, readonly { inputsKey: string; expansion: Expansion }[]>()
 
 /** Expands the playbook's `steps:` into plan steps. An invalid step is left out and reported as a finding. Pure. */
 export function expandSteps(topology: Topology, facts: Facts): Expansion {
@@ -111,13 +102,13 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
     machines,
     readAvailableUpgrades(topology, facts),
     answers,
-    listDecidingAnswers(topology, facts),
+    listGitAndPruneAnswers(topology, facts),
   ])
-  const history = expansionCache.get(topology) ?? []
-  const hit = history.find(cachedEntry => cachedEntry.known === inputsKey)
-  if (hit !== undefined) return hit.making
+  const recent = expansionCache.get(topology) ?? []
+  const cached = recent.find(entry => entry.inputsKey === inputsKey)
+  if (cached !== undefined) return cached.expansion
   const expansion = expandUncached(topology, facts)
-  expansionCache.set(topology, [...history.slice(-1), { known: inputsKey, making: expansion }])
+  expansionCache.set(topology, [...recent.slice(-1), { inputsKey, expansion }])
   return expansion
 }
 
@@ -128,10 +119,9 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
   const undecided: UndecidedStep[] = []
   const specs = topology.steps ?? []
   const entries = listStepEntries(specs)
-  const mistaken = (path: Finding['path'], error: StepError): void => {
+  const reportError = (path: KeyPath, error: StepError): void => {
     const { code, where = path, message, help } = error
-    // Errors other than RB09xx are schema errors, whose help pages `stepFinding` does not know.
-    // Build those findings directly.
+    // Codes outside RB09xx come from the playbook schema, and `stepFinding` does not know their severity.
     const isStepCode = code.startsWith('RB09')
     findings.push(
       isStepCode
@@ -139,37 +129,36 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
         : { code, severity: 'error', path: where, message, ...(help !== undefined && { help }) },
     )
   }
-  const open = (path: Finding['path'], host: HostName, { message, ask }: UndecidedError): void => {
+  const reportUndecided = (path: KeyPath, host: HostName, { message, ask }: UndecidedError): void => {
     if (affectsSelection(path, host, entries, topology.only))
       undecided.push({ path, host, asked: ask?.host ?? host, why: message })
   }
-  const pathOf = (host: HostName, name: string): Finding['path'] => [
+  const pathOf = (host: HostName, name: string): KeyPath => [
     ...(Object.hasOwn(topology.hostVars?.[host] ?? {}, name) ? ['hosts', host] : []),
     ...['vars', name],
   ]
   const scopeOf = (host: HostName): Scope => scopes.of(host)
-  const instances = expandLoops(specs, { language, scopeOf, pathOf, mistaken, open })
+  const instances = expandLoops(specs, { language, scopeOf, pathOf, reportError, reportUndecided })
   const slugOf = createSlugLookup(instances)
   const expand = (instance: StepInstance, otherEntries: readonly ExpandedEntry[] = []): ExpandedEntry => {
     const { entry, name, items, scopes: hostScopes } = instance
     const { spec, path } = entry
     const slug = slugOf(instance)
-    // `validateStepShape` reports a step that does not have exactly one action.
-    if (spec.actions.length + (spec.whole?.length ?? 0) !== 1)
-      return { ...entry, name, items, slug, steps: [] }
+    // Skip a step that does not have exactly one action. Validation reports that error.
+    if (listActions(spec).length !== 1) return { ...entry, name, items, slug, steps: [] }
     const steps = selectTargetHosts(entry, topology.only?.hosts).flatMap(host => {
       const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
         const due = findChangeTrigger(entry, { host, slug }, entries, topology.name)
         const puts = isPruneStep(entry) ? listCreatedPaths(host, otherEntries) : undefined
-        const at = { host, slug, facts, ...(due && { due }), puts }
-        return buildHostStep({ entry, name }, at, topology, scope, selectLanguage(scope, language), error =>
-          open(path, host, error),
+        const site = { host, slug, facts, ...(due && { due }), puts }
+        return buildHostStep({ entry, name }, site, topology, scope, selectLanguage(scope, language), error =>
+          reportUndecided(path, host, error),
         )
       } catch (error) {
         if (!(error instanceof StepError)) throw error
-        mistaken([...path, ...error.path], error)
+        reportError([...path, ...error.path], error)
         return []
       }
     })
@@ -191,11 +180,9 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
     return createValueReader(selectLanguage(scope, language), scope)
   }
   const { chosen, others } = partitionBySelection(addChangeNotes(made, topology.name), topology.only)
-  const all = addDrainSteps(chosen, topology, readerOn, error => {
-    mistaken(error.path, error)
-  })
+  const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
   return {
-    made: applyFailureLimits(all, topology),
+    made: applyFailureLimits(withDrains, topology),
     others,
     findings: mergeDuplicateFindings(findings),
     undecided,
@@ -206,66 +193,72 @@ function isPruneStep({ spec }: StepEntry): boolean {
   return spec.actions.some(action => 'keep' in action)
 }
 
-/**
- * Returns a function that gives the id-safe name (slug) of each step instance.
- * Slugs are unique within one included file.
- */
 function createSlugLookup(instances: readonly StepInstance[]): (instance: StepInstance) => string {
-  const names = new Map<string, string[]>()
-  for (const { prefix, name } of instances) names.set(prefix, [...(names.get(prefix) ?? []), name])
-  const slugs = new Map([...names].map(([prefix, all]) => [prefix, buildSlugs(all)]))
+  const slugsByFile = new Map<string, ReadonlyMap<string, string>>()
+  for (const [filePrefix, instancesInFile] of groupByKey(instances, ({ prefix }) => prefix))
+    slugsByFile.set(filePrefix, buildSlugs(instancesInFile.map(({ name }) => name)))
   return ({ prefix, name }) => {
-    const slug = slugs.get(prefix)?.get(name) ?? ''
+    const slug = slugsByFile.get(prefix)?.get(name) ?? ''
     return slug === '' ? '' : prefix + slug
   }
 }
 
-/** Host facts whose values determine which operations a step has. */
-const DECIDING_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
+/** Host queries that must be answered before a git or prune step can be built. */
+const GIT_AND_PRUNE_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
 
-function listDecidingAnswers({ steps = [] }: Topology, facts: Facts): readonly (readonly [string, Json])[] {
-  const isNeeded = listStepEntries(steps).some(({ spec: { actions, whole = [] } }) =>
-    [...actions, ...whole].some(action => action.kind === 'git' || 'keep' in action),
+function listGitAndPruneAnswers(
+  { steps = [] }: Topology,
+  facts: Facts,
+): readonly (readonly [string, Json])[] {
+  const hasGitOrPruneStep = listStepEntries(steps).some(({ spec }) =>
+    listActions(spec).some(action => action.kind === 'git' || 'keep' in action),
   )
-  return isNeeded ? [...facts].filter(([key]) => DECIDING_FACTS.has(key.slice(0, key.indexOf('@')))) : []
+  return hasGitOrPruneStep
+    ? [...facts].filter(([key]) => GIT_AND_PRUNE_FACTS.has(key.slice(0, key.indexOf('@'))))
+    : []
 }
 
-/** Returns the queries that expansion depends on: machine details, available upgrades and playbook facts. */
+/** Returns the host queries that must be answered before the playbook's steps can be built. */
 export function listDecidingQueries(topology: Topology): readonly FactRef[] {
   const hosts = [...new Set((topology.steps ?? []).flatMap(({ hosts }) => hosts))].sort()
   return [...hosts.map(askMachine), ...listUpgradeQueries(topology), ...listPlanTimeQueries(topology, hosts)]
 }
 
 /** Returns the hosts that a step runs on. A `pause` runs on one host only, or on one host per batch with `atOnce`. */
-function selectTargetHosts({ spec, groups }: StepEntry, chosen?: readonly HostName[]): readonly HostName[] {
+function selectTargetHosts(
+  { spec, groups }: StepEntry,
+  selectedHosts?: readonly HostName[],
+): readonly HostName[] {
   if (spec.actions[0]?.kind !== 'pause') return spec.hosts
-  const hosts = spec.hosts.filter(host => chosen?.includes(host) ?? true)
+  const hosts = spec.hosts.filter(host => selectedHosts?.includes(host) ?? true)
   const rollingGroup = groups.find(({ atOnce }) => atOnce !== undefined)
   if (rollingGroup === undefined) return hosts.slice(0, 1)
-  return splitIntoBatches(rollingGroup).flatMap(wave => hosts.filter(host => wave.includes(host)).slice(0, 1))
+  return splitIntoBatches(rollingGroup).flatMap(batch =>
+    hosts.filter(host => batch.includes(host)).slice(0, 1),
+  )
 }
 
 function buildHostStep(
   { entry, name }: Pick<StepInstance, 'entry' | 'name'>,
-  at: Omit<HostContext, 'read'>,
+  site: Omit<HostContext, 'read'>,
   topology: Topology,
   scope: Scope,
   language: ExpressionLanguage,
   onUndecided: (error: UndecidedError) => void,
 ): readonly Step[] {
-  const { host, slug } = at
+  const { host, slug } = site
   const { spec, groups } = entry
   const read = createValueReader(language, scope)
-  const openConditions = [...(scope.open ?? [])]
-  const later = [...(scope.later ?? [])]
+  const undecidedConditions = [...(scope.open ?? [])]
+  const runtimeConditions = [...(scope.later ?? [])]
   let ask: FactRef | undefined
-  if (scope.itemsOf !== undefined) openConditions.push(`there is something in ${scope.itemsOf}`)
+  if (scope.itemsOf !== undefined) undecidedConditions.push(`there is something in ${scope.itemsOf}`)
   for (const { when } of [...groupsInSameFile(groups), spec]) {
     if (when === undefined || (scope.itemsOf !== undefined && mentionsItem(when))) continue
-    const applies = tryDecide(
+    const applies = catchUndecided(
       () => {
         const deferred = read.later(when, ['when'])
-        return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
+        return deferred === undefined ? read.condition(when, ['when']) : runtimeConditions.push(deferred) > 0
       },
       error => {
         ask ??= error.ask
@@ -273,50 +266,46 @@ function buildHostStep(
       },
     )
     if (applies === false) return []
-    if (applies === undefined) openConditions.push(when.trim())
+    if (applies === undefined) undecidedConditions.push(when.trim())
   }
-  const context: HostContext = { ...at, read }
+  const context: HostContext = { ...site, read }
   const action = omitNullKeys(spec.actions[0] ?? evaluateWholeAction(spec, read), read)
   let decidingQuery: FactRef | undefined
   const draft =
     ((scope.itemsOf !== undefined && draftUndecidedStep(context, action, entry, topology, language)) ||
-      tryDecide(
-        () => draftIfDecided(action, context, openConditions.length > 0),
+      catchUndecided(
+        () => draftUnlessValueIsMissing(action, context, undecidedConditions.length > 0),
         error => {
-          // Remember the missing query, so that it is run next. The first round of host queries does not include it.
-          if (error.ask !== undefined && (DECIDING_FACTS.has(error.ask.fact) || spec.whole))
+          // This query was not in the first round of host queries, so put it into the goal to have it run next.
+          if (error.ask !== undefined && (GIT_AND_PRUNE_FACTS.has(error.ask.fact) || spec.whole))
             decidingQuery = error.ask
           onUndecided(error)
         },
       )) ??
     draftUndecidedStep(context, action, entry, topology, language, decidingQuery)
-  const made = assembleStep(entry, name, action, { host, slug }, draft, topology)
-  const step = later.length === 0 ? made : addRuntimeConditions(made, later)
-  if (openConditions.length === 0) return [step]
-  const given = { condition: openConditions.join(' && '), ask: ask ?? askMachine(host) }
-  return [{ ...step, requires: [buildDecidedCheck(host, slug, null), ...step.requires], given }]
+  const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
+  const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
+  if (undecidedConditions.length === 0) return [step]
+  const given = { condition: undecidedConditions.join(' && '), ask: ask ?? askMachine(host) }
+  return [{ ...step, requires: [buildAlwaysFailingCheck(host, slug, null), ...step.requires], given }]
 }
 
-/**
- * While the step's condition is unknown, a missing value is not an error yet, because the step may not apply to
- * this host.
- */
-function draftIfDecided(
+/** While a step's `when` is undecided, a missing value is no error yet, because the step may not apply to this host. */
+function draftUnlessValueIsMissing(
   action: ActionSpec,
   context: HostContext,
-  isConditionOpen: boolean,
+  isConditionUndecided: boolean,
 ): StepDraft | undefined {
   try {
     return draftStep(action, context, [action.kind])
   } catch (error) {
-    if (isConditionOpen && error instanceof StepError && error.message.includes(' gives nothing on '))
+    if (isConditionUndecided && error instanceof StepError && error.message.includes(' gives nothing on '))
       return undefined
     throw error
   }
 }
 
-/** Returns undefined if the computation needs a fact that is not known yet. */
-function tryDecide<T>(compute: () => T, onUndecided: (error: UndecidedError) => void): T | undefined {
+function catchUndecided<T>(compute: () => T, onUndecided: (error: UndecidedError) => void): T | undefined {
   try {
     return compute()
   } catch (error) {
@@ -326,43 +315,39 @@ function tryDecide<T>(compute: () => T, onUndecided: (error: UndecidedError) => 
   }
 }
 
-function buildDecidedCheck(host: HostName, slug: string, secrets: Json): Check {
-  return {
-    fact: decidedFact.name,
-    host,
-    args: { step: slug, ...(secrets !== null && { secrets }) },
-    is: true,
-  }
+function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: Json): Check {
+  const args = { step: slug, ...(secrets !== null && { secrets }) }
+  return { fact: decidedFact.name, host, args, is: true }
 }
 
-/**
- * Builds a placeholder for a step that depends on a host's answer.
- * The placeholder lists the step's secrets, so that they are loaded in time.
- */
+const QUOTED_SECRET_REFERENCE = /(?:"|')((?:env:[A-Za-z_]\w*|file:[^"'\\]+))(?:\\?"|')/g
+
+/** Builds a placeholder for a step that awaits a host's answer. It names the step's secrets, so that they get loaded. */
 function draftUndecidedStep(
   context: HostContext,
   action: ActionSpec,
   { spec, groups }: StepEntry,
   topology: Topology,
   language: ExpressionLanguage,
-  /** A host query whose answer is needed to build the step. */
-  wanted?: FactRef,
+  missingQuery?: FactRef,
 ): StepDraft {
   const { host, slug } = context
-  const around = [...groups, spec].map(({ forEach, uses }) => [forEach, uses])
-  const text = JSON.stringify([action, around, topology.vars ?? {}, topology.hostVars?.[host] ?? {}])
-  const secrets = text.includes('secret(')
-    ? [...text.matchAll(/(?:"|')((?:env:[A-Za-z_]\w*|file:[^"'\\]+))(?:\\?"|')/g)].map(([, secret = '']) => ({
-        secret,
-      }))
-    : []
-  const isDecided = buildDecidedCheck(host, slug, secrets.length === 0 ? null : secrets)
+  const loopsAndIncludes = [...groups, spec].map(({ forEach, uses }) => [forEach, uses])
+  const text = JSON.stringify([
+    action,
+    loopsAndIncludes,
+    topology.vars ?? {},
+    topology.hostVars?.[host] ?? {},
+  ])
+  const references = text.includes('secret(') ? [...text.matchAll(QUOTED_SECRET_REFERENCE)] : []
+  const secrets = references.map(([, secret = '']) => ({ secret }))
+  const isDecided = buildAlwaysFailingCheck(host, slug, secrets.length === 0 ? null : secrets)
   return {
     requires: [isDecided],
     goal: [
       isDecided,
-      ...prefetchFileCheck(host, action),
-      ...(wanted === undefined ? [] : [{ ...wanted, is: {} }]),
+      ...listChecksToPrefetch(host, action),
+      ...(missingQuery === undefined ? [] : [{ ...missingQuery, is: {} }]),
     ],
     run: draftUnresolvedOps(action, context, language),
     withinSeconds: 0,
@@ -370,8 +355,8 @@ function draftUndecidedStep(
   }
 }
 
-/** Returns the file check that the step will need once it can be built. Running it early saves a round trip to the host. */
-function prefetchFileCheck(host: HostName, action: ActionSpec): readonly Check[] {
+/** Queries the step's target file before the step can be built, which saves a later round trip to the host. */
+function listChecksToPrefetch(host: HostName, action: ActionSpec): readonly Check[] {
   const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
   if (!isFile || action.path.includes('${{')) return []
   return [{ fact: fileFact.name, host, args: { path: action.path }, is: {} }]
@@ -429,8 +414,8 @@ function buildSectionTitle({ spec: { before, after }, groups: [group] }: StepEnt
 /** Returns a heading such as 'New release: 3 hosts, 1 at a time'. */
 function buildGroupHeading(group: StepSpec): string {
   const { name, hosts, atOnce } = group
-  const [wave = []] = splitIntoBatches(group)
-  return atOnce === undefined || wave.length === hosts.length
+  const [batch = []] = splitIntoBatches(group)
+  return atOnce === undefined || batch.length === hosts.length
     ? name
-    : `${name}: ${hosts.length} hosts, ${wave.length} at a time`
+    : `${name}: ${hosts.length} hosts, ${batch.length} at a time`
 }

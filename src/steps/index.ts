@@ -15,7 +15,7 @@ import type { Product, ProductSteps } from '../catalog/product.ts'
 import { playbookStepFacts, playbookStepKindPages, simulatePlaybookCommand } from './kindTable.ts'
 import { listUnselectedFollowers } from './placing/followers.ts'
 import { listNoteQueries, buildNoteCleanupSteps, reportOrphanedNotes } from './placing/orphanedNotes.ts'
-import { linkLateFacts } from './placing/knownAfter.ts'
+import { linkRuntimeFacts } from './placing/knownAfter.ts'
 import { decidedFact, listDecidingQueries, expandSteps } from './expand.ts'
 import { playbookStepPages } from './pages.ts'
 import { insertPlaybookSteps, type Placement } from './placing/place.ts'
@@ -23,13 +23,10 @@ import { guardRebootWithQuorums } from './kinds/reboot.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { hasStepTools } from './language/interpreters.ts'
 
-/**
- * Wraps the playbook's `steps:` as a product. Await `loadStepTools()` before checking or compiling a playbook that has steps.
- * @param products all other products, in dependency order
- */
+/** Adapts the playbook's own `steps:` to the interface of the built-in `products`. Await `loadStepTools()` before use. */
 export function createPlaybookStepsProduct(products: readonly Product[]): Product {
-  const placed = (topology: Topology, knownFacts: Facts): Placement =>
-    placePlaybookSteps(topology, knownFacts, buildProductSteps(topology, products, knownFacts), products)
+  const placeSteps = (topology: Topology, facts: Facts): Placement =>
+    placePlaybookSteps(topology, facts, buildProductSteps(topology, products, facts), products)
   return {
     name: 'steps',
     wanted: topology => (topology.steps ?? []).length > 0,
@@ -42,21 +39,20 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     rules: topology =>
       applyAcceptances(topology, playbookStepPages, [
         ...validatePlaybookSteps(topology),
-        ...(hasStepTools() ? findPlacementErrors(topology, placed) : []),
+        ...(hasStepTools() ? findPlacementErrors(topology, placeSteps) : []),
       ]),
-    findings: (topology, knownFacts) => [
-      ...checkStepsAgainstFacts(topology, knownFacts),
-      ...(topology.only === undefined ? reportOrphanedNotes(topology, knownFacts) : []),
-      ...placed(topology, knownFacts).findings.filter(({ code }) => code === 'RB0912'),
+    findings: (topology, facts) => [
+      ...checkStepsAgainstFacts(topology, facts),
+      ...(topology.only === undefined ? reportOrphanedNotes(topology, facts) : []),
+      ...placeSteps(topology, facts).findings.filter(({ code }) => code === 'RB0912'),
     ],
     pages: playbookStepPages,
     kinds: playbookStepKindPages,
     model: simulatePlaybookCommand,
-    place: ({ topology, facts: knownFacts }, made) => [
-      ...placeAndGuardReboots(topology, knownFacts, made, products),
-      // Skip the cleanup of `onChange` marker files with `--only`, because a file may belong to a step that was
-      // merely not selected.
-      ...(topology.only === undefined ? buildNoteCleanupSteps(topology, knownFacts) : []),
+    place: ({ topology, facts }, stepsByProduct) => [
+      ...placeAndGuardReboots(topology, facts, stepsByProduct, products),
+      // With `--only`, keep all `onChange` marker files: one may belong to a step that was merely not selected.
+      ...(topology.only === undefined ? buildNoteCleanupSteps(topology, facts) : []),
     ],
     followers: listUnselectedFollowers,
   }
@@ -64,48 +60,37 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
 
 function placeAndGuardReboots(
   topology: Topology,
-  knownFacts: Facts,
+  facts: Facts,
   stepsByProduct: readonly ProductSteps[],
   products: readonly Product[],
 ): readonly Step[] {
-  const { made: expanded } = expandSteps(topology, knownFacts)
+  const { made: expanded } = expandSteps(topology, facts)
   const lastStepIds = new Set(
     expanded.flatMap(({ spec, steps }) =>
       spec.before === undefined && spec.after === undefined ? steps.map(({ id }) => id) : [],
     ),
   )
-  const quorums = (): readonly Quorum[] => products.flatMap(product => product.quorums(topology, knownFacts))
-  return placePlaybookSteps(
-    topology,
-    knownFacts,
-    stepsByProduct.filter(({ name }) => name !== 'steps'),
-    products,
-  ).steps.map(step =>
-    guardRebootWithQuorums(
-      step,
-      topology,
-      knownFacts,
-      quorums,
-      lastStepIds.has(step.id) && topology.only === undefined,
-    ),
-  )
+  const quorums = (): readonly Quorum[] => products.flatMap(product => product.quorums(topology, facts))
+  const productSteps = stepsByProduct.filter(({ name }) => name !== 'steps')
+  return placePlaybookSteps(topology, facts, productSteps, products).steps.map(step => {
+    const runsLast = lastStepIds.has(step.id) && topology.only === undefined
+    return guardRebootWithQuorums(step, topology, facts, quorums, runsLast)
+  })
 }
 
-/** Inserts the playbook's steps among the products' steps, and links them to the facts that they wait for. */
 function placePlaybookSteps(
   topology: Topology,
-  knownFacts: Facts,
+  facts: Facts,
   stepsByProduct: readonly ProductSteps[],
   products: readonly Product[],
 ): Placement {
-  const { made: expanded } = expandSteps(topology, knownFacts)
+  const { made: expanded } = expandSteps(topology, facts)
   const listStepKinds = (): ReadonlySet<string> => listProductStepKinds(topology, products)
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds)
-  const linked = linkLateFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
+  const linked = linkRuntimeFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
   return { steps: linked.steps, findings: [...findings, ...linked.findings] }
 }
 
-/** Returns the step kinds that the products would plan for empty hosts. */
 function listProductStepKinds(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
   return new Set(
     buildProductSteps(topology, products, new Map()).flatMap(({ steps }) => steps.map(({ kind }) => kind)),

@@ -21,7 +21,6 @@ import { permissionsKind } from './kinds/permissions.ts'
 import { planNoteFacts, simulatePlanNotes } from './kinds/planNotes.ts'
 import { replaceKind } from './kinds/replace.ts'
 import { simulateUndo, undoableFact } from './kinds/undoNote.ts'
-import type { StepError } from './errors.ts'
 import { mountKind } from './kinds/mount.ts'
 import { simulateNetwork } from './kinds/simulatedNetwork.ts'
 import { simulateNotes, notesFact, leftoverNotesFact, owedFact } from './placing/noteFacts.ts'
@@ -39,8 +38,8 @@ import { simulateValidatedWrite } from './kinds/validatedWrite.ts'
 import { userKind } from './kinds/user.ts'
 import { simulateWrappedCommand } from './kinds/simulatedWrappers.ts'
 import { waitForKind } from './kinds/waitFor.ts'
+import type { KeyPath } from './errors.ts'
 
-/** The implementation of every step kind, by its key in the playbook. */
 const STEP_KINDS: { readonly [Kind in ActionKind]: StepKind<Extract<ActionSpec, { kind: Kind }>> } = {
   command: commandKind,
   file: fileKind,
@@ -66,15 +65,13 @@ const STEP_KINDS: { readonly [Kind in ActionKind]: StepKind<Extract<ActionSpec, 
   pause: pauseKind,
 }
 
-/** Builds the draft of a step for one host. @throws StepError, UndecidedError */
-export function draftStep(spec: ActionSpec, context: HostContext, at: StepError['path']): StepDraft {
+export function draftStep(spec: ActionSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const kind: StepKind<ActionSpec> = STEP_KINDS[spec.kind]
-  const draft = kind.draft(spec, context, at)
+  const draft = kind.draft(spec, context, keyPath)
   const touches = kind.touches(draft)
   return touches === undefined ? draft : { ...draft, touches }
 }
 
-/** True if the action deletes data that nothing restores. */
 export function deletesData(spec: ActionSpec): boolean {
   const kind: StepKind<ActionSpec> = STEP_KINDS[spec.kind]
   return kind.deletesData?.(spec) ?? false

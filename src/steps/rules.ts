@@ -7,7 +7,13 @@ import { getProperty, textArg } from '../catalog/os/text.ts'
 import { serviceFact } from '../catalog/os/facts.ts'
 import { readFactValues, findFactErrors } from './language/playbookFacts.ts'
 import { validateDrain } from './placing/drain.ts'
-import { type StepEntry, listStepEntries, listGroupEntries, groupsInSameFile } from './entries.ts'
+import {
+  type StepEntry,
+  listStepEntries,
+  listGroupEntries,
+  groupsInSameFile,
+  listActions,
+} from './entries.ts'
 import { type ExpressionLanguage, getUntypedLanguage } from './language/expression.ts'
 import {
   getPlaybookLanguage,
@@ -17,7 +23,7 @@ import {
   expandSteps,
 } from './expand.ts'
 import { findingKey } from './duplicateFindings.ts'
-import { StepError } from './errors.ts'
+import { StepError, type KeyPath } from './errors.ts'
 import { findUnpinnedBranch } from './kinds/git.ts'
 import { HostScopes } from './language/hostScopes.ts'
 import { validateOnChange } from './placing/onChange.ts'
@@ -30,11 +36,9 @@ import { findSettingConflicts } from './placing/settingConflicts.ts'
 import { findInactiveFirewalls } from './kinds/firewall.ts'
 import { hasStepTools } from './language/interpreters.ts'
 import { hasExpression } from './language/variables.ts'
-import { withErrorPath, splitExpressions } from './language/reader.ts'
+import { withErrorPath, splitExpressions, createVisibleSecretError } from './language/reader.ts'
 
-type Path = StepError['path']
-
-/** Step keys that may contain secrets, because only root can read their values on the host. */
+/** Secrets are allowed only under these keys of a step, because other users of the host cannot see their values. */
 const KEYS_ALLOWING_SECRETS: readonly RegExp[] = [
   /^command\.(env\.|stdin$)/,
   /^file\.content$/,
@@ -42,7 +46,7 @@ const KEYS_ALLOWING_SECRETS: readonly RegExp[] = [
   /^user\.password$/,
 ]
 
-/** Validates the playbook's steps without contacting a host. Returns nothing until the interpreters are loaded. */
+/** Validates the playbook's steps without contacting a host. Finds nothing unless `loadStepTools` was called before. */
 export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   const steps = topology.steps ?? []
   if (steps.length === 0 || !hasStepTools()) return []
@@ -50,8 +54,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   const nameErrors = [...findInvalidNames(topology), ...reportExpressionsMissingDollar(entries, topology)]
   if (nameErrors.length > 0) return nameErrors
   const factErrors = findFactErrors(topology)
-  if (factErrors.length > 0)
-    return factErrors.map(error => stepFinding(error.code, error.path, error.message, error.help))
+  if (factErrors.length > 0) return factErrors.map(error => toFinding(error))
   const language = getPlaybookLanguage(topology)
   const groups = listGroupEntries(steps)
   const typeErrors = [...groups, ...entries].flatMap(entry => typeCheckStep(entry, language))
@@ -95,29 +98,33 @@ function findConflictingSteps({ made: expanded, undecided }: Expansion): readonl
 }
 
 function findContentConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
-  const first = new Map<string, { readonly entry: ExpandedEntry; readonly text: string }>()
-  const found = new Map<ExpandedEntry, Finding>()
+  const firstWriteByFile = new Map<string, { readonly entry: ExpandedEntry; readonly text: string }>()
+  const findings = new Map<ExpandedEntry, Finding>()
   for (const entry of expanded)
     for (const { host, run } of entry.steps)
       for (const op of run) {
         if (!('write' in op)) continue
         const path = op.replaces ?? op.write
-        const [place, text] = [`${host} ${path}`, JSON.stringify(op.content)]
-        const before = first.get(place)
-        if (before === undefined) first.set(place, { entry, text })
-        else if (before.text !== text && before.entry !== entry && !found.has(entry)) {
-          const message = `it writes another text to ${path} than '${before.entry.spec.name}': each apply would change the file twice`
-          found.set(entry, stepFinding('RB0916', entry.path, message, 'write the file in one step'))
+        const [fileKey, text] = [`${host} ${path}`, JSON.stringify(op.content)]
+        const firstWrite = firstWriteByFile.get(fileKey)
+        if (firstWrite === undefined) firstWriteByFile.set(fileKey, { entry, text })
+        else if (firstWrite.text !== text && firstWrite.entry !== entry && !findings.has(entry)) {
+          const message = `it writes another text to ${path} than '${firstWrite.entry.spec.name}': each apply would change the file twice`
+          findings.set(entry, stepFinding('RB0916', entry.path, message, 'write the file in one step'))
         }
       }
-  return [...found.values()]
+  return [...findings.values()]
 }
 
-function pathKey(path: Path): string {
+function toFinding(error: StepError, path = error.path): Finding {
+  return stepFinding(error.code, path, error.message, error.help)
+}
+
+function pathKey(path: KeyPath): string {
   return JSON.stringify(path)
 }
 
-/** Reports `{{ name }}` without the `$`, which would reach the host unevaluated. */
+/** Reports Ansible-style `{{ name }}` without the leading `$`, which would reach the host unevaluated. */
 function reportExpressionsMissingDollar(
   entries: readonly StepEntry[],
   topology: Topology,
@@ -129,18 +136,18 @@ function reportExpressionsMissingDollar(
       .flatMap(([text, valuePath]) => {
         const bare = findBareReference(text, resolveName)
         if (bare === undefined) return []
-        const { words, meant } = bare
-        const message = `'${words}' is no expression and would stay as it is`
-        const help = `write \${{ ${meant} }}, or \${{ "${words}" }} where another program reads it`
+        const { written, intended } = bare
+        const message = `'${written}' is no expression and would stay as it is`
+        const help = `write \${{ ${intended} }}, or \${{ "${written}" }} where another program reads it`
         const finding = stepFinding('RB0907', [...entry.path, ...valuePath], message, help)
-        // Only a warning unless it is `vars.NAME`, because other programs use the same syntax.
-        return [/^\{\{ *vars\.\w+ *\}\}$/.test(words) ? finding : { ...finding, severity: 'warning' }]
+        // Other programs use `{{ … }}` too, so this is only a warning, except for `{{ vars.NAME }}`.
+        return [/^\{\{ *vars\.\w+ *\}\}$/.test(written) ? finding : { ...finding, severity: 'warning' }]
       })
   })
 }
 
 function findInvalidNames({ vars = {}, hostVars = {}, facts = {} }: Topology): readonly Finding[] {
-  const sections: readonly (readonly [Path, object])[] = [
+  const sections: readonly (readonly [KeyPath, object])[] = [
     [['facts'], facts],
     [['vars'], vars],
     ...Object.entries(hostVars).map(([host, values]) => [['hosts', host, 'vars'], values] as const),
@@ -148,14 +155,10 @@ function findInvalidNames({ vars = {}, hostVars = {}, facts = {} }: Topology): r
   return sections.flatMap(([path, values]) =>
     Object.keys(values)
       .filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
-      .map(name =>
-        stepFinding(
-          'RB0907',
-          [...path, name],
-          `'${name}' cannot be the name of a ${path[0] === 'facts' ? 'fact' : 'variable'}`,
-          'letters, digits and _',
-        ),
-      ),
+      .map(name => {
+        const message = `'${name}' cannot be the name of a ${path[0] === 'facts' ? 'fact' : 'variable'}`
+        return stepFinding('RB0907', [...path, name], message, 'letters, digits and _')
+      }),
   )
 }
 
@@ -167,18 +170,12 @@ function findInvalidVariables(topology: Topology): readonly Finding[] {
   for (const host of Object.keys(topology.hosts))
     for (const error of scopes.of(host).failed?.values() ?? []) {
       if (!(error instanceof StepError) || error.where === undefined || error.code === 'RB0905') continue
-      findingsByPath.set(
-        pathKey(error.where),
-        stepFinding(error.code, error.where, error.message, error.help),
-      )
+      findingsByPath.set(pathKey(error.where), toFinding(error, error.where))
     }
   return [...findingsByPath.values()]
 }
 
-/**
- * Returns the problems of user-defined steps that depend on the hosts' state, including steps that could not be
- * built because a host did not answer.
- */
+/** Reports the problems of playbook steps that show only once the hosts have been queried. */
 export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readonly Finding[] {
   if ((topology.steps ?? []).length === 0) return []
   const expansion = expandSteps(topology, facts)
@@ -211,26 +208,25 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
   ]
 }
 
-/** Warns of conflicts between steps that became visible only after the hosts were queried. */
-function findConflictsRevealedByFacts(before: Expansion, after: Expansion): readonly Finding[] {
-  if (before.undecided.length === 0) return []
-  const reported = new Set(findConflictingSteps(before).map(findingKey))
-  return findConflictingSteps(after)
+function findConflictsRevealedByFacts(withoutFacts: Expansion, withFacts: Expansion): readonly Finding[] {
+  if (withoutFacts.undecided.length === 0) return []
+  const reported = new Set(findConflictingSteps(withoutFacts).map(findingKey))
+  return findConflictingSteps(withFacts)
     .filter(finding => !reported.has(findingKey(finding)))
     .map(finding => ({ ...finding, severity: 'warning' }))
 }
 
-function checkUnitCanBeEnabled(check: Check, path: Path, host: string, facts: Facts): readonly Finding[] {
+function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts: Facts): readonly Finding[] {
   if (check.fact !== 'os.service' || getProperty(check.is, 'enabled') !== true) return []
   const unit = textArg(check.args, 'name')
-  const state = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
-  if (state === undefined) return []
+  const unitFileState = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
+  if (unitFileState === undefined) return []
   // `systemctl disable` does nothing to a static unit, but removes an init script from the boot sequence.
-  const [why, help] =
-    state === 'generated'
+  const [reason, help] =
+    unitFileState === 'generated'
       ? ['it has no unit file of its own', "write one for it; 'enabled: false' would take it out of the boot"]
       : ['other units start it', "write 'enabled: false'"]
-  const message = `${unit} is ${state} on ${host}: it cannot be enabled, ${why}`
+  const message = `${unit} is ${unitFileState} on ${host}: it cannot be enabled, ${reason}`
   return [{ ...stepFinding('RB0915', [...path, 'service'], message, help), host }]
 }
 
@@ -240,149 +236,126 @@ function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[
   const reported = new Set<StepSpec>()
   return expanded.flatMap(entry => {
     const { name, slug, path } = entry
-    const here = [...path, 'name']
+    const namePath = [...path, 'name']
     if (slug === '') {
       const message = `'${name}' has no letter and no digit, of which the step's id is made`
-      return [stepFinding('RB0902', here, message, 'add a word')]
+      return [stepFinding('RB0902', namePath, message, 'add a word')]
     }
     const earlier = bySlug.get(slug)
     if (earlier === undefined) {
       bySlug.set(slug, entry)
       return []
     }
-    const at = entry.groups.findIndex((group, i) => group.uses !== undefined && group !== earlier.groups[i])
-    const usesGroup = entry.groups[at]
+    const usesDepth = entry.groups.findIndex(
+      (group, i) => group.uses !== undefined && group !== earlier.groups[i],
+    )
+    const usesGroup = entry.groups[usesDepth]
     if (usesGroup !== undefined) {
       // If a file is included twice, all its steps collide. Report the `uses` step once instead of every step.
       if (reported.has(usesGroup)) return []
       reported.add(usesGroup)
       const message = `a 'uses' before it is called '${usesGroup.name}' already, and so would its steps be`
       const help = "give this one a 'name' of its own"
-      return [stepFinding('RB0902', [...path.slice(0, 2 * (at + 1)), 'name'], message, help)]
+      return [stepFinding('RB0902', [...path.slice(0, 2 * (usesDepth + 1)), 'name'], message, help)]
     }
     const message =
       earlier.name === name
         ? `a step before it is called '${earlier.name}' already`
         : `'${earlier.name}' before it comes to the same id: only letters and digits count`
-    return [stepFinding('RB0902', here, message, 'give it a name of its own')]
+    return [stepFinding('RB0902', namePath, message, 'give it a name of its own')]
   })
 }
 
-/** Reports keys on a group that are only valid on a single step. */
-function rejectStepOnlyKeysOnGroup(spec: StepSpec, path: Path): readonly Finding[] {
-  const { name, actions, whole = [] } = spec
-  const stepOnlyKey = (['risk', 'onChange', 'retries'] as const).find(name => spec[name] !== undefined)
-  const key = [...actions, ...whole][0]?.kind ?? stepOnlyKey
-  if (key === undefined) return []
+function rejectStepOnlyKeysOnGroup(group: StepSpec, path: KeyPath): readonly Finding[] {
+  const stepOnlyKey = (['risk', 'onChange', 'retries'] as const).find(key => group[key] !== undefined)
+  const misplacedKey = listActions(group)[0]?.kind ?? stepOnlyKey
+  if (misplacedKey === undefined) return []
+  const message = `'${group.name}' has steps, and '${misplacedKey}' besides`
   return [
-    stepFinding(
-      'RB0901',
-      [...path, key],
-      `'${name}' has steps, and '${key}' besides`,
-      `write '${key}' on one of its steps`,
-    ),
+    stepFinding('RB0901', [...path, misplacedKey], message, `write '${misplacedKey}' on one of its steps`),
   ]
 }
 
-function validateStepShape(spec: StepSpec, path: Path): readonly Finding[] {
-  const found: Finding[] = []
-  const report = (code: string, keys: Path, message: string, help?: string) =>
-    found.push(stepFinding(code, [...path, ...keys], message, help))
-  const kinds = [...spec.actions, ...(spec.whole ?? [])].map(({ kind }) => kind)
+function validateStepShape(spec: StepSpec, path: KeyPath): readonly Finding[] {
+  const findings: Finding[] = []
+  const report = (code: string, keys: KeyPath, message: string, help?: string) =>
+    findings.push(stepFinding(code, [...path, ...keys], message, help))
+  const kinds = listActions(spec).map(({ kind }) => kind)
   const [action] = spec.actions
+  const { name } = spec
   if (kinds.length === 0)
-    report(
-      'RB0901',
-      [],
-      `step '${spec.name}' does nothing`,
-      'name one action, as in file, command or package',
-    )
-  else if (kinds.length > 1)
-    report(
-      'RB0901',
-      [kinds[1] ?? ''],
-      `step '${spec.name}' has ${kinds.length} actions: ${kinds.join(', ')}`,
-      'write a separate step for each',
-    )
+    report('RB0901', [], `step '${name}' does nothing`, 'name one action, as in file, command or package')
+  else if (kinds.length > 1) {
+    const message = `step '${name}' has ${kinds.length} actions: ${kinds.join(', ')}`
+    report('RB0901', [kinds[1] ?? ''], message, 'write a separate step for each')
+  }
   for (const key of ['atOnce', 'mayFail', 'drain'] as const)
     if (spec[key] !== undefined)
       report('RB0903', [key], `'${key}' goes with 'steps'`, 'put the steps that it is meant for into a group')
   if (spec.hosts.length === 0) report('RB0914', ['hosts'], `no host is meant by step '${spec.name}'`)
   if (action?.kind === 'download' && action.sha256 === undefined && action.extract === undefined)
-    report(
-      'RB0919',
-      ['download'],
-      `nothing tells whether '${spec.name}' fetches what is meant`,
-      "add 'sha256'",
-    )
-  const isOpaque =
+    report('RB0919', ['download'], `nothing tells whether '${name}' fetches what is meant`, "add 'sha256'")
+  const hasNoCheck =
     action?.kind === 'command' &&
-    spec.onChange === undefined &&
-    action.goal === undefined &&
-    action.creates === undefined &&
-    action.unless === undefined
-  if (isOpaque)
-    report(
-      'RB0913',
-      ['command'],
-      `nothing tells whether '${spec.name}' is needed: opaque, runs every time`,
-      "add 'goal', 'creates' or 'unless'",
-    )
-  return found
+    (spec.onChange ?? action.goal ?? action.creates ?? action.unless) === undefined
+  if (hasNoCheck) {
+    const message = `nothing tells whether '${name}' is needed: opaque, runs every time`
+    report('RB0913', ['command'], message, "add 'goal', 'creates' or 'unless'")
+  }
+  return findings
 }
 
-function typeCheckStep({ spec, path, groups }: StepEntry, plain: ExpressionLanguage): readonly Finding[] {
+function typeCheckStep(
+  { spec, path, groups }: StepEntry,
+  playbookLanguage: ExpressionLanguage,
+): readonly Finding[] {
   const isLooped = [...groupsInSameFile(groups), spec].some(({ forEach }) => forEach !== undefined)
-  const base = groups.some(({ uses }) => uses !== undefined) ? getUntypedLanguage() : plain
+  const base = groups.some(({ uses }) => uses !== undefined) ? getUntypedLanguage() : playbookLanguage
   const language = isLooped ? base.looped : base
-  const found: Finding[] = []
-  const check = (here: Path, validate: () => void): void => {
+  const findings: Finding[] = []
+  const check = (keyPath: KeyPath, validate: () => void): void => {
     try {
-      withErrorPath(here, validate)
+      withErrorPath(keyPath, validate)
     } catch (error) {
       if (!(error instanceof StepError)) throw error
-      found.push(stepFinding(error.code, error.path, error.message, error.help))
+      findings.push(toFinding(error))
     }
   }
   const { when } = spec
   if (when !== undefined) {
-    const here = [...path, 'when']
-    check(here, () => {
+    const keyPath = [...path, 'when']
+    check(keyPath, () => {
       if (when.includes('${{'))
         throw new StepError(
           'RB0904',
-          here,
+          keyPath,
           "'when' is an expression as it is, without ${{ }}",
           'delete ${{ and }}',
         )
       const type = language.typeOf(when)
       if (type !== 'bool' && type !== 'dyn')
-        throw new StepError('RB0904', here, `'${when}' is no condition but gives ${type}`)
+        throw new StepError('RB0904', keyPath, `'${when}' is no condition but gives ${type}`)
     })
   }
   for (const action of spec.actions) {
-    for (const [words, here] of collectStrings(action, [action.kind])) {
-      const full = [...path, ...here]
-      check(full, () => {
-        for (const piece of splitExpressions(words, full)) {
-          if (typeof piece === 'string' || (here[1] === 'validate' && piece.expression === 'file')) continue
+    for (const [text, keyPath] of collectStrings(action, [action.kind])) {
+      const fullPath = [...path, ...keyPath]
+      check(fullPath, () => {
+        for (const piece of splitExpressions(text, fullPath)) {
+          if (typeof piece === 'string' || (keyPath[1] === 'validate' && piece.expression === 'file'))
+            continue
           const type = language.typeOf(piece.expression)
-          if (type.includes('Secret') && !KEYS_ALLOWING_SECRETS.some(place => place.test(here.join('.'))))
-            throw new StepError(
-              'RB0906',
-              full,
-              'a secret is not allowed here, because others could see it',
-              "secrets are allowed in a command's env and stdin, in a file's content and in a template's variables",
-            )
+          if (type.includes('Secret') && !KEYS_ALLOWING_SECRETS.some(place => place.test(keyPath.join('.'))))
+            throw createVisibleSecretError(fullPath)
         }
       })
     }
   }
-  return found
+  return findings
 }
 
 /** Returns every string of an action with its key path, except the text of a template file. */
-function collectStrings(value: unknown, path: Path): readonly (readonly [string, Path])[] {
+function collectStrings(value: unknown, path: KeyPath): readonly (readonly [string, KeyPath])[] {
   if (typeof value === 'string') return [[value, path]]
   if (typeof value !== 'object' || value === null) return []
   if (Array.isArray(value)) return value.flatMap((child, i) => collectStrings(child, [...path, i]))

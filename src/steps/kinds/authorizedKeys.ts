@@ -2,9 +2,15 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { textArg } from '../../catalog/os/text.ts'
-import { parseComparison, parseScriptCall, scriptOp, type CommandSimulator } from '../stepKind.ts'
-import { invalidValue, type StepError } from '../errors.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
 import { readStepState } from './simulatedState.ts'
+import {
+  scriptCommand,
+  scriptOp,
+  parseComparison,
+  parseScriptCall,
+  type CommandSimulator,
+} from './scripts.ts'
 
 const KEYS_SCRIPT_NAME = 'runbook-step-keys'
 
@@ -50,24 +56,22 @@ export const keysFact: Fact<'same' | 'other'> = {
   about:
     "Whether the lines args {keys} stand in ~/.ssh/authorized_keys of the user args {name}: 'same' or 'other'; null if there is no such user.",
   scope: 'host',
-  probe: args => ({
-    argv: ['sh', '-c', KEYS_SCRIPT, KEYS_SCRIPT_NAME, 'look', textArg(args, 'name'), textArg(args, 'keys')],
-  }),
+  probe: args =>
+    scriptCommand(KEYS_SCRIPT, KEYS_SCRIPT_NAME, ['look', textArg(args, 'name'), textArg(args, 'keys')]),
   parse: parseComparison,
 }
 
-/** Returns the check and the operation that install SSH keys for a user. @throws StepError if a line is not a public key */
 export function draftAuthorizedKeys(
   host: string,
   name: string,
   lines: readonly string[],
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): { readonly check: Check; readonly op: Op } {
   const trimmed = lines.map(entry => entry.trim())
   for (const [i, entry] of trimmed.entries())
     if (!/^(\S.* )?[a-z][a-z0-9@.-]+ AAAA[A-Za-z0-9+/=]+( [^\r\n]*)?$/.test(entry))
       throw invalidValue(
-        [...at, i],
+        [...keyPath, i],
         'this line is not an SSH public key',
         "one line, as in the file .pub: 'ssh-ed25519 AAAA… ann'",
       )
@@ -81,7 +85,7 @@ export function draftAuthorizedKeys(
 export const simulateAuthorizedKeys: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name !== KEYS_SCRIPT_NAME) return undefined
-  const [operation, name = '', keys = ''] = script.words
+  const [operation, name = '', keys = ''] = script.args
   const user = readStepState(estate, host).users[name]
   if (user === undefined) return exit(0, 'none\n')
   const files = estate.hosts[host]?.files ?? {}

@@ -1,3 +1,4 @@
+import { mapValues } from '../../plan/collections.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { clearNotesOp, noNotePendingCheck, clearNotesOnSuccess } from '../../plan/owed.ts'
@@ -7,7 +8,7 @@ import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts
 import { runAsUser, acceptExitCodes } from '../../plan/wrapped.ts'
 import { noMasking, isObject, getProperty } from '../../catalog/os/text.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { commandShellCheck } from './shellChecks.ts'
@@ -16,10 +17,7 @@ import { upgradesFact, versionsFact } from './upgrade.ts'
 /** Longer output is truncated, because it is shown in plans and reports. */
 const MAX_OUTPUT_CHARS = 2_000
 
-/**
- * Runs a check command from the playbook and reports its exit code, plus its trimmed output if the check expects one.
- * The command is trusted to be read-only.
- */
+/** Runs a read-only check command from the playbook. Its output is recorded only if the check expects one. */
 export const commandFact: Fact = {
   name: 'step.command',
   subject: (_, host) => `what the goal's command says on ${host}`,
@@ -46,59 +44,52 @@ export const commandFact: Fact = {
   shellCheck: commandShellCheck,
 }
 
-/** Without `goal`, `creates`, `unless` or `onChange`, the command runs on every apply. */
-function draftCommandStep(spec: CommandSpec, context: HostContext, at: StepError['path']): StepDraft {
-  const { host, read, due } = context
-  const env = Object.fromEntries(
-    Object.entries(spec.env ?? {}).map(([name, words]) => [name, read.value(words, [...at, 'env', name])]),
-  )
+/** A command step without `goal`, `creates`, `unless` or `onChange` runs on every apply. */
+function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyPath): StepDraft {
+  const { host, read, due: trigger } = context
+  const env = mapValues(spec.env ?? {}, (text, name) => read.value(text, [...keyPath, 'env', name]))
   const invalidName = Object.keys(env).find(
     name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) || name.startsWith('rb_'),
   )
   if (invalidName !== undefined) {
     const help = "letters, digits and _, and not beginning with 'rb_'"
-    throw invalidValue(
-      [...at, 'env', invalidName],
-      `'${invalidName}' cannot be a variable of the environment`,
-      help,
-    )
+    const message = `'${invalidName}' cannot be a variable of the environment`
+    throw invalidValue([...keyPath, 'env', invalidName], message, help)
   }
-  const user = spec.user === undefined ? undefined : readAccountName(read, spec.user, [...at, 'user'])
+  const user = spec.user === undefined ? undefined : readAccountName(read, spec.user, [...keyPath, 'user'])
   const goal: Check[] = []
-  if (spec.goal !== undefined) goal.push(buildCommandCheck(spec.goal, env, context, [...at, 'goal'], user))
+  if (spec.goal !== undefined)
+    goal.push(buildCommandCheck(spec.goal, env, context, [...keyPath, 'goal'], user))
   if (spec.unless !== undefined)
-    goal.push(buildCommandCheck(spec.unless, env, context, [...at, 'unless'], user))
+    goal.push(buildCommandCheck(spec.unless, env, context, [...keyPath, 'unless'], user))
   if (spec.creates !== undefined) {
-    const here = [...at, 'creates']
-    goal.push({
-      fact: existsFact.name,
-      host,
-      args: { path: readPath(read, spec.creates, here) },
-      is: true,
-    })
+    const path = readPath(read, spec.creates, [...keyPath, 'creates'])
+    goal.push({ fact: existsFact.name, host, args: { path }, is: true })
   }
-  const stdin = spec.stdin === undefined ? undefined : read.value(spec.stdin, [...at, 'stdin'])
-  const { argv, ...line } = buildCommand(spec, env, context, at, user)
+  const stdin = spec.stdin === undefined ? undefined : read.value(spec.stdin, [...keyPath, 'stdin'])
+  const { argv, ...line } = buildCommand(spec, env, context, keyPath, user)
   const exec: Command = {
     argv: spec.exits === undefined ? argv : acceptExitCodes(argv, spec.exits),
     ...line,
     ...(stdin !== undefined && { stdin }),
   }
   const { timeoutSeconds } = spec
-  const undo = spec.undo && buildCommand(spec.undo, env, context, [...at, 'undo'], user)
+  const undo = spec.undo && buildCommand(spec.undo, env, context, [...keyPath, 'undo'], user)
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
-  if (due !== undefined) {
-    const settled = due.on.map(noteHost => noNotePendingCheck(noteHost, due.step))
-    const runAndClearNotes = (command: Command): readonly Op[] => [
-      { exec: clearNotesOnSuccess(command, due.step), timeoutSeconds },
-      ...due.on.filter(noteHost => noteHost !== host).map(noteHost => clearNotesOp(noteHost, due.step)),
+  if (trigger !== undefined) {
+    const noTriggerPending = trigger.on.map(markerHost => noNotePendingCheck(markerHost, trigger.step))
+    const runAndClearMarkers = (command: Command): readonly Op[] => [
+      { exec: clearNotesOnSuccess(command, trigger.step), timeoutSeconds },
+      ...trigger.on
+        .filter(markerHost => markerHost !== host)
+        .map(markerHost => clearNotesOp(markerHost, trigger.step)),
     ]
     return {
-      goal: [...goal, ...settled],
-      run: runAndClearNotes(exec),
+      goal: [...goal, ...noTriggerPending],
+      run: runAndClearMarkers(exec),
       withinSeconds: 10,
       takes,
-      undo: { goal: settled, run: runAndClearNotes(undo ?? exec), withinSeconds: 10 },
+      undo: { goal: noTriggerPending, run: runAndClearMarkers(undo ?? exec), withinSeconds: 10 },
     }
   }
   return {
@@ -123,14 +114,8 @@ function inferSideEffectsOfCommands(draft: StepDraft): Touches | undefined {
   const upgradesPackages = unanalyzedCommands.some(complexCommand =>
     UPGRADE_COMMAND.test(commandText(complexCommand)),
   )
-  return {
-    commands: true,
-    programs: { spare: [] },
-    facts: [
-      rebootNeededFact.name,
-      ...(upgradesPackages ? ['os.package', upgradesFact.name, versionsFact.name] : []),
-    ],
-  }
+  const packageFacts = upgradesPackages ? ['os.package', upgradesFact.name, versionsFact.name] : []
+  return { commands: true, programs: { spare: [] }, facts: [rebootNeededFact.name, ...packageFacts] }
 }
 
 /** Returns a check that the command exits with 0 and, if `output` is given, prints that output. */
@@ -138,12 +123,12 @@ export function buildCommandCheck(
   check: LookSpec,
   env: { readonly [name: string]: Value },
   context: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
   user?: string,
 ): Check {
   const output =
-    check.output === undefined ? undefined : context.read.text(check.output, [...at, 'output']).trim()
-  const { argv } = buildCommand(check, {}, context, at, user)
+    check.output === undefined ? undefined : context.read.text(check.output, [...keyPath, 'output']).trim()
+  const { argv } = buildCommand(check, {}, context, keyPath, user)
   return {
     fact: commandFact.name,
     host: context.host,
@@ -156,26 +141,25 @@ export function buildCommandCheck(
   }
 }
 
-/** Builds a command from `argv` or `shell`, optionally run as another user. @throws StepError */
 export function buildCommand(
   line: CommandLine,
   env: { readonly [name: string]: Value },
   { read }: Pick<HostContext, 'read'>,
-  at: StepError['path'],
+  keyPath: KeyPath,
   user?: string,
 ): Command {
   if ((line.argv === undefined) === (line.shell === undefined))
     throw invalidKeys(
-      at,
+      keyPath,
       "a command is either 'argv' or 'shell'",
       'argv: one word an item, nothing is interpreted; shell: a text for sh',
     )
   const argv =
     line.argv === undefined
-      ? ['sh', '-c', read.text(line.shell ?? '', [...at, 'shell'])]
-      : read.values(line.argv, [...at, 'argv'])
+      ? ['sh', '-c', read.text(line.shell ?? '', [...keyPath, 'shell'])]
+      : read.values(line.argv, [...keyPath, 'argv'])
   if (argv.length === 0 || argv[0] === '')
-    throw invalidKeys([...at, 'argv'], "'argv' needs at least the name of a program")
+    throw invalidKeys([...keyPath, 'argv'], "'argv' needs at least the name of a program")
   return {
     argv: user === undefined ? argv : runAsUser(argv, user),
     ...(Object.keys(env).length > 0 && { env }),

@@ -2,19 +2,17 @@ import type { HostName, Step } from '../../plan/step.ts'
 import { getProperty } from '../../catalog/os/text.ts'
 import type { ExpandedEntry } from '../expand.ts'
 
-/** A path that a step creates, or may create, on its host. */
 export interface CreatedPath {
   readonly path: string
-  /** The step's name in the playbook. */
-  readonly by: string
+  readonly stepName: string
   /** True for an extracted archive or a git checkout, whose files the plan cannot list. */
-  readonly isOpen: boolean
+  readonly hasUnknownFiles: boolean
 }
 
-/** Facts of steps that create a whole tree of files. */
+/** The checks of steps that create a whole tree of files: archive extraction and git checkout. */
 const TREE_FACTS: ReadonlySet<string> = new Set(['step.unpacked', 'step.git'])
+const ABSOLUTE_PATH = /(?<![\w.])\/[^\s'"`;|&<>()]+/g
 
-/** Returns the paths that the steps create on a host, or undefined if a path depends on an unknown fact. */
 export function listCreatedPaths(
   host: HostName,
   expanded: readonly ExpandedEntry[],
@@ -32,15 +30,15 @@ function listPathsOfStep(step: Step, { spec }: ExpandedEntry): readonly CreatedP
     if (action === undefined) return undefined
     if (!('path' in action)) return []
     if (action.path.includes('${{')) return undefined
-    return [{ path: action.path, by: stepName, isOpen: action.kind === 'git' || 'extract' in action }]
+    return [{ path: action.path, stepName, hasUnknownFiles: action.kind === 'git' || 'extract' in action }]
   }
   const fromGoal = step.goal.flatMap(({ fact, args, is }): readonly CreatedPath[] => {
     const path = getProperty(is, 'home') ?? getProperty(args, 'path')
-    return typeof path === 'string' ? [{ path, by: stepName, isOpen: TREE_FACTS.has(fact) }] : []
+    return typeof path === 'string' ? [{ path, stepName, hasUnknownFiles: TREE_FACTS.has(fact) }] : []
   })
   const fromOps = step.run
     .flatMap(findPathsInOp)
-    .map((path): CreatedPath => ({ path, by: stepName, isOpen: false }))
+    .map((path): CreatedPath => ({ path, stepName, hasUnknownFiles: false }))
   return [...fromGoal, ...fromOps]
 }
 
@@ -48,7 +46,5 @@ function listPathsOfStep(step: Step, { spec }: ExpandedEntry): readonly CreatedP
 function findPathsInOp(op: Step['run'][number]): readonly string[] {
   if ('write' in op) return [op.replaces ?? op.write]
   if (!('exec' in op)) return []
-  return op.exec.argv.flatMap(word =>
-    typeof word === 'string' ? [...word.matchAll(/(?<![\w.])\/[^\s'"`;|&<>()]+/g)].map(([path]) => path) : [],
-  )
+  return op.exec.argv.flatMap(arg => (typeof arg === 'string' ? (arg.match(ABSOLUTE_PATH) ?? []) : []))
 }

@@ -1,69 +1,69 @@
 import type { CronSpec } from '../../playbook/steps.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck, pathFact, readAccountName } from './paths.ts'
 
 const SHORTHAND = /^@(reboot|yearly|annually|monthly|weekly|daily|midnight|hourly)$/
 
 interface ScheduleField {
   readonly name: string
-  readonly from: number
-  readonly to: number
-  /** Names for the values, starting at `from`. */
-  readonly words?: readonly string[]
+  readonly min: number
+  readonly max: number
+  /** Names that cron accepts in place of numbers, such as 'jan'. The first name stands for `min`. */
+  readonly names?: readonly string[]
 }
 
 /** The five fields of a cron schedule, in order [man 5 crontab]. */
 const SCHEDULE_FIELDS: readonly ScheduleField[] = [
-  { name: 'minute', from: 0, to: 59 },
-  { name: 'hour', from: 0, to: 23 },
-  { name: 'day of the month', from: 1, to: 31 },
+  { name: 'minute', min: 0, max: 59 },
+  { name: 'hour', min: 0, max: 23 },
+  { name: 'day of the month', min: 1, max: 31 },
   {
     name: 'month',
-    from: 1,
-    to: 12,
-    words: ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'],
+    min: 1,
+    max: 12,
+    names: ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'],
   },
-  { name: 'weekday', from: 0, to: 7, words: ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'] },
+  { name: 'weekday', min: 0, max: 7, names: ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'] },
 ]
 
-/** Parses a number or a name such as `jan`. Returns NaN for anything else. */
-function parseCronFieldValue(text: string, { from, words = [] }: ScheduleField): number {
-  const index = words.indexOf(text.toLowerCase())
-  if (index >= 0) return from + index
+function parseCronFieldValue(text: string, { min, names = [] }: ScheduleField): number {
+  const index = names.indexOf(text.toLowerCase())
+  if (index >= 0) return min + index
   return /^\d+$/.test(text) ? Number(text) : Number.NaN
 }
 
 /** True if the item is a number, a range or `*`, with an optional step such as `/5`. */
 function isValidCronListItem(item: string, field: ScheduleField): boolean {
-  const { from, to } = field
+  const { min, max } = field
   const [, range = '', step] = /^([^/]+)(?:\/(\d+))?$/.exec(item) ?? []
   if (step !== undefined && Number(step) < 1) return false
   if (range === '*') return true
-  const [first = Number.NaN, last, ...more] = range.split('-').map(end => parseCronFieldValue(end, field))
+  const [first = Number.NaN, last, ...extraBounds] = range
+    .split('-')
+    .map(bound => parseCronFieldValue(bound, field))
   // Some cron versions accept '5/10' as short for '5-59/10'.
-  if (last === undefined) return first >= from && first <= to
-  return more.length === 0 && from <= first && first <= last && last <= to
+  if (last === undefined) return first >= min && first <= max
+  return extraBounds.length === 0 && min <= first && first <= last && last <= max
 }
 
-/** @throws StepError if cron would reject or misread the schedule */
-function validateSchedule(schedule: string, at: StepError['path']): void {
+function validateSchedule(schedule: string, keyPath: KeyPath): void {
   if (SHORTHAND.test(schedule)) return
   const texts = schedule.split(' ')
   if (texts.length !== SCHEDULE_FIELDS.length)
     throw invalidValue(
-      at,
+      keyPath,
       `'${schedule}' is not a cron schedule`,
       "minute, hour, day, month and weekday, as in '30 3 * * *', or '@daily'",
     )
   for (const [i, field] of SCHEDULE_FIELDS.entries()) {
-    const { name, from, to, words } = field
+    const { name, min, max, names } = field
     const text = texts[i] ?? ''
     if (text.split(',').every(item => isValidCronListItem(item, field))) continue
-    const names = words === undefined ? '' : ` or ${words.join(', ')}`
+    const orNames = names === undefined ? '' : ` or ${names.join(', ')}`
     throw invalidValue(
-      at,
-      `the ${name} is '${text}', and may be ${from}-${to}${names}`,
+      keyPath,
+      `the ${name} is '${text}', and may be ${min}-${max}${orNames}`,
       "or '*', a list as '1,5', a range upwards as '1-5', and steps as '*/5' or '1-10/5'",
     )
   }
@@ -74,14 +74,14 @@ const MAX_COMMAND_BYTES = 998
 
 /** Escapes each '%' that is not escaped yet: to cron a bare '%' ends the command [man 5 crontab]. */
 function escapePercent(command: string): string {
-  return command.replaceAll(/\\.|%/g, found => (found === '%' ? String.raw`\%` : found))
+  return command.replaceAll(/\\.|%/g, match => (match === '%' ? String.raw`\%` : match))
 }
 
-function draftCronStep(spec: CronSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
-  const name = read.text(spec.name, [...at, 'name'])
+function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
+  const name = read.text(spec.name, [...keyPath, 'name'])
   if (!/^[A-Za-z0-9_-]+$/.test(name))
     throw invalidValue(
-      [...at, 'name'],
+      [...keyPath, 'name'],
       `cron does not read a file called '${name}'`,
       'letters, digits, - and _',
     )
@@ -96,27 +96,27 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, at: StepErro
     }
   if (spec.schedule === undefined || spec.command === undefined)
     throw invalidKeys(
-      at,
+      keyPath,
       "cron needs 'schedule' and 'command'",
       "as in schedule: '30 3 * * *', command: /srv/backup",
     )
   const schedule = read
-    .text(spec.schedule, [...at, 'schedule'])
+    .text(spec.schedule, [...keyPath, 'schedule'])
     .trim()
     .replaceAll(/\s+/g, ' ')
-  validateSchedule(schedule, [...at, 'schedule'])
-  const command = read.text(spec.command, [...at, 'command'])
+  validateSchedule(schedule, [...keyPath, 'schedule'])
+  const command = read.text(spec.command, [...keyPath, 'command'])
   if (!/^[^\r\n]+$/.test(command))
     throw invalidValue(
-      [...at, 'command'],
+      [...keyPath, 'command'],
       'a cron command must be a single line',
       'put longer commands into a script',
     )
-  const user = readAccountName(read, spec.user, [...at, 'user'])
+  const user = readAccountName(read, spec.user, [...keyPath, 'user'])
   const escaped = escapePercent(command)
   if (Buffer.byteLength(escaped) > MAX_COMMAND_BYTES)
     throw invalidValue(
-      [...at, 'command'],
+      [...keyPath, 'command'],
       `the command has ${Buffer.byteLength(escaped)} bytes, and cron reads at most ${MAX_COMMAND_BYTES}`,
       'put it into a script',
     )

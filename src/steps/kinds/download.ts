@@ -1,15 +1,8 @@
 import type { Op } from '../../plan/step.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import {
-  parseScriptCall,
-  scriptOp,
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import {
   validateAbsolutePath,
   validateFilePath,
@@ -20,13 +13,11 @@ import {
   expectedAttributes,
 } from './paths.ts'
 import { simulateExtraction, validateArchiveMember, draftExtraction, unpackedFact } from './unpack.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const FETCH_SCRIPT_NAME = 'runbook-step-download'
 
-/**
- * Downloads and verifies a file. Arguments: URL, temporary path, sha256 (optional), mode, destination. Without a destination
- * the file stays at the temporary path.
- */
+/** Downloads a file and verifies its sha256, if given. Without a destination, the file stays at its temporary path. */
 const FETCH_SCRIPT = `url=$1 part=$2 sha256=$3 mode=$4 path=$5
 mkdir -p -- "\${part%/*}/" && rm -f -- "$part" || exit
 if command -v curl >/dev/null; then
@@ -53,43 +44,36 @@ export function buildFetchOp(url: string, tempPath: string, sha256: string, mode
   return scriptOp(FETCH_SCRIPT, FETCH_SCRIPT_NAME, [url, tempPath, sha256, mode, path], 3_600)
 }
 
-/** Returns a digest in lower case, or '' if the step has none. @throws StepError */
-export function readSha256({ read }: HostContext, text: string | undefined, at: StepError['path']): string {
-  const sha256 = text === undefined ? '' : read.text(text, at).toLowerCase()
+export function readSha256({ read }: HostContext, text: string | undefined, keyPath: KeyPath): string {
+  const sha256 = text === undefined ? '' : read.text(text, keyPath).toLowerCase()
   if (text === undefined || /^[0-9a-f]{64}$/.test(sha256)) return sha256
-  throw invalidValue(at, `'${sha256}' is not a sha256 digest`, '64 hex digits, as sha256sum prints them')
+  throw invalidValue(keyPath, `'${sha256}' is not a sha256 digest`, '64 hex digits, as sha256sum prints them')
 }
 
-function draftDownloadStep(spec: DownloadSpec, context: HostContext, at: StepError['path']): StepDraft {
+function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read } = context
-  const url = read.text(spec.url, [...at, 'url'])
+  const url = read.text(spec.url, [...keyPath, 'url'])
   if (!/^https?:\/\/[^\s/]+(\/\S*)?$/.test(url))
-    throw invalidValue([...at, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
-  const sha256 = readSha256(context, spec.sha256, [...at, 'sha256'])
-  const target = readFileTarget(
-    spec,
-    '0644',
-    context,
-    at,
-    spec.extract === undefined ? validateFilePath : validateAbsolutePath,
-  )
+    throw invalidValue([...keyPath, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
+  const sha256 = readSha256(context, spec.sha256, [...keyPath, 'sha256'])
+  const validatePath = spec.extract === undefined ? validateFilePath : validateAbsolutePath
+  const target = readFileTarget(spec, '0644', context, keyPath, validatePath)
   const { path } = target
   const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-download-${path.slice(path.lastIndexOf('/') + 1)}`
   const takes = { p50Seconds: 5, p90Seconds: 60 }
   if (spec.extract !== undefined) {
-    const member = validateArchiveMember(read.text(spec.extract, [...at, 'extract']), [...at, 'extract'])
+    const member = validateArchiveMember(read.text(spec.extract, [...keyPath, 'extract']), [
+      ...keyPath,
+      'extract',
+    ])
     if (sha256 === '')
       throw invalidKeys(
-        at,
+        keyPath,
         "'extract' needs 'sha256'",
         'the digest identifies the archive that the extracted files came from',
       )
-    const { goal, op } = draftExtraction(
-      target,
-      spec.mode === undefined ? '' : target.mode,
-      { part: tempPath, sha256, member },
-      host,
-    )
+    const mode = spec.mode === undefined ? '' : target.mode
+    const { goal, op } = draftExtraction(target, mode, { tempPath, sha256, member }, host)
     return { goal, run: [buildFetchOp(url, tempPath, sha256), op], withinSeconds: 30, takes }
   }
   return {
@@ -108,12 +92,9 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, at: StepErr
 const simulateDownload: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name !== FETCH_SCRIPT_NAME) return simulateExtraction(line, host, estate)
-  const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.words
+  const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.args
   const files = estate.hosts[host]?.files ?? {}
-  files[path === '' ? tempPath : path] = {
-    content: sha256 === '' ? url : `sha256:${sha256}`,
-    mode: mode === '' ? '0644' : mode,
-  }
+  files[path || tempPath] = { content: sha256 === '' ? url : `sha256:${sha256}`, mode: mode || '0644' }
   return exit(0)
 }
 

@@ -1,21 +1,10 @@
-/**
- * Code shared by the `line`, `block` and `replace` steps.
- * The host edits a copy of the file, validates the copy and moves it into place.
- */
+/** For `line`, `block` and `replace` steps, the host edits a copy of the file, validates it and moves it into place. */
 import type { Exit, Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import type { EditSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, textArg } from '../../catalog/os/text.ts'
-import {
-  parseComparison,
-  parseScriptCall,
-  scriptOp,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import type { StepError } from '../errors.ts'
+import type { StepDraft, HostContext } from '../stepKind.ts'
 import { editLines } from './editLines.ts'
 import { EDIT_LINES_SCRIPT, EDIT_OPTIONS, REPLACE_TEXT_SCRIPT, RESTORE_FILE_SCRIPT } from './editScript.ts'
 import { compileLinePattern } from './pattern.ts'
@@ -23,6 +12,8 @@ import { permissionsFact, readPermissions, setSimulatedPermissions } from './per
 import { replaceText } from './replaceText.ts'
 import { buildUndo, nameUndoNote } from './undoNote.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
+import type { KeyPath } from '../errors.ts'
+import { scriptOp, parseComparison, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** Describes an edit of a file. If it has the key `with`, it replaces text by pattern; otherwise it edits whole lines. */
 export type Edit = { readonly [name: string]: string | true }
@@ -64,7 +55,6 @@ function selectEditScript(args: Json | undefined): readonly [script: string, nam
     : [REPLACE_TEXT_SCRIPT, REPLACE_SCRIPT_NAME]
 }
 
-/** Returns the arguments of the edit script that follow the operation. */
 function buildEditArguments(args: Json | undefined): readonly string[] {
   const path = textArg(args, 'path')
   const stringArg = (name: string, fallback = ''): string => {
@@ -80,22 +70,16 @@ function buildEditArguments(args: Json | undefined): readonly string[] {
   ]
 }
 
-/** Builds the step that makes an edit and sets the file's permissions. @throws StepError */
-export function draftEditStep(
-  spec: EditSpec,
-  edit: Edit,
-  context: HostContext,
-  at: StepError['path'],
-): StepDraft {
+export function draftEditStep(spec: EditSpec, edit: Edit, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, slug } = context
-  const { path, permissions } = readPermissions(spec, context, at)
+  const { path, permissions } = readPermissions(spec, context, keyPath)
   const args = { path, ...edit }
-  const note = nameUndoNote(slug, path, { ...args, ...permissions })
-  const words = buildEditArguments({ ...args, ...permissions, note })
+  const undoRecord = nameUndoNote(slug, path, { ...args, ...permissions })
+  const scriptArgs = buildEditArguments({ ...args, ...permissions, note: undoRecord })
   const [script, name] = selectEditScript(args)
-  const test =
-    spec.validate && buildValidateArgv(spec.validate, tempPathFor(path), context, [...at, 'validate'])
-  // When removing lines, a missing file is fine and is not created. Its permissions then count as correct.
+  const validateArgv =
+    spec.validate && buildValidateArgv(spec.validate, tempPathFor(path), context, [...keyPath, 'validate'])
+  // Removing lines from a missing file does not create the file, so its permissions then count as correct.
   const permissionsArgs = { path, ...(edit['state'] === 'absent' && { ifMissing: permissions }) }
   return {
     goal: [
@@ -105,50 +89,56 @@ export function draftEditStep(
         : [{ fact: permissionsFact.name, host, args: permissionsArgs, is: permissions }]),
     ],
     run: [
-      ...(test ? [scriptOp(script, VALIDATE_SCRIPT_NAME, ['try', ...words, ...test], VALIDATE_SECONDS)] : []),
-      scriptOp(script, name, ['set', ...words], 30),
+      ...(validateArgv
+        ? [scriptOp(script, VALIDATE_SCRIPT_NAME, ['try', ...scriptArgs, ...validateArgv], VALIDATE_SECONDS)]
+        : []),
+      scriptOp(script, name, ['set', ...scriptArgs], 30),
     ],
-    undo: buildUndo(host, note, RESTORE_FILE_SCRIPT, [path, tempPathFor(path)]),
+    undo: buildUndo(host, undoRecord, RESTORE_FILE_SCRIPT, [path, tempPathFor(path)]),
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 2 },
   }
 }
 
-/** Applies the edit of a `step.line` check to a text, as the host would. @throws Error if a block has no end marker */
+/** Applies a step's edit to a text in the same way as the host would. Throws if a block has no end marker. */
 export function applyEdit(text: string, args: Json | undefined): string {
   const [, name] = selectEditScript(args)
   return applyEditArguments(text, name, buildEditArguments(args))
 }
 
 function applyEditArguments(content: string, scriptName: string, scriptArgs: readonly string[]): string {
-  const [, , state, , name = '', section = '', match = '', after = '', text = ''] = scriptArgs
-  const { before = '', at, occurrence, begin, end } = parseEditOptions(scriptArgs)
-  if (scriptName === REPLACE_SCRIPT_NAME) return replaceText(content, { match, with: text, after, before })
+  const [, , state, , blockName = '', section = '', pattern = '', after = '', text = ''] = scriptArgs
+  const { before = '', at: insertAt, occurrence, begin, end } = parseEditOptions(scriptArgs)
+  if (scriptName === REPLACE_SCRIPT_NAME)
+    return replaceText(content, { match: pattern, with: text, after, before })
   return editLines(content, {
     state: state === 'absent' ? 'absent' : 'present',
     text,
-    ...((begin ?? name) !== '' && { markers: [begin ?? `# BEGIN ${name}`, end ?? `# END ${name}`] }),
+    ...((begin ?? blockName) !== '' && {
+      markers: [begin ?? `# BEGIN ${blockName}`, end ?? `# END ${blockName}`],
+    }),
     ...(section !== '' && { section }),
-    ...(match !== '' && { match: compileLinePattern(match, []) }),
+    ...(pattern !== '' && { match: compileLinePattern(pattern, []) }),
     ...((occurrence === 'first' || occurrence === 'last') && { occurrence }),
     ...(before + after !== '' && { anchor: compileLinePattern(before || after, []) }),
     isBeforeAnchor: before !== '',
-    isAtStart: at === 'start',
+    isAtStart: insertAt === 'start',
   })
 }
 
-function parseEditOptions(words: readonly string[]): {
-  readonly [name in (typeof EDIT_OPTIONS)[number]]?: string
+const POSITIONAL_ARG_COUNT = 9
+
+function parseEditOptions(scriptArgs: readonly string[]): {
+  [name in (typeof EDIT_OPTIONS)[number]]?: string
 } {
-  return Object.fromEntries(
-    words.slice(9).map(word => [word.slice(2, word.indexOf('=')), word.slice(word.indexOf('=') + 1)]),
-  )
+  const options = scriptArgs.slice(POSITIONAL_ARG_COUNT).map(arg => arg.slice('--'.length).split('='))
+  return Object.fromEntries(options.map(([name = '', ...valueParts]) => [name, valueParts.join('=')]))
 }
 
 export const simulateEdit: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name !== LINES_SCRIPT_NAME && script?.name !== REPLACE_SCRIPT_NAME) return undefined
-  const [operation, ...words] = script.words
+  const [operation, ...words] = script.args
   const [path = '', , state] = words
   const files = estate.hosts[host]?.files ?? {}
   const file = files[path]

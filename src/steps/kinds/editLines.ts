@@ -1,10 +1,8 @@
-/** The edit that a `line` or `block` step makes to a file. */
 export interface LineEdit {
   readonly state: 'present' | 'absent'
-  /** The comments around a block. Absent for a single line. */
+  /** The comment lines that enclose a managed block of text. Absent when a single line is edited. */
   readonly markers?: readonly [begin: string, end: string]
   readonly text: string
-  /** Limits the edit to one INI-style `[section]`. */
   readonly section?: string
   readonly match?: (line: string) => boolean
   /** Replaces only this occurrence of the pattern, and keeps the others. */
@@ -16,46 +14,47 @@ export interface LineEdit {
   readonly isAtStart?: boolean
 }
 
-/** Applies the same edit as `editScript.ts`, for simulated hosts. @throws Error if a block has no END comment */
+/** Edits a text exactly as the shell script in `editScript.ts` does on a real host. Throws if a block has no end marker. */
 export function editLines(before: string, edit: LineEdit): string {
   const { state, markers, text, section, occurrence, match = () => false, anchor = () => false } = edit
   const lines = before === '' ? [] : before.replace(/\n$/, '').split('\n')
   const isNewSection = section !== undefined && !lines.some(line => parseSectionHeader(line) === section)
   const [first, last] = section === undefined ? [0, lines.length] : findIniSectionRange(lines, section)
-  const inside = lines.slice(first, last)
+  const sectionLines = lines.slice(first, last)
   const wanted = markers === undefined ? [text] : [markers[0], ...text.split('\n'), markers[1]]
   const dropped = new Set<number>()
   let insertAt = -1
   if (markers !== undefined) {
-    insertAt = inside.indexOf(markers[0])
-    const end = inside.indexOf(markers[1], Math.max(insertAt, 0))
+    insertAt = sectionLines.indexOf(markers[0])
+    const end = sectionLines.indexOf(markers[1], Math.max(insertAt, 0))
     if (insertAt >= 0 && end < 0)
       throw new Error(`line ${first + insertAt + 1} has no "${markers[1]}" after it`)
     if (insertAt >= 0) for (let i = insertAt; i <= end; i++) dropped.add(i)
   } else if (occurrence !== undefined) {
-    insertAt = occurrence === 'last' ? inside.findLastIndex(match) : inside.findIndex(match)
-    if (insertAt < 0) insertAt = inside.indexOf(text)
+    insertAt = occurrence === 'last' ? sectionLines.findLastIndex(match) : sectionLines.findIndex(match)
+    if (insertAt < 0) insertAt = sectionLines.indexOf(text)
     dropped.add(insertAt)
   } else {
-    for (const [i, line] of inside.entries())
+    for (const [i, line] of sectionLines.entries())
       if ((text !== '' && line === text) || match(line)) dropped.add(i)
-    insertAt = inside.indexOf(text)
-    if (insertAt < 0) insertAt = inside.findIndex(match)
+    insertAt = sectionLines.indexOf(text)
+    if (insertAt < 0) insertAt = sectionLines.findIndex(match)
   }
   if (insertAt < 0) {
-    const anchorAt = occurrence === 'first' ? inside.findIndex(anchor) : inside.findLastIndex(anchor)
+    const anchorAt =
+      occurrence === 'first' ? sectionLines.findIndex(anchor) : sectionLines.findLastIndex(anchor)
     if (anchorAt >= 0) insertAt = edit.isBeforeAnchor ? anchorAt : anchorAt + 1
-    else insertAt = edit.isAtStart ? 0 : inside.length
+    else insertAt = edit.isAtStart ? 0 : sectionLines.length
   }
   const inserted =
     state === 'absent' ? [] : isNewSection ? [...blankLineIfNeeded(lines), `[${section}]`, ...wanted] : wanted
-  const kept = (from: number, to?: number): readonly string[] =>
-    inside.slice(from, to).filter((_, i) => !dropped.has(from + i))
+  const remainingLines = (from: number, to?: number): readonly string[] =>
+    sectionLines.slice(from, to).filter((_, i) => !dropped.has(from + i))
   const result = [
     ...lines.slice(0, first),
-    ...kept(0, insertAt),
+    ...remainingLines(0, insertAt),
     ...inserted,
-    ...kept(insertAt),
+    ...remainingLines(insertAt),
     ...lines.slice(last),
   ]
   return result.length === lines.length && result.every((line, i) => line === lines[i])
@@ -65,12 +64,12 @@ export function editLines(before: string, edit: LineEdit): string {
 
 /** Returns the line range of a section, without trailing blank lines. A missing section is an empty range at the end of the file. */
 function findIniSectionRange(lines: readonly string[], section: string): readonly [number, number] {
-  const first = lines.findIndex(line => parseSectionHeader(line) === section) + 1
-  if (first === 0) return [lines.length, lines.length]
-  const next = lines.findIndex((line, i) => i >= first && parseSectionHeader(line) !== '')
-  let last = next < 0 ? lines.length : next
-  while (last > first && /^[ \t]*$/.test(lines[last - 1] ?? '')) last -= 1
-  return [first, last]
+  const start = lines.findIndex(line => parseSectionHeader(line) === section) + 1
+  if (start === 0) return [lines.length, lines.length]
+  const nextHeader = lines.findIndex((line, i) => i >= start && parseSectionHeader(line) !== '')
+  let end = nextHeader < 0 ? lines.length : nextHeader
+  while (end > start && /^[ \t]*$/.test(lines[end - 1] ?? '')) end -= 1
+  return [start, end]
 }
 
 function parseSectionHeader(line: string): string {

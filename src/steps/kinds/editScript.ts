@@ -82,7 +82,7 @@ try0 | try10 | set0 | set10)
 esac`
 }
 
-/** Edits a line, or a block between the comments `begin` and `end`. By default the comments name the step. */
+/** Shell script that edits one line of a file, or the block between the marker comments `begin` and `end`. */
 export const EDIT_LINES_SCRIPT = buildEditScript(`numbers() {
   [ -n "$1" ] || return 0
   found=$(LC_ALL=C.UTF-8 grep -naP -e "$1" -- "$file") || [ $? = 1 ] || return 3
@@ -142,7 +142,7 @@ END {
 }' <"$file"
 }`)
 
-/** Replaces every match of a pattern between `after` and `before`. Refuses a replacement that would change its own result. */
+/** Shell script that replaces every match of a pattern in a file. It fails if a second run would change the file again. */
 export const REPLACE_TEXT_SCRIPT = buildEditScript(String.raw`edit() {
   command -v perl >/dev/null || { echo "'replace' needs perl on the host: install it in an earlier step" >&2; return 11; }
   LC_ALL=C match=$match text=$text behind=$behind before=$before perl -e '
@@ -168,10 +168,7 @@ print $new;
 exit $code' <"$file"
 }`)
 
-/**
- * Restores the copy of a file saved for a rollback, unless the file has changed since the edit.
- * Arguments: path, temporary path.
- */
+/** Restores a file ($1) from its rollback copy, unless the file was changed again after the step. */
 export const RESTORE_FILE_SCRIPT = `real=$(readlink -f -- "$1") || exit
 if [ -e "$note/after" ] && [ "$(sha256sum <"$real")" = "$(cat "$note/after")" ]; then
   if [ -e "$note/before" ]; then cp -a -- "$note/before" "$2" && mv -f -- "$2" "$real"; else rm -f -- "$real"; fi || exit

@@ -4,10 +4,10 @@ import type { FileSpec } from '../../playbook/steps.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { isKnownOnlyAtRunTime } from '../language/data.ts'
 import { simulateLinks, draftLinkStep, linkFact } from './link.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { isSystemFolder } from './systemFolders.ts'
 import { draftUploadStep } from './upload.ts'
-import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPruneTouches } from './prune.ts'
+import { simulateExtraFiles, extraFilesFact, draftPruneStep, listSideEffectsOfPruneStep } from './prune.ts'
 import { validateArchiveMember, draftExtraction } from './unpack.ts'
 import { buildValidatedWrite } from './validatedWrite.ts'
 import {
@@ -17,44 +17,40 @@ import {
   pathFact,
   readFileTarget,
   expectedAttributes,
+  type FileTargetSpec,
 } from './paths.ts'
 
-function draftFileStep(rawSpec: FileSpec, context: HostContext, at: StepError['path']): StepDraft {
+function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read } = context
-  if (rawSpec.keep !== undefined) return draftPruneStep(rawSpec, context, at)
-  const spec = resolveSourceFile(rawSpec, context, at)
-  if (spec.extract !== undefined) return draftExtractStep(spec, spec.extract, context, at)
+  if (rawSpec.keep !== undefined) return draftPruneStep(rawSpec, context, keyPath)
+  const spec = resolveSourceFile(rawSpec, context, keyPath)
+  if (spec.extract !== undefined) return draftExtractStep(spec, spec.extract, context, keyPath)
   if (spec.state !== 'file' && (spec.content !== undefined || spec.source !== undefined))
     throw invalidKeys(
-      [...at, 'state'],
+      [...keyPath, 'state'],
       `a path that is '${spec.state}' has no content`,
       "delete 'content' and 'source', or the 'state'",
     )
   if (spec.validate !== undefined && (spec.state !== 'file' || spec.source?.bytes !== undefined))
     throw invalidKeys(
-      [...at, 'validate'],
+      [...keyPath, 'validate'],
       spec.state === 'file'
         ? 'a file that is large or no text is checked by its digest alone'
         : `a path that is '${spec.state}' has no text to test`,
       "delete 'validate'",
     )
-  if (spec.state === 'link') return draftLinkStep(spec, context, at)
+  if (spec.state === 'link') return draftLinkStep(spec, context, keyPath)
   if (spec.target !== undefined)
-    throw invalidKeys([...at, 'target'], "only a link has a 'target'", "add 'state: link'")
+    throw invalidKeys([...keyPath, 'target'], "only a link has a 'target'", "add 'state: link'")
   if (spec.state === 'directory') {
-    const target = readFileTarget(spec, '0755', context, at)
+    const target = readFileTarget(spec, '0755', context, keyPath)
     const { path, mode } = target
+    // The trailing slash follows a symlink to a folder, which /var/lib/docker often is.
+    const pathFollowingSymlink = `${path}/`
+    const expected = { kind: 'directory', ...expectedAttributes(target) }
     return {
-      // The trailing slash follows a symlink to a folder, which /var/lib/docker often is.
-      goal: [
-        {
-          fact: pathFact.name,
-          host,
-          args: { path: `${path}/` },
-          is: { kind: 'directory', ...expectedAttributes(target) },
-        },
-      ],
-      // Use five digits. With fewer, the folder keeps a setgid bit inherited from its parent.
+      goal: [{ fact: pathFact.name, host, args: { path: pathFollowingSymlink }, is: expected }],
+      // Pass a five-digit mode, or the new folder would keep the setgid bit of its parent.
       run: [
         { exec: { argv: ['install', '-d', '-m', `0${mode}`, path] }, timeoutSeconds: 30 },
         ...buildChownOps(target),
@@ -64,10 +60,10 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, at: StepError['p
     }
   }
   if (spec.state === 'absent') {
-    const { path } = readFileTarget(spec, '0644', context, at)
+    const { path } = readFileTarget(spec, '0644', context, keyPath)
     if (isSystemFolder(path))
       throw invalidValue(
-        [...at, 'path'],
+        [...keyPath, 'path'],
         `'${path}' is protected and cannot be removed`,
         'name a path inside it; system folders are never deleted as a whole',
       )
@@ -80,44 +76,42 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, at: StepError['p
   }
   if ((spec.content === undefined) === (spec.source === undefined))
     throw invalidKeys(
-      at,
+      keyPath,
       "a file has either 'content' or 'source'",
       "write its text under 'content', or name a file beside the playbook under 'source'",
     )
   if (spec.source?.bytes !== undefined)
-    return draftUploadStep(spec.source, spec.source.bytes, spec, context, at)
-  const content: Value = spec.source ?? read.value(spec.content ?? '', [...at, 'content'])
-  return draftWriteStep(content, spec, context, at)
+    return draftUploadStep(spec.source, spec.source.bytes, spec, context, keyPath)
+  const content: Value = spec.source ?? read.value(spec.content ?? '', [...keyPath, 'content'])
+  return draftWriteStep(content, spec, context, keyPath)
 }
 
-/** Builds a step that uploads a local archive and extracts a member. @throws StepError, UndecidedError */
 function draftExtractStep(
   spec: FileSpec,
   extract: string,
   context: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): StepDraft {
-  const member = validateArchiveMember(context.read.text(extract, [...at, 'extract']), [...at, 'extract'])
+  const member = validateArchiveMember(context.read.text(extract, [...keyPath, 'extract']), [
+    ...keyPath,
+    'extract',
+  ])
   const { source } = spec
   if (source?.bytes === undefined || spec.state !== 'file' || spec.validate !== undefined)
     throw invalidKeys(
-      [...at, 'extract'],
+      [...keyPath, 'extract'],
       "'extract' goes with an archive under 'source'",
       'a tar or zip beside the playbook; one from the web is a `download`',
     )
-  const target = readFileTarget(spec, '0644', context, at)
+  const target = readFileTarget(spec, '0644', context, keyPath)
   const archive = { ...spec, path: target.path }
-  const [send] = draftUploadStep(source, source.bytes, archive, context, at).run.flatMap(op =>
+  const [send] = draftUploadStep(source, source.bytes, archive, context, keyPath).run.flatMap(op =>
     'send' in op ? [op] : [],
   )
   if (send === undefined) throw new Error(`${source.file} is not sent`)
   const mode = spec.mode === undefined ? '' : target.mode
-  const { goal, op } = draftExtraction(
-    target,
-    mode,
-    { part: send.to, sha256: source.sha256, member },
-    context.host,
-  )
+  const upload = { tempPath: send.to, sha256: source.sha256, member }
+  const { goal, op } = draftExtraction(target, mode, upload, context.host)
   return { goal, run: [send, op], withinSeconds: 30, takes: { p50Seconds: 5, p90Seconds: 60 } }
 }
 
@@ -125,18 +119,17 @@ function draftExtractStep(
 function resolveSourceFile(
   { sourceOf, ...spec }: FileSpec,
   { read }: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): FileSpec {
   if (sourceOf === undefined) return spec
-  const here = [...at, 'source']
-  const name = read.text(sourceOf.name, here)
+  const sourcePath = [...keyPath, 'source']
+  const name = read.text(sourceOf.name, sourcePath)
   const source = sourceOf.files.find(({ file }) => posix.normalize(file) === posix.normalize(name))
-  // The file name depends on machine details that are not known yet, so show the unresolved name in place of the
-  // content.
+  // The file name depends on a host that was not queried, so the plan shows the name in place of the content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
     throw invalidKeys(
-      here,
+      sourcePath,
       `file '${name}' is not there`,
       'paths are relative to the playbook; a computed value stands for a name, and not for a folder with one',
     )
@@ -146,18 +139,18 @@ function resolveSourceFile(
 /** Builds a step that writes a text file. The default mode is 0600 if the text contains a secret, else 0644. */
 export function draftWriteStep(
   content: Value,
-  spec: Parameters<typeof readFileTarget>[0] & Pick<FileSpec, 'validate'>,
+  spec: FileTargetSpec & Pick<FileSpec, 'validate'>,
   context: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): StepDraft {
   const isPublic = typeof content === 'string' || 'file' in content || isKnownOnlyAtRunTime(content)
-  const target = readFileTarget(spec, isPublic ? '0644' : '0600', context, at, validateFilePath)
+  const target = readFileTarget(spec, isPublic ? '0644' : '0600', context, keyPath, validateFilePath)
   return {
     goal: [buildFileContentCheck(target, content, context.host)],
     run: [
       ...(spec.validate === undefined
         ? [{ write: target.path, content, mode: target.mode }]
-        : buildValidatedWrite(target, content, spec.validate, context, [...at, 'validate'])),
+        : buildValidatedWrite(target, content, spec.validate, context, [...keyPath, 'validate'])),
       ...buildChownOps(target),
     ],
     withinSeconds: 5,
@@ -171,7 +164,7 @@ export const fileKind: StepKind<FileSpec> = {
   care: 'An existing file is replaced atomically.',
   facts: [linkFact, extraFilesFact],
   draft: draftFileStep,
-  touches: draft => listPruneTouches(draft) ?? { goalPaths: true },
+  touches: draft => listSideEffectsOfPruneStep(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   simulate: (line, host, estate) =>
     simulateLinks(line, host, estate) ?? simulateExtraFiles(line, host, estate),

@@ -3,22 +3,16 @@ import type { Finding } from '../../plan/finding.ts'
 import type { FirewallSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, formatJsonValue } from '../../catalog/os/text.ts'
-import {
-  type CommandSimulator,
-  type HostContext,
-  parseScriptCall,
-  scriptOp,
-  type StepDraft,
-  type StepKind,
-} from '../stepKind.ts'
-import { invalidKeys, invalidValue, StepError } from '../errors.ts'
+import type { HostContext, StepDraft, StepKind } from '../stepKind.ts'
+import { invalidKeys, invalidValue, StepError, type KeyPath } from '../errors.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
-import { LOOK_SCRIPT, RESTORE_SCRIPT, SET_SCRIPT } from './firewallScript.ts'
+import { CHECK_SCRIPT, RESTORE_SCRIPT, SET_SCRIPT } from './firewallScript.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
 import { buildUndo, nameUndoNote } from './undoNote.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
-const LOOK_SCRIPT_NAME = 'runbook-step-firewall'
+const CHECK_SCRIPT_NAME = 'runbook-step-firewall'
 const SET_SCRIPT_NAME = 'runbook-step-firewall-set'
 
 type FirewallState = {
@@ -36,7 +30,7 @@ export const firewallFact: Fact<FirewallState> = {
   scope: 'host',
   probe: args => ({
     argv: [
-      ...['sh', '-c', LOOK_SCRIPT, LOOK_SCRIPT_NAME],
+      ...['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME],
       ...['backend', 'from', 'port'].map(name => formatJsonValue(getProperty(args, name) ?? '')),
     ],
   }),
@@ -54,25 +48,23 @@ interface PortRange {
   readonly protocol: string
 }
 
-function draftFirewallStep(spec: FirewallSpec, context: HostContext, at: StepError['path']): StepDraft {
+function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read, slug } = context
   const { backend, enable } = spec
   const ranges = read
-    .list(spec.ports.map(String), [...at, 'ports'])
-    .map(text => parsePortRange(text, [...at, 'ports']))
+    .list(spec.ports.map(String), [...keyPath, 'ports'])
+    .map(text => parsePortRange(text, [...keyPath, 'ports']))
   if (ranges.length === 0)
-    throw invalidKeys([...at, 'ports'], 'no port is named', "add one, or a 'when' that skips the step")
+    throw invalidKeys([...keyPath, 'ports'], 'no port is named', "add one, or a 'when' that skips the step")
   const from =
-    spec.from === undefined ? undefined : parseNetwork(read.text(spec.from, [...at, 'from']), [...at, 'from'])
+    spec.from === undefined
+      ? undefined
+      : parseNetwork(read.text(spec.from, [...keyPath, 'from']), [...keyPath, 'from'])
   const isOpening = spec.state === 'open'
-  if (enable) requireSafeEnable(spec, ranges, read.scope.host.port, [...at, 'enable'])
-  const ports = [
-    ...new Set(
-      ranges.map(({ first, last, protocol }) => `${first}${last === first ? '' : `-${last}`}/${protocol}`),
-    ),
-  ]
-  const words = [backend ?? '', from ?? '', isOpening ? 'add' : 'remove', enable ? 'yes' : 'no']
-  const note = nameUndoNote(slug, 'firewall', [...words, ...ports])
+  if (enable) requireSafeEnable(spec, ranges, read.scope.host.port, [...keyPath, 'enable'])
+  const ports = [...new Set(ranges.map(formatPortRange))]
+  const scriptArgs = [backend ?? '', from ?? '', isOpening ? 'add' : 'remove', enable ? 'yes' : 'no']
+  const undoRecord = nameUndoNote(slug, 'firewall', [...scriptArgs, ...ports])
   return {
     goal: ports.map(port => ({
       fact: firewallFact.name,
@@ -80,8 +72,8 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, at: StepErr
       args: { port, ...(from !== undefined && { from }), ...(backend !== undefined && { backend }) },
       is: isOpening ? { open: true, ...(enable && { active: true }) } : { rule: false },
     })),
-    run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...words, note, ...ports], 300)],
-    undo: buildUndo(host, note, RESTORE_SCRIPT, [from ?? '', isOpening ? 'remove' : 'add']),
+    run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...scriptArgs, undoRecord, ...ports], 300)],
+    undo: buildUndo(host, undoRecord, RESTORE_SCRIPT, [from ?? '', isOpening ? 'remove' : 'add']),
     withinSeconds: 30,
     takes: { p50Seconds: 2, p90Seconds: 15 },
     ...((enable || !isOpening) && { risk: 'interrupts' }),
@@ -92,32 +84,36 @@ function requireSafeEnable(
   spec: FirewallSpec,
   ranges: readonly PortRange[],
   sshPort: number,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): void {
   if (spec.state !== 'open' || spec.backend === 'nftables')
     throw invalidKeys(
-      at,
+      keyPath,
       "'enable' needs 'state: open' and ufw or firewalld",
       "delete 'enable'; a 'service' step starts nftables with the host's own rules",
     )
   if (!ranges.some(({ first, last, protocol }) => protocol === 'tcp' && first <= sshPort && sshPort <= last))
     throw new StepError(
       'RB0924',
-      at,
+      keyPath,
       `enabling the firewall would block SSH on port ${sshPort}`,
       `add ${sshPort} to 'ports'`,
     )
 }
 
-function parsePortRange(text: string, at: StepError['path']): PortRange {
+function formatPortRange({ first, last, protocol }: PortRange): string {
+  return `${first}${last === first ? '' : `-${last}`}/${protocol}`
+}
+
+function parsePortRange(text: string, keyPath: KeyPath): PortRange {
   const [, start, end = start, protocol = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/.exec(text) ?? []
   const [first, last] = [Number(start), Number(end)]
   if (first >= 1 && first <= last && last <= 65_535) return { first, last, protocol }
-  throw invalidValue(at, `'${text}' is not a port`, 'write 443, 53/udp or 8000-8100/tcp')
+  throw invalidValue(keyPath, `'${text}' is not a port`, 'write 443, 53/udp or 8000-8100/tcp')
 }
 
 /** Returns an address or network in the form in which firewalls print it. */
-function parseNetwork(text: string, at: StepError['path']): string {
+function parseNetwork(text: string, keyPath: KeyPath): string {
   const [, address = '', prefix] = /^([\da-f:.]+)(?:\/(\d+))?$/i.exec(text) ?? []
   const bits = address.includes(':') ? 128 : 32
   const url = bits === 32 ? `http://${address}` : `http://[${address}]`
@@ -126,16 +122,14 @@ function parseNetwork(text: string, at: StepError['path']): string {
   const length = Number(prefix ?? bits)
   if (!isAddress || length < 1 || length > bits)
     throw invalidValue(
-      at,
+      keyPath,
       `'${text}' is not an address or a network`,
       "write 192.0.2.0/24, or delete 'from' to allow every address",
     )
-  if (
-    bits === 32 &&
-    address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0) % 2 ** (32 - length) !== 0
-  )
+  const ipv4Number = address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0)
+  if (bits === 32 && ipv4Number % 2 ** (32 - length) !== 0)
     throw invalidValue(
-      at,
+      keyPath,
       `'${text}' is not the first address of its network`,
       'write the network, as in 192.0.2.0/24',
     )
@@ -149,27 +143,26 @@ export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts:
       goal.filter(({ fact }) => fact === firewallFact.name).map(check => ({ path, check })),
     ),
   )
-  const settled = new Set(
+  const handledHosts = new Set(
     checks.filter(({ check }) => getProperty(check.is, 'active')).map(({ check }) => check.host),
   )
   return checks.flatMap(({ path, check }) => {
     const { host } = check
-    if (settled.has(host) || lookUpAnswer<FirewallState>(check, facts)?.active !== false) return []
-    settled.add(host)
+    if (handledHosts.has(host) || lookUpAnswer<FirewallState>(check, facts)?.active !== false) return []
+    handledHosts.add(host)
     const message = `no firewall is active on ${host}, so all its ports are reachable`
-    return [
-      { ...stepFinding('RB0923', path, message, "install ufw or firewalld, and write 'enable: true'"), host },
-    ]
+    const help = "install ufw or firewalld, and write 'enable: true'"
+    return [{ ...stepFinding('RB0923', path, message, help), host }]
   })
 }
 
 /** Every simulated host has a firewall, which is inactive until a step enables it. */
 const simulateFirewall: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
-  if (script?.name !== LOOK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
-  const [backend = '', from = '', ...rest] = script.words
+  if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
+  const [backend = '', from = '', ...rest] = script.args
   const { firewall = {} } = readStepState(estate, host)
-  if (script.name === LOOK_SCRIPT_NAME) {
+  if (script.name === CHECK_SCRIPT_NAME) {
     const answers = ['active', `${rest[0] ?? ''} ${from}`].map(key => (firewall[key] ? 'yes' : 'no'))
     return exit(0, `${backend || 'ufw'} ${answers.join(' ')}\n`)
   }

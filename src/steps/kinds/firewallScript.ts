@@ -1,9 +1,6 @@
 import { NOTE_FUNCTIONS } from './undoNote.ts'
 
-/**
- * Shell code that sets `$backend` to the active firewall, else to an installed one, else to `none`.
- * Also sets `$active`.
- */
+/** Shell code that detects the host's firewall: `$backend` is the active one, else an installed one, else `none`. */
 const DETECT_BACKEND = `export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 is_installed() { case $1 in ufw) command -v ufw ;; firewalld) command -v firewall-cmd ;; *) command -v nft ;; esac >/dev/null; }
 is_active() {
@@ -22,7 +19,7 @@ if [ $active = no ]; then
   backend=$found
 fi`
 
-/** `ufw_rule has|add|remove PORT`. `ufw show added` lists the rules also while ufw is inactive. */
+/** Shell function that tests, adds or removes a ufw rule. `ufw show added` also works while ufw is inactive. */
 const UFW = `ufw_rule() {
   rule=$(echo "$2" | tr - :)
   [ -z "$from" ] || rule="from $from to any port \${rule%/*} proto \${rule#*/}"
@@ -34,7 +31,7 @@ const UFW = `ufw_rule() {
   esac
 }`
 
-/** Changes the running and the permanent configuration, in the zone of the default route's interface or else the default zone. */
+/** Changes a firewalld rule, both now and permanently, in the zone of the interface that has the default route. */
 const FIREWALLD = `firewalld_rule() {
   case $from in
   '') option=port=$2 ;;
@@ -54,11 +51,9 @@ const FIREWALLD = `firewalld_rule() {
 }`
 
 /**
- * Shell code that manages a rule in nftables.
- * A packet must pass every input chain, so the rule is added to each chain in the host's configuration.
- * Tables of other programs, such as fail2ban, are left alone.
- * The rule is appended, unless the chain ends by rejecting everything.
- * The rule is also added to the configuration file for the next boot.
+ * Shell function that tests, adds or removes an nftables rule, both live and in the configuration file. A packet must
+ * pass every input chain, so each configured chain gets the rule. Tables of other programs, such as fail2ban, are left
+ * alone.
  */
 const NFTABLES = `nftables_rule() {
   config=/etc/nftables.conf
@@ -97,15 +92,12 @@ const NFTABLES = `nftables_rule() {
 
 const FUNCTIONS = [DETECT_BACKEND, UFW, FIREWALLD, NFTABLES].join('\n')
 
-/** Prints the backend, whether it is active, and whether it has the rule. Arguments: backend (optional), source (optional), port. */
-export const LOOK_SCRIPT = `backend=$1 from=$2
+/** Prints the name of the host's firewall, whether it is active, and whether it has a rule for the port in $3. */
+export const CHECK_SCRIPT = `backend=$1 from=$2
 ${FUNCTIONS}
 if [ "$backend" != none ] && "\${backend}_rule" has "$3"; then echo "$backend $active yes"; else echo "$backend $active no"; fi`
 
-/**
- * Adds or removes rules, then enables the firewall.
- * Arguments: backend, source, `add` or `remove`, enable, name of the rollback record, ports.
- */
+/** Adds or removes firewall rules, records them for a rollback, and then enables the firewall if asked to. */
 export const SET_SCRIPT = `backend=$1 from=$2 change=$3 enable=$4 wanted=$1
 ${NOTE_FUNCTIONS}
 ${FUNCTIONS}
@@ -122,11 +114,7 @@ if [ "$enable" = yes ] && [ $active = no ]; then
 fi
 end_note`
 
-/**
- * Reverts the firewall changes recorded for a rollback.
- * Disables the firewall first, since removing the rules could lock out SSH.
- * Arguments: source, reverse change.
- */
+/** Rolls back firewall rules. If the step enabled the firewall, that is undone first, so that SSH is not locked out. */
 export const RESTORE_SCRIPT = `backend=$(cat "$note/backend") from=$1 || exit
 if [ -e "$note/enabled" ]; then
   if [ "$backend" = ufw ]; then ufw disable; else systemctl disable --now firewalld; fi || exit

@@ -1,22 +1,22 @@
 import { createHash } from 'node:crypto'
-import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Check, FactRef } from '../../plan/step.ts'
 import type { GitSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { textArg } from '../../catalog/os/text.ts'
-import {
-  parseComparison,
-  parseScriptCall,
-  scriptOp,
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError, UndecidedError } from '../errors.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
 import { stepFinding } from '../pages.ts'
 import { readAccountName, readPath } from './paths.ts'
+import {
+  scriptOp,
+  scriptProbe,
+  parseComparison,
+  parseScriptCall,
+  simulateComparison,
+  type CommandSimulator,
+} from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-git'
 const REMOTE_BRANCH = 'refs/remotes/origin/'
@@ -26,7 +26,6 @@ const CHECKOUT_SCRIPT_NAME = 'runbook-step-git-set'
 export const RUN_AS_OWNER = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
 as() { if [ -z "$owner" ] || [ "$(id -un)" = "$owner" ]; then "$@"; else runuser -u "$owner" -- "$@"; fi; }`
 
-/** Compares a checkout with the wanted revision. Arguments: path, URL, commit or tag. */
 const CHECK_SCRIPT = `path=$1 url=$2 version=$3
 if ! said=$(LC_ALL=C stat -c %F -- "$path" 2>&1); then
   case $said in *'No such file or directory'*) echo none; exit ;; *) echo "$said" >&2; exit 3 ;; esac
@@ -40,7 +39,7 @@ changed=$(as git -C "$path" status --porcelain --untracked-files=no) || exit
 from=$(as git -C "$path" config remote.origin.url)
 if [ "$now" = "$wanted" ] && [ "$from" = "$url" ] && [ -z "$changed" ]; then echo same; else echo other; fi`
 
-/** Checks out a revision, and fails rather than discard local changes. Arguments: path, URL, commit or tag, owner (optional). */
+/** Checks out a git commit or tag, and fails rather than discard local changes. */
 const CHECKOUT_SCRIPT = `path=$1 url=$2 version=$3 new=$4
 command -v git >/dev/null || { echo 'git is not on this host' >&2; exit 3; }
 export GIT_TERMINAL_PROMPT=0
@@ -67,10 +66,7 @@ if ! as git -C "$path" rev-parse -q --verify "$version^{commit}" >/dev/null; the
 fi
 as git -C "$path" -c advice.detachedHead=false checkout -q --detach "$version"`
 
-/**
- * Prints the newest commit of a branch. Arguments: URL, branch, path, owner (optional). Runs as the user that will fetch. If
- * git is not installed yet, queries an HTTP remote with curl [git-scm.com: gitprotocol-http].
- */
+/** Prints the newest commit of a remote branch. Without git on the host, curl asks an HTTP remote [gitprotocol-http]. */
 const BRANCH_SCRIPT = `url=$1 branch=$2 path=$3 new=$4
 case $branch in HEAD) ref=HEAD ;; *) ref=refs/heads/$branch ;; esac
 export GIT_TERMINAL_PROMPT=0
@@ -84,18 +80,12 @@ const BRANCH_SCRIPT_NAME = 'runbook-step-git-branch'
 
 type Branch = { readonly commit: string; readonly lacksGit?: true }
 
-/** The newest commit of a branch; '' if there is no such branch. */
 export const branchFact: Fact<Branch> = {
   name: 'step.branch',
   about:
     'The newest commit of args {branch} in the git repository at args {url}: {commit}, empty if there is no such branch; with {lacksGit: true} if the host cannot ask yet.',
   scope: 'host',
-  probe: args => ({
-    argv: [
-      ...['sh', '-c', BRANCH_SCRIPT, BRANCH_SCRIPT_NAME],
-      ...['url', 'branch', 'path', 'owner'].map(name => textArg(args, name)),
-    ],
-  }),
+  probe: scriptProbe(BRANCH_SCRIPT, BRANCH_SCRIPT_NAME, ['url', 'branch', 'path', 'owner']),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     if (stdout.trim() === 'no-git') return { commit: '', lacksGit: true }
@@ -104,149 +94,122 @@ export const branchFact: Fact<Branch> = {
   },
 }
 
-/** Reports whether a checkout is at the wanted commit and has no local changes. */
 export const gitFact: Fact<'same' | 'other'> = {
   name: 'step.git',
   about:
     "Whether the git checkout at args {path} comes from args {url} and is at args {version}, without changes: 'same' or 'other'; null if nothing is there.",
   scope: 'host',
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      CHECK_SCRIPT,
-      CHECK_SCRIPT_NAME,
-      ...['path', 'url', 'version'].map(name => textArg(args, name)),
-    ],
-  }),
+  probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'url', 'version']),
   parse: parseComparison,
 }
 
 function draftGitStep(
   spec: GitSpec,
   { host, read, facts = new Map() }: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): StepDraft {
-  const path = readPath(read, spec.path, [...at, 'path'])
-  const url = read.text(spec.url, [...at, 'url'])
+  const path = readPath(read, spec.path, [...keyPath, 'path'])
+  const url = read.text(spec.url, [...keyPath, 'url'])
   if (
     !/^(https?|ssh|git|file):\/\/\S+$|^[\w.-]+@[\w.-]+:\S+$|^\/\S+$/.test(url) ||
     /:\/\/[^/@]+:[^/@]+@/.test(url)
   )
     throw invalidValue(
-      [...at, 'url'],
+      [...keyPath, 'url'],
       "'url' is not a git repository URL, or contains a password",
       'as in https://example.org/app.git; passwords belong into the credentials of the host',
     )
-  const owner = spec.owner === undefined ? '' : readAccountName(read, spec.owner, [...at, 'owner'])
+  const owner = spec.owner === undefined ? '' : readAccountName(read, spec.owner, [...keyPath, 'owner'])
   const [version, branch] = (['version', 'branch'] as const).map(key => {
     const words = spec[key]
-    return words === undefined ? undefined : validateGitRefName(read.text(words, [...at, key]), [...at, key])
+    return words === undefined
+      ? undefined
+      : validateGitRefName(read.text(words, [...keyPath, key]), [...keyPath, key])
   })
   if ((version === undefined) === (branch === undefined))
     throw invalidKeys(
-      at,
+      keyPath,
       "a checkout has either 'version' or 'branch'",
       'version: a tag or a commit; branch: its newest commit',
     )
+  const isDisplayOnly = read.unseen !== undefined
   const revision =
-    branch !== undefined
-      ? resolveBranchToCommit(
+    branch === undefined
+      ? toCommitOrTagRef(version ?? '')
+      : resolveBranchToCommit(
           branch,
-          { fact: branchFact.name, host, args: { url, branch, path, owner } },
+          factQuery(branchFact, host, { url, branch, path, owner }),
           facts,
-          read.unseen !== undefined,
-          at,
+          isDisplayOnly,
+          keyPath,
         )
-      : /^[0-9a-f]{40}$/.test(version ?? '')
-        ? (version ?? '')
-        : `refs/tags/${version?.replace(/^refs\/tags\//, '') ?? ''}`
+  // The checkout script ignores the branch argument, which is passed only so that the plan shows the branch.
+  const scriptArgs = [path, url, revision, owner, ...(branch === undefined ? [] : [branch])]
   return {
     goal: [
       { fact: gitFact.name, host, args: { path, url, version: revision }, is: 'same' },
       ...(owner === '' ? [] : [{ fact: 'step.path', host, args: { path }, is: { owner } }]),
     ],
-    // The script ignores the branch argument. It is passed only so that the plan shows the branch.
-    run: [
-      scriptOp(
-        CHECKOUT_SCRIPT,
-        CHECKOUT_SCRIPT_NAME,
-        [path, url, revision, owner, ...(branch === undefined ? [] : [branch])],
-        1_200,
-      ),
-    ],
+    run: [scriptOp(CHECKOUT_SCRIPT, CHECKOUT_SCRIPT_NAME, scriptArgs, 1_200)],
     withinSeconds: 5,
     takes: { p50Seconds: 5, p90Seconds: 60 },
   }
 }
 
-function validateGitRefName(name: string, at: StepError['path']): string {
-  if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
-    return name
-  const isBranch = at.at(-1) === 'branch'
-  throw invalidValue(at, `'${name}' is ${isBranch ? 'no branch' : 'no commit and no tag'}`)
+function toCommitOrTagRef(version: string): string {
+  return /^[0-9a-f]{40}$/.test(version) ? version : `refs/tags/${version.replace(/^refs\/tags\//, '')}`
 }
 
-/**
- * Returns the commit that a branch is at. On a host without git, returns the branch, because an earlier step may install git.
- * @param isDisplayOnly return the branch as well if the repository was not queried
- * @throws StepError, UndecidedError
- */
+function validateGitRefName(name: string, keyPath: KeyPath): string {
+  if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
+    return name
+  const isBranch = keyPath.at(-1) === 'branch'
+  throw invalidValue(keyPath, `'${name}' is ${isBranch ? 'no branch' : 'no commit and no tag'}`)
+}
+
+/** Falls back to the branch name if git is not installed yet, or if the plan is only shown and no host was queried. */
 function resolveBranchToCommit(
   branch: string,
   branchQuery: FactRef,
   facts: Facts,
   isDisplayOnly: boolean,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): string {
   const answer = lookUpAnswer<Branch>(branchQuery, facts)
-  if (answer ? answer.lacksGit : isDisplayOnly) return REMOTE_BRANCH + branch
+  const cannotPinCommit = answer ? answer.lacksGit : isDisplayOnly
+  if (cannotPinCommit) return REMOTE_BRANCH + branch
   if (!answer)
     throw new UndecidedError(
       `${branchQuery.host} has to ask the repository where '${branch}' is`,
       branchQuery,
     )
   if (answer.commit !== '') return answer.commit
-  throw invalidValue([...at, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
+  throw invalidValue([...keyPath, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
 }
 
 /** Warns if the plan cannot show which commit will be checked out, because git is not installed on the host yet. */
-export function findUnpinnedBranch(check: Check, path: Finding['path']): readonly Finding[] {
+export function findUnpinnedBranch(check: Check, path: KeyPath): readonly Finding[] {
   const version = check.fact === gitFact.name ? textArg(check.args, 'version') : ''
   if (!version.startsWith(REMOTE_BRANCH)) return []
   const { host } = check
   const message = `git is not on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
-  return [
-    {
-      ...stepFinding(
-        'RB0961',
-        path,
-        message,
-        'an earlier step has to install git; `version` names a fixed commit or tag',
-      ),
-      host,
-    },
-  ]
+  const help = 'an earlier step has to install git; `version` names a fixed commit or tag'
+  return [{ ...stepFinding('RB0961', path, message, help), host }]
 }
 
 /** Simulates a checkout as a `.git/HEAD` file that holds the URL and the revision. */
 const simulateGit: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
-  if (script?.name === BRANCH_SCRIPT_NAME)
-    return exit(
-      0,
-      `${createHash('sha1').update(script.words.slice(0, 2).join(' ')).digest('hex')}\trefs/heads/x\n`,
-    )
+  if (script?.name === BRANCH_SCRIPT_NAME) {
+    const fakeCommit = createHash('sha1').update(script.args.slice(0, 2).join(' ')).digest('hex')
+    return exit(0, `${fakeCommit}\trefs/heads/x\n`)
+  }
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== CHECKOUT_SCRIPT_NAME) return undefined
   const files = estate.hosts[host]?.files ?? {}
-  const [path = '', url = '', version = ''] = script.words
+  const [path = '', url = '', version = ''] = script.args
   const head = `${path}/.git/HEAD`
   const content = `${url} ${version}\n`
-  if (script.name === CHECK_SCRIPT_NAME)
-    return exit(
-      0,
-      files[head] === undefined ? 'none\n' : files[head].content === content ? 'same\n' : 'other\n',
-    )
+  if (script.name === CHECK_SCRIPT_NAME) return simulateComparison(files[head]?.content, content)
   files[`${path}/`] ??= { content: '', mode: '0755' }
   files[head] = { content, mode: '0644' }
   return exit(0)

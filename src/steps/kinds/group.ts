@@ -2,20 +2,12 @@ import type { Fact } from '../../plan/fact.ts'
 import type { GroupSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { textArg } from '../../catalog/os/text.ts'
-import {
-  listGoalArguments,
-  parseScriptCall,
-  scriptOp,
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import { invalidValue, type StepError } from '../errors.ts'
+import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName } from './paths.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
-/** Creates a group or changes its id. Arguments: name, group id (optional), options of groupadd. */
 const SET_GROUP_SCRIPT = `name=$1 gid=$2
 shift 2
 if ! getent group "$name" >/dev/null; then groupadd "$@" "$name"
@@ -36,16 +28,16 @@ export const groupFact: Fact<{ readonly gid: number }> = {
   },
 }
 
-function draftGroupStep(spec: GroupSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
-  const name = readAccountName(read, spec.name, [...at, 'name'])
+function draftGroupStep(spec: GroupSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
+  const name = readAccountName(read, spec.name, [...keyPath, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 2 }
   const check = { fact: groupFact.name, host, args: { name } }
   const remove = { exec: { argv: ['groupdel', name] }, timeoutSeconds: 30 }
   if (spec.state === 'absent') {
-    if (name === 'root') throw invalidValue([...at, 'name'], "'root' is protected and cannot be removed")
+    if (name === 'root') throw invalidValue([...keyPath, 'name'], "'root' is protected and cannot be removed")
     return { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5, takes }
   }
-  const gid = spec.gid === undefined ? undefined : read.number(spec.gid, [...at, 'gid'])
+  const gid = spec.gid === undefined ? undefined : read.number(spec.gid, [...keyPath, 'gid'])
   const options = [...(spec.system ? ['--system'] : []), ...(gid === undefined ? [] : ['--gid', String(gid)])]
   const words = [name, gid === undefined ? '' : String(gid), ...options]
   return {
@@ -53,7 +45,7 @@ function draftGroupStep(spec: GroupSpec, { host, read }: HostContext, at: StepEr
     run: [scriptOp(SET_GROUP_SCRIPT, 'runbook-step-group', words, 30)],
     withinSeconds: 5,
     takes,
-    // No undo if a gid is given, because the group may have existed before with another id.
+    // Offer no rollback if a gid is given, because the group may have existed before with another id.
     ...(gid === undefined && {
       undo: { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5 },
     }),
@@ -77,7 +69,7 @@ const simulateGroups: CommandSimulator = (line, host, estate) => {
     return exit(0)
   }
   if (script?.name !== 'runbook-step-group') return undefined
-  const [name = '', gid = ''] = script.words
+  const [name = '', gid = ''] = script.args
   const simulated = editStepState(estate, host)
   const nextGid = 1000 + Object.keys(groups).length
   simulated.groups = { ...groups, [name]: gid === '' ? (groups[name] ?? nextGid) : Number(gid) }

@@ -1,83 +1,82 @@
 import type { BlockSpec, LineSpec } from '../../playbook/steps.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { draftEditStep, type Edit, editedFact, lineFact, simulateEdit } from './editFile.ts'
 import { compileLinePattern } from './pattern.ts'
 
-type Path = StepError['path']
-
-function draftLineStep(spec: LineSpec, context: HostContext, at: Path): StepDraft {
+function draftLineStep(spec: LineSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { read, slug } = context
   const { occurrence = 'all', state } = spec
-  const text = read.text(spec.line ?? '', [...at, 'line']).replace(/\n$/, '')
+  const text = read.text(spec.line ?? '', [...keyPath, 'line']).replace(/\n$/, '')
   const isBlock = text.includes('\n')
   if (spec.line === undefined && (state !== 'absent' || spec.match === undefined))
     throw invalidKeys(
-      at,
+      keyPath,
       "the step has no 'line'",
       "add 'line'; only 'state: absent' with 'match' needs none",
     )
   if (spec.line !== undefined && text.trim() === '')
-    throw invalidValue([...at, 'line'], "'line' must not be empty")
+    throw invalidValue([...keyPath, 'line'], "'line' must not be empty")
   if (isBlock && spec.match !== undefined)
     throw invalidKeys(
-      [...at, 'match'],
+      [...keyPath, 'match'],
       'match cannot be used with more than one line',
       "they are kept between two comments; delete 'match', or write a separate step for each line",
     )
   if (occurrence !== 'all' && state === 'absent')
-    throw invalidKeys([...at, 'occurrence'], "'state: absent' removes every match", "delete 'occurrence'")
+    throw invalidKeys(
+      [...keyPath, 'occurrence'],
+      "'state: absent' removes every match",
+      "delete 'occurrence'",
+    )
   const edit: Edit = {
     text,
-    ...readPlacement(spec, context, at),
+    ...readPlacement(spec, context, keyPath),
     ...(isBlock && { name: slug }),
-    ...(spec.match !== undefined && { match: readLinePattern(spec.match, context, [...at, 'match']) }),
+    ...(spec.match !== undefined && { match: readLinePattern(spec.match, context, [...keyPath, 'match']) }),
     ...(occurrence !== 'all' && { occurrence }),
   }
-  return draftEditStep(spec, edit, context, at)
+  return draftEditStep(spec, edit, context, keyPath)
 }
 
-function draftBlockStep(spec: BlockSpec, context: HostContext, at: Path): StepDraft {
+function draftBlockStep(spec: BlockSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { read, slug } = context
   if (spec.content === undefined && spec.state !== 'absent')
-    throw invalidKeys(at, "the block has no 'content'", "add 'content', or 'state: absent'")
-  const text = read.text(spec.content ?? '', [...at, 'content']).replace(/\n$/, '')
-  const marker = read.text(spec.marker ?? `# {mark} ${slug}`, [...at, 'marker'])
+    throw invalidKeys(keyPath, "the block has no 'content'", "add 'content', or 'state: absent'")
+  const text = read.text(spec.content ?? '', [...keyPath, 'content']).replace(/\n$/, '')
+  const marker = read.text(spec.marker ?? `# {mark} ${slug}`, [...keyPath, 'marker'])
   const [begin = '', end = ''] = (['markerBegin', 'markerEnd'] as const).map(key =>
-    marker.replaceAll('{mark}', () => read.text(spec[key], [...at, key])),
+    marker.replaceAll('{mark}', () => read.text(spec[key], [...keyPath, key])),
   )
   if (begin === end || begin === '' || end === '' || /[\r\n]/.test(begin + end))
     throw invalidValue(
-      [...at, 'marker'],
+      [...keyPath, 'marker'],
       `'${marker}' does not give two different lines for the start and the end of the block`,
       "write one line with {mark} in it, as in '# {mark} backends'",
     )
   if (text.split('\n').some(line => line === begin || line === end))
     throw invalidValue(
-      [...at, 'content'],
+      [...keyPath, 'content'],
       "the content has one of the block's marker lines",
       "choose another 'marker'",
     )
-  const placement = readPlacement(text === '' ? { ...spec, state: 'absent' } : spec, context, at)
-  return draftEditStep(spec, { text, begin, end, ...placement }, context, at)
+  const placement = readPlacement(text === '' ? { ...spec, state: 'absent' } : spec, context, keyPath)
+  return draftEditStep(spec, { text, begin, end, ...placement }, context, keyPath)
 }
 
-/**
- * Evaluates the step's keys that say whether the text must be present or absent, and where to insert it.
- * @throws StepError
- */
-function readPlacement(spec: LineSpec | BlockSpec, context: HostContext, at: Path): Edit {
+function readPlacement(spec: LineSpec | BlockSpec, context: HostContext, keyPath: KeyPath): Edit {
   const { insertAfter, insertBefore } = spec
   if (insertAfter !== undefined && insertBefore !== undefined)
     throw invalidKeys(
-      [...at, 'insertBefore'],
+      [...keyPath, 'insertBefore'],
       "'insertAfter' and 'insertBefore' exclude each other",
       'delete one of them',
     )
-  const section = spec.section === undefined ? undefined : context.read.text(spec.section, [...at, 'section'])
+  const section =
+    spec.section === undefined ? undefined : context.read.text(spec.section, [...keyPath, 'section'])
   if (section !== undefined && !/^[^[\]\r\n]+$/.test(section))
     throw invalidValue(
-      [...at, 'section'],
+      [...keyPath, 'section'],
       `'${section}' is not a valid section name`,
       'its name without the brackets',
     )
@@ -86,18 +85,18 @@ function readPlacement(spec: LineSpec | BlockSpec, context: HostContext, at: Pat
     ...(spec.create && { create: true }),
     ...(section !== undefined && { section }),
     ...(insertAfter !== undefined && {
-      after: readLinePattern(insertAfter, context, [...at, 'insertAfter']),
+      after: readLinePattern(insertAfter, context, [...keyPath, 'insertAfter']),
     }),
     ...(insertBefore !== undefined && {
-      before: readLinePattern(insertBefore, context, [...at, 'insertBefore']),
+      before: readLinePattern(insertBefore, context, [...keyPath, 'insertBefore']),
     }),
     ...(spec.insertAt === 'start' && { at: 'start' }),
   }
 }
 
-function readLinePattern(text: string, { read }: HostContext, at: Path): string {
-  const pattern = read.text(text, at)
-  compileLinePattern(pattern, at)
+function readLinePattern(text: string, { read }: HostContext, keyPath: KeyPath): string {
+  const pattern = read.text(text, keyPath)
+  compileLinePattern(pattern, keyPath)
   return pattern
 }
 

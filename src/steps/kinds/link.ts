@@ -1,16 +1,10 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
-import {
-  parseScriptCall,
-  scriptOp,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import type { StepDraft, HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { readPath } from './paths.ts'
+import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const READ_LINK_SCRIPT = 'stat -c %F -- "$1" || exit; readlink -- "$1" || :'
 const READ_LINK_SCRIPT_NAME = 'runbook-step-link'
@@ -25,22 +19,22 @@ export const linkFact: Fact<{ readonly target: string }> = {
   about:
     'Where the link at args {path} leads: null if nothing is there, or {target}; empty for what is no link.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', READ_LINK_SCRIPT, READ_LINK_SCRIPT_NAME, textArg(args, 'path')] }),
+  probe: scriptProbe(READ_LINK_SCRIPT, READ_LINK_SCRIPT_NAME, ['path']),
   parse({ code, stdout, stderr }) {
     if (code !== 0) return /No such file or directory/.test(stderr) ? null : undefined
     return { target: stdout.split('\n').slice(1, -1).join('\n') }
   },
 }
 
-export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
-  const path = readPath(read, spec.path, [...at, 'path'])
+export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
+  const path = readPath(read, spec.path, [...keyPath, 'path'])
   if (spec.target === undefined)
-    throw invalidKeys(at, "a link needs 'target'", 'where it leads, as in /srv/app/releases/4')
-  const target = read.text(spec.target, [...at, 'target'])
-  if (!/^[^\r\n]+$/.test(target)) throw invalidValue([...at, 'target'], `'${target}' is no path`)
+    throw invalidKeys(keyPath, "a link needs 'target'", 'where it leads, as in /srv/app/releases/4')
+  const target = read.text(spec.target, [...keyPath, 'target'])
+  if (!/^[^\r\n]+$/.test(target)) throw invalidValue([...keyPath, 'target'], `'${target}' is no path`)
   for (const key of ['mode', 'owner', 'group'] as const)
     if (spec[key] !== undefined)
-      throw invalidKeys([...at, key], `a link has no '${key}'`, 'set it where the target is made')
+      throw invalidKeys([...keyPath, key], `a link has no '${key}'`, 'set it where the target is made')
   return {
     goal: [{ fact: linkFact.name, host, args: { path }, is: { target } }],
     run: [scriptOp(SET_LINK_SCRIPT, SET_LINK_SCRIPT_NAME, [target, path], 30)],
@@ -53,16 +47,17 @@ export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, at: S
 export const simulateLinks: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   const files = estate.hosts[host]?.files ?? {}
-  const [first = '', second = ''] = script?.words ?? []
   if (script?.name === READ_LINK_SCRIPT_NAME) {
-    if (files[`${first}/`] !== undefined) return exit(0, 'directory\n')
-    const file = files[first]
-    if (file === undefined) return exit(1, '', `stat: cannot statx '${first}': No such file or directory\n`)
+    const [path = ''] = script.args
+    if (files[`${path}/`] !== undefined) return exit(0, 'directory\n')
+    const file = files[path]
+    if (file === undefined) return exit(1, '', `stat: cannot statx '${path}': No such file or directory\n`)
     const [, target] = /^-> (.*)$/.exec(file.content) ?? []
     return exit(0, target === undefined ? 'regular file\n' : `symbolic link\n${target}\n`)
   }
   if (script?.name !== SET_LINK_SCRIPT_NAME) return undefined
-  if (files[`${second}/`] !== undefined) return exit(1, '', `${second} is a folder, and stays\n`)
-  files[second] = { content: `-> ${first}`, mode: '0777' }
+  const [target = '', path = ''] = script.args
+  if (files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder, and stays\n`)
+  files[path] = { content: `-> ${target}`, mode: '0777' }
   return exit(0)
 }

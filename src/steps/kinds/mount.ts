@@ -4,20 +4,13 @@ import type { HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { textArg } from '../../catalog/os/text.ts'
-import {
-  listGoalArguments,
-  parseScriptCall,
-  scriptOp,
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
-import { DEFAULT_FLAGS, NFS_DEFAULTS, parseFlags, parseNfsSettings } from './mountOptions.ts'
+import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { DEFAULT_FLAGS, NFS_DEFAULTS, parseMountFlags, parseNfsSettings } from './mountOptions.ts'
 import { MOUNT_SCRIPT } from './mountScript.ts'
 import { readPath } from './paths.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const LIST_MOUNTS_SCRIPT =
   'cat /proc/self/mounts && echo "# fstab" && if [ -e /etc/fstab ]; then cat /etc/fstab; fi && echo "# end"'
@@ -36,26 +29,9 @@ export const mountFact: Fact = {
     const [mounts = '', table = ''] = stdout.split('\n# fstab\n')
     const [now] = parseMountTable(mounts, path).slice(-1)
     const [boot] = parseMountTable(table, path).slice(-1)
-    const describe = (entry: MountEntry): { readonly [name: string]: Json } => ({
-      source: entry.source,
-      type: normalizeFsType(entry.type),
-    })
     return {
-      now:
-        now === undefined
-          ? null
-          : {
-              ...describe(now),
-              flags: { ...DEFAULT_FLAGS, ...parseFlags(now.options) },
-              ...(normalizeFsType(now.type) === 'nfs' && {
-                // The kernel does not know the options of a FUSE NFS client, so take them from /etc/fstab.
-                nfs: {
-                  ...NFS_DEFAULTS,
-                  ...parseNfsSettings((now.type === 'fuse.nfs' && boot ? boot : now).options),
-                },
-              }),
-            },
-      boot: boot === undefined ? null : { ...describe(boot), options: boot.options },
+      now: now === undefined ? null : describeActiveMount(now, boot),
+      boot: boot === undefined ? null : { ...boot, type: normalizeFsType(boot.type) },
     }
   },
 }
@@ -66,12 +42,21 @@ interface MountEntry {
   readonly options: string
 }
 
+function describeActiveMount(mount: MountEntry, fstabEntry: MountEntry | undefined): Json {
+  const type = normalizeFsType(mount.type)
+  const flags = { ...DEFAULT_FLAGS, ...parseMountFlags(mount.options) }
+  if (type !== 'nfs') return { source: mount.source, type, flags }
+  // The kernel does not know the options of a FUSE NFS client, so take them from /etc/fstab.
+  const { options } = mount.type === 'fuse.nfs' && fstabEntry ? fstabEntry : mount
+  return { source: mount.source, type, flags, nfs: { ...NFS_DEFAULTS, ...parseNfsSettings(options) } }
+}
+
 function parseMountTable(text: string, path: string): readonly MountEntry[] {
   return text
     .split('\n')
     .filter(line => !/^\s*(#|$)/.test(line))
     .map(line => line.trim().split(/\s+/).map(decodeOctalEscapes))
-    .filter(fields => fields[1] === path)
+    .filter(([, mountPoint]) => mountPoint === path)
     .map(([source = '', , type = '', options = '']) => ({ source, type, options }))
 }
 
@@ -87,18 +72,15 @@ function normalizeFsType(type: string): string {
   return type === 'nfs4' ? 'nfs' : type.replace(/^fuse\./, '')
 }
 
-/**
- * True if the mount source is a UUID, label, device symlink, folder or image file.
- * The kernel then reports the underlying device instead.
- */
+/** For a UUID, label, device symlink, folder or image file, the kernel reports the underlying device instead. */
 function isReportedUnderOtherName(source: string): boolean {
   return /^[A-Z]+=|^\/(?!\/|dev\/(mapper\/)?[^/]+$)/.test(source)
 }
 
-function draftMountStep(spec: MountSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
-  const path = readPath(read, spec.path, [...at, 'path'])
+function draftMountStep(spec: MountSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
+  const path = readPath(read, spec.path, [...keyPath, 'path'])
   if (path === '/' || /\s/.test(path))
-    throw invalidValue([...at, 'path'], `'${path}' cannot be mounted on by a step`)
+    throw invalidValue([...keyPath, 'path'], `'${path}' cannot be mounted on by a step`)
   if (spec.state === 'absent') {
     return {
       goal: [{ fact: mountFact.name, host, args: { path }, is: { now: null, boot: null } }],
@@ -112,53 +94,44 @@ function draftMountStep(spec: MountSpec, { host, read }: HostContext, at: StepEr
     const words = spec[key]
     if (words === undefined)
       throw invalidKeys(
-        at,
+        keyPath,
         `a mount needs '${key}'`,
         key === 'type' ? "as mount -t has it, as in 'nfs'" : "what is mounted, as in 'nas:/export/data'",
       )
-    return validateFstabField(read.text(words, [...at, key]), [...at, key])
+    return validateFstabField(read.text(words, [...keyPath, key]), [...keyPath, key])
   }) as [string, string]
-  const options = validateFstabField(read.text(spec.options, [...at, 'options']), [...at, 'options'])
+  const options = validateFstabField(read.text(spec.options, [...keyPath, 'options']), [
+    ...keyPath,
+    'options',
+  ])
   return draftMount(host, { path, source, type, options })
 }
 
 /** Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab. */
-export function draftMount(
-  host: HostName,
-  mountSpec: {
-    readonly path: string
-    readonly source: string
-    readonly type: string
-    readonly options: string
-  },
-): StepDraft {
-  const { path, source, type, options } = mountSpec
+export function draftMount(host: HostName, mount: MountEntry & { readonly path: string }): StepDraft {
+  const { path, source, type, options } = mount
   const nfs = normalizeFsType(type) === 'nfs' ? parseNfsSettings(options) : {}
+  const activeMount = {
+    ...(!isReportedUnderOtherName(source) && { source, type: normalizeFsType(type) }),
+    flags: parseMountFlags(options),
+    ...(Object.keys(nfs).length > 0 && { nfs }),
+  }
+  const fstabEntry = { source, type: normalizeFsType(type), options }
   return {
-    goal: [
-      {
-        fact: mountFact.name,
-        host,
-        args: { path },
-        is: {
-          now: {
-            ...(!isReportedUnderOtherName(source) && { source, type: normalizeFsType(type) }),
-            flags: parseFlags(options),
-            ...(Object.keys(nfs).length > 0 && { nfs }),
-          },
-          boot: { source, type: normalizeFsType(type), options },
-        },
-      },
-    ],
+    goal: [{ fact: mountFact.name, host, args: { path }, is: { now: activeMount, boot: fstabEntry } }],
     run: [scriptOp(MOUNT_SCRIPT, 'runbook-step-mount', [path, source, type, options], 120)],
     withinSeconds: 5,
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
 }
 
-function validateFstabField(text: string, at: StepError['path']): string {
+function validateFstabField(text: string, keyPath: KeyPath): string {
   if (/^[^\s#]+$/.test(text)) return text
-  throw invalidValue(at, `'${text}' is not a valid field of /etc/fstab`, "one word without blanks and '#'")
+  throw invalidValue(
+    keyPath,
+    `'${text}' is not a valid field of /etc/fstab`,
+    "one word without blanks and '#'",
+  )
 }
 
 const simulateMounts: CommandSimulator = (line, host, estate) => {
@@ -172,7 +145,7 @@ const simulateMounts: CommandSimulator = (line, host, estate) => {
     return exit(0, `/dev/sda1 / ext4 rw,relatime 0 0\n${mounted.join('')}# fstab\n${table}# end\n`)
   }
   if (script?.name !== 'runbook-step-mount') return undefined
-  const [path = '', source = '', type = '', options = ''] = script.words
+  const [path = '', source = '', type = '', options = ''] = script.args
   const others = table.split('\n').filter(entry => entry !== '' && entry.split(/\s+/)[1] !== path)
   const lines = source === '' ? others : [...others, `${source} ${path} ${type} ${options} 0 0`]
   const { mounts } = editStepState(estate, host)
@@ -187,13 +160,10 @@ const simulateMounts: CommandSimulator = (line, host, estate) => {
   return exit(0)
 }
 
-function changesNfsSettings(type: string, before: string, after: string): boolean {
-  const serializeEffectiveSettings = (options: string): string =>
+function changesNfsSettings(type: string, oldOptions: string, newOptions: string): boolean {
+  const effectiveSettings = (options: string): string =>
     canonicalJson({ ...NFS_DEFAULTS, ...parseNfsSettings(options) })
-  return (
-    normalizeFsType(type) === 'nfs' &&
-    serializeEffectiveSettings(before) !== serializeEffectiveSettings(after)
-  )
+  return normalizeFsType(type) === 'nfs' && effectiveSettings(oldOptions) !== effectiveSettings(newOptions)
 }
 
 export const mountKind: StepKind<MountSpec> = {

@@ -2,7 +2,7 @@ import type { Json } from '../../plan/step.ts'
 
 type MountSettings = { readonly [name: string]: Json }
 
-/** Flags that every file system has, that the kernel reports, and that a remount can change. */
+/** The defaults of the mount flags that all file systems support and that a remount can change. */
 export const DEFAULT_FLAGS = { ro: false, nosuid: false, nodev: false, noexec: false }
 
 const OPPOSITE_FLAGS: ReadonlyMap<string, string> = new Map([
@@ -12,8 +12,8 @@ const OPPOSITE_FLAGS: ReadonlyMap<string, string> = new Map([
   ['exec', 'noexec'],
 ])
 
-/** Returns the flags that the options name. The last mention of a flag counts. */
-export function parseFlags(options: string): MountSettings {
+/** Parses mount options such as 'ro,nosuid'. If options contradict each other, the last one wins. */
+export function parseMountFlags(options: string): MountSettings {
   return mergeMountOptions(options, name => {
     if (name === 'defaults') return DEFAULT_FLAGS
     const opposite = OPPOSITE_FLAGS.get(name)
@@ -22,7 +22,7 @@ export function parseFlags(options: string): MountSettings {
   })
 }
 
-/** The values that the kernel leaves out of /proc/mounts [nfs(5)]. */
+/** The default NFS mount options, which the kernel does not list in /proc/mounts [nfs(5)]. */
 export const NFS_DEFAULTS = {
   lookupcache: 'all',
   ac: true,

@@ -5,17 +5,11 @@ import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { HAS_APT, RPM_INSTALL, RPM_TOOL } from '../../catalog/os/rpm.ts'
 import { getProperty } from '../../catalog/os/text.ts'
-import {
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  listGoalArguments,
-  parseScriptCall,
-  type HostContext,
-} from '../stepKind.ts'
+import { type StepKind, type StepDraft, listGoalArguments, type HostContext } from '../stepKind.ts'
 import { simulateUpgrades, draftUpgrade, upgradesFact, versionsFact } from './upgrade.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { rebootNeededFact } from './reboot.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** Installs packages, and retries once after refreshing the index. `--no-remove` stops apt from removing a conflicting Docker Engine. */
 const INSTALL_SCRIPT = `${APT}
@@ -27,7 +21,7 @@ if ${HAS_APT}; then
   apt -q update && install "$@"
 else rpm_install "$@"; fi`
 
-/** Shell function `rpm_remove NAME…`. Fails if another package needs one. Keeps their dependencies, which dnf removes by default. */
+/** Shell function that removes RPM packages. Unlike dnf's default, it keeps their dependencies. */
 const RPM_REMOVE = `rpm_remove() {
   # shellcheck disable=SC2046 # each name is a word of its own
   set -- $(rpm -qa --qf '%{NAME}\\n' "$@")
@@ -65,10 +59,7 @@ else
   rpm_remove "$@" && rpm_install $new
 fi`
 
-/**
- * Removes packages. Passes only installed ones, because apt fails on an unknown name. Refuses to remove dependents, such as a
- * Docker Engine.
- */
+/** Removes packages, but fails if others, such as Docker Engine, depend on them. Skips names that are not installed. */
 const REMOVE_SCRIPT = `${APT}
 ${RPM_TOOL}
 ${RPM_REMOVE}
@@ -81,13 +72,13 @@ else rpm_remove "$@"; fi`
 function draftPackageStep(
   spec: PackageSpec,
   { host, read, facts = new Map() }: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): StepDraft {
-  const names = read.list(spec.names, [...at, 'names'])
+  const names = read.list(spec.names, [...keyPath, 'names'])
   for (const [i, name] of names.entries()) {
     if (!/^[A-Za-z0-9][A-Za-z0-9.+:_-]*(=[A-Za-z0-9.+:~_-]+)?$/.test(name))
       throw invalidValue(
-        [...at, 'names', i],
+        [...keyPath, 'names', i],
         `'${name}' is not a valid package name`,
         "a name, or name=version as in 'chrony=4.3-2'",
       )
@@ -97,12 +88,12 @@ function draftPackageStep(
     (names.length > 0 || spec.state !== 'present' || spec.replaces !== undefined)
   )
     throw invalidKeys(
-      at,
+      keyPath,
       "'upgrade' stands alone",
       "delete the other keys, or write 'state: latest' for some packages",
     )
   if (spec.upgrade === undefined && names.length === 0)
-    throw invalidKeys(at, 'no package is named', "add 'names', or 'upgrade: all'")
+    throw invalidKeys(keyPath, 'no package is named', "add 'names', or 'upgrade: all'")
   const takes = { p50Seconds: 15, p90Seconds: 120 }
   if (spec.upgrade !== undefined)
     return {
@@ -111,19 +102,21 @@ function draftPackageStep(
       takes: { p50Seconds: 60, p90Seconds: 600 },
     }
   const isWanted = spec.state !== 'absent'
-  const replaced = read.list(spec.replaces ?? [], [...at, 'replaces'])
+  const replaced = read.list(spec.replaces ?? [], [...keyPath, 'replaces'])
   for (const [i, name] of replaced.entries())
     if (!isWanted || !/^[A-Za-z0-9][A-Za-z0-9.+_-]*$/.test(name))
       throw invalidValue(
-        [...at, 'replaces', i],
+        [...keyPath, 'replaces', i],
         `'${name}' cannot be replaced`,
         'the name of a package, which goes when the others come',
       )
   const upgrade = spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [] }
-  const install =
+  const installOp =
     replaced.length === 0
-      ? ['sh', '-c', INSTALL_SCRIPT, 'runbook-step-install', ...names]
-      : ['sh', '-c', REPLACE_SCRIPT, 'runbook-step-replace', ...names, '--', ...replaced]
+      ? scriptOp(INSTALL_SCRIPT, 'runbook-step-install', names, 1_200)
+      : scriptOp(REPLACE_SCRIPT, 'runbook-step-replace', [...names, '--', ...replaced], 1_200)
+  const namesWithoutVersion = names.map(entry => entry.replace(/=.*/, ''))
+  const removeOp = scriptOp(REMOVE_SCRIPT, 'runbook-step-remove', namesWithoutVersion, 1_200)
   return {
     goal: [
       ...names.map(entry => {
@@ -134,40 +127,20 @@ function draftPackageStep(
       ...replaced.map(name => ({ fact: 'os.package', host, args: { name }, is: null })),
       ...upgrade.goal,
     ],
-    run: [
-      {
-        exec: isWanted
-          ? { argv: install }
-          : {
-              argv: [
-                'sh',
-                '-c',
-                REMOVE_SCRIPT,
-                'runbook-step-remove',
-                ...names.map(entry => entry.replace(/=.*/, '')),
-              ],
-            },
-        timeoutSeconds: 1_200,
-      },
-      ...upgrade.run,
-    ],
+    run: [isWanted ? installOp : removeOp, ...upgrade.run],
     withinSeconds: 10,
     takes,
   }
 }
 
 /** A package installs files, accounts and services that are usually named after it. */
-function listPackageTouches(draft: StepDraft): Touches {
+function listSideEffectsOfPackageStep(draft: StepDraft): Touches {
   const upgraded = draft.goal.flatMap(
     ({ args }) => (getProperty(args, 'packages') ?? []) as readonly string[],
   )
+  const upgradedNames = upgraded.map(entry => entry.replace(/[:=].*/, ''))
   return {
-    names: [
-      ...new Set([
-        ...listGoalArguments(draft, 'name'),
-        ...upgraded.map(entry => entry.replace(/[:=].*/, '')),
-      ]),
-    ],
+    names: [...new Set([...listGoalArguments(draft, 'name'), ...upgradedNames])],
     facts: [upgradesFact.name, versionsFact.name, rebootNeededFact.name],
     addsUnknown: true,
     programs: { spare: [] },
@@ -177,21 +150,18 @@ function listPackageTouches(draft: StepDraft): Touches {
 const simulatePackages: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name === 'runbook-step-replace') {
-    const at = script.words.indexOf('--')
-    for (const name of script.words.slice(at + 1)) {
+    const separatorIndex = script.args.indexOf('--')
+    for (const name of script.args.slice(separatorIndex + 1)) {
       Reflect.deleteProperty(getOsState(estate, host).packages, name)
       Reflect.deleteProperty(getOsState(estate, host).services, name)
     }
-    return simulatePackages(
-      { ...line, argv: ['sh', '-c', '', 'runbook-step-install', ...script.words.slice(0, at)] },
-      host,
-      estate,
-    )
+    const installArgv = ['sh', '-c', '', 'runbook-step-install', ...script.args.slice(0, separatorIndex)]
+    return simulatePackages({ ...line, argv: installArgv }, host, estate)
   }
   if (script?.name !== 'runbook-step-install' && script?.name !== 'runbook-step-remove')
     return simulateUpgrades(line, host, estate)
   const os = getOsState(estate, host)
-  for (const word of script.words) {
+  for (const word of script.args) {
     const [name = '', version] = word.split('=')
     if (script.name === 'runbook-step-remove') {
       Reflect.deleteProperty(os.packages, name)
@@ -213,7 +183,7 @@ export const packageKind: StepKind<PackageSpec> = {
   care: 'Packages may restart their own services. `upgrade` leaves the Docker Engine to `docker.version`. yum 3 (RHEL 7) follows its documentation and was not tried.',
   facts: [upgradesFact, versionsFact],
   draft: draftPackageStep,
-  touches: listPackageTouches,
+  touches: listSideEffectsOfPackageStep,
   deletesData: spec => spec.state === 'absent' || (spec.replaces ?? []).length > 0,
   simulate: simulatePackages,
 }

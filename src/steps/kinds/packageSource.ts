@@ -2,25 +2,16 @@ import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { APT } from '../../catalog/os/apt.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { HAS_APT, repositoryFolders } from '../../catalog/os/rpm.ts'
-import {
-  parseScriptCall,
-  scriptOp,
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError, UndecidedError } from '../errors.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck, pathFact } from './paths.ts'
 import { draftSigningKey, simulateKeyInstall } from './signingKey.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const REFRESH_SCRIPT_NAME = 'runbook-step-source'
 
-/**
- * Fetches the index of a package source. Arguments: source file, name, and on SUSE the key. Deletes the file on failure, so that the step does not
- * count as done.
- */
+/** Fetches the index of a package repository. On failure, deletes its definition, so that the step runs again. */
 const REFRESH_SCRIPT = `${APT}
 file=$1 name=$2
 if ${HAS_APT}; then
@@ -34,26 +25,22 @@ rm -f -- "$file"
 echo "the package source $name cannot be used, and was taken away again" >&2
 exit 1`
 
-function draftPackageSourceStep(
-  spec: PackageSourceSpec,
-  context: HostContext,
-  at: StepError['path'],
-): StepDraft {
+function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read } = context
   const { machine } = read.scope
   if (machine === undefined)
     throw new UndecidedError(`where a package source is written depends on what ${host} is`)
   const isSuse = machine['family'] === 'suse'
   const isRpm = isSuse || machine['family'] === 'redhat'
-  const name = read.text(spec.name, [...at, 'name'])
+  const name = read.text(spec.name, [...keyPath, 'name'])
   if (!/^[a-z0-9][a-z0-9-]*$/.test(name))
-    throw invalidValue([...at, 'name'], `'${name}' cannot name a source`, 'small letters, digits and -')
+    throw invalidValue([...keyPath, 'name'], `'${name}' cannot name a source`, 'small letters, digits and -')
   const file = isRpm
     ? `${repositoryFolders[isSuse ? 'zypper' : 'dnf']}/${name}.repo`
     : `/etc/apt/sources.list.d/${name}.list`
-  const keyPath = isRpm ? `/etc/pki/rpm-gpg/RPM-GPG-KEY-${name}` : `/etc/apt/keyrings/${name}.asc`
+  const keyFile = isRpm ? `/etc/pki/rpm-gpg/RPM-GPG-KEY-${name}` : `/etc/apt/keyrings/${name}.asc`
   const takes = { p50Seconds: 5, p90Seconds: 60 }
-  const allPaths = [file, keyPath, ...(isRpm ? [] : [keyPath.replace(/asc$/, 'gpg')])]
+  const allPaths = [file, keyFile, ...(isRpm ? [] : [keyFile.replace(/asc$/, 'gpg')])]
   if (spec.state === 'absent')
     return {
       goal: allPaths.map(path => ({ fact: pathFact.name, host, args: { path }, is: null })),
@@ -61,19 +48,19 @@ function draftPackageSourceStep(
       withinSeconds: 5,
       takes,
     }
-  if (spec.url === undefined) throw invalidKeys(at, "a package source needs 'url'")
-  const url = read.text(spec.url, [...at, 'url'])
+  if (spec.url === undefined) throw invalidKeys(keyPath, "a package source needs 'url'")
+  const url = read.text(spec.url, [...keyPath, 'url'])
   if (!/^(https?:\/\/?|file:\/{1,3})[^\s/]\S*$/.test(url))
     throw invalidValue(
-      [...at, 'url'],
+      [...keyPath, 'url'],
       `'${url}' is no address`,
       'it begins with https://, http:// or file:///',
     )
   const readWords = (given: readonly string[], part: keyof PackageSourceSpec): readonly string[] =>
-    read.list(given, [...at, part]).map((word, i) => {
+    read.list(given, [...keyPath, part]).map((word, i) => {
       if (/^[A-Za-z0-9.][A-Za-z0-9._/-]*$/.test(word)) return word
       throw invalidValue(
-        [...at, part, i],
+        [...keyPath, part, i],
         `'${word}' is not valid under '${part}'`,
         'one word of letters, digits and . _ / -',
       )
@@ -82,11 +69,11 @@ function draftPackageSourceStep(
   const components = readWords(spec.components ?? ['main'], 'components')
   if (!isRpm && suites.length === 0)
     throw invalidKeys(
-      at,
+      keyPath,
       "Debian and Ubuntu need 'suites'",
       "as in [bookworm], or ['./'] for a folder of packages",
     )
-  const key = draftSigningKey(spec, keyPath, context, at)
+  const key = draftSigningKey(spec, keyFile, context, keyPath)
   const architectures = readWords(spec.architectures ?? [], 'architectures')
   const options = [
     ...(architectures.length === 0 ? [] : [`arch=${architectures.join(',')}`]),
@@ -100,7 +87,8 @@ function draftPackageSourceStep(
         `baseurl=${url}`,
         'enabled=1',
         ...(key ? ['gpgcheck=1', `gpgkey=file://${key.path}`] : ['gpgcheck=0']),
-        // Checks each package's signature, as dnf does. By default zypper also requires a signed index, which many sources lack.
+        // Make zypper check only the packages' signatures, as dnf does. Many repositories lack the signed index it
+        // expects.
         ...(isSuse ? ['autorefresh=1', ...(key ? ['repo_gpgcheck=0', 'pkg_gpgcheck=1'] : [])] : []),
       ]
     : suites.map(
@@ -119,7 +107,7 @@ function draftPackageSourceStep(
   }
 }
 
-/** Always succeeds, because simulated hosts can already install every package. */
+/** Refreshing a package repository always succeeds on a simulated host, which can already install every package. */
 const simulateSourceRefresh: CommandSimulator = line =>
   parseScriptCall(line)?.name === REFRESH_SCRIPT_NAME ? exit(0) : undefined
 

@@ -3,9 +3,9 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, textArg } from '../../catalog/os/text.ts'
-import { parseComparison, parseScriptCall, type CommandSimulator } from '../stepKind.ts'
-import { StepError } from '../errors.ts'
+import { StepError, type KeyPath } from '../errors.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
+import { parseComparison, parseScriptCall, simulateComparison, type CommandSimulator } from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-password'
 const SET_SCRIPT_NAME = 'runbook-step-password-set'
@@ -48,29 +48,23 @@ export const passwordFact: Fact<'same' | 'other'> = {
   parse: parseComparison,
 }
 
-/** Returns the check and the operation that set a password hash. @throws StepError unless `value` is a secret or a reference to one */
 export function draftPasswordHash(
   host: string,
   name: string,
   value: Value,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): { readonly check: Check; readonly op: Op } {
   const isReference = typeof value === 'string' && /^(env:[A-Za-z_]\w*|(file|age|cmd|prompt):.+)$/.test(value)
   const hash = isReference ? { secret: value } : value
   if (typeof hash !== 'object' || !('secret' in hash || 'fact' in hash))
     throw new StepError(
       'RB0906',
-      at,
+      keyPath,
       'the hash of a password is a secret, and would be seen by others here',
       "write where it is kept, as in 'env:ANN_PASSWORD_HASH' or 'age:ann.age'",
     )
   return {
-    check: {
-      fact: passwordFact.name,
-      host,
-      args: { name, hash: hash as unknown as Json },
-      is: 'same',
-    },
+    check: { fact: passwordFact.name, host, args: { name, hash: hash as unknown as Json }, is: 'same' },
     op: { exec: { argv: ['sh', '-c', SET_SCRIPT, SET_SCRIPT_NAME, name], stdin: hash }, timeoutSeconds: 30 },
   }
 }
@@ -79,13 +73,12 @@ export function draftPasswordHash(
 export const simulatePasswords: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
-  const [name = ''] = script.words
+  const [name = ''] = script.args
   const user = readStepState(estate, host).users[name]
   const digest = createHash('sha256')
     .update(line.stdin ?? '')
     .digest('hex')
-  if (script.name === CHECK_SCRIPT_NAME)
-    return exit(0, user === undefined ? 'none\n' : user.password === digest ? 'same\n' : 'other\n')
+  if (script.name === CHECK_SCRIPT_NAME) return simulateComparison(user && (user.password ?? ''), digest)
   if (user === undefined) return exit(1, '', `chpasswd: (user ${name}) pam_chauthtok() failed\n`)
   const users = editStepState(estate, host).users
   users[name] = { ...user, password: digest }

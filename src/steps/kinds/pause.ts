@@ -1,27 +1,23 @@
 import type { PauseSpec } from '../../playbook/steps.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
-import type { StepError } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
+import type { KeyPath } from '../errors.ts'
 
 /** Confirmations are stored on the host, so that a second run does not ask again. */
 const ANSWERS_FOLDER = '/var/lib/runbook/answers'
 
-function draftPauseStep(
-  spec: PauseSpec,
-  { host, slug, read }: HostContext,
-  at: StepError['path'],
-): StepDraft {
-  const message = read.text(spec.message, [...at, 'message'])
-  const ask = { ask: message, answer: { enum: ['yes'] } }
-  const takes = { p50Seconds: 60, p90Seconds: 600 }
-  if (spec.always) return { goal: [], run: [ask], withinSeconds: 0, takes, opaque: true }
+function draftPauseStep(spec: PauseSpec, { host, slug, read }: HostContext, keyPath: KeyPath): StepDraft {
+  const message = read.text(spec.message, [...keyPath, 'message'])
+  const promptOp = { ask: message, answer: { enum: ['yes'] } }
+  const duration = { p50Seconds: 60, p90Seconds: 600 }
+  if (spec.always) return { goal: [], run: [promptOp], withinSeconds: 0, takes: duration, opaque: true }
   const path = `${ANSWERS_FOLDER}/${slug}`
   const content = `${message}\n`
   return {
     goal: [buildFileContentCheck({ path, mode: '0644' }, content, host)],
-    run: [ask, { write: path, content, mode: '0644' }],
+    run: [promptOp, { write: path, content, mode: '0644' }],
     withinSeconds: 5,
-    takes,
+    takes: duration,
   }
 }
 

@@ -3,36 +3,26 @@ import type { PermissionsSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, textArg } from '../../catalog/os/text.ts'
 import type { Estate } from '../../twin/estate.ts'
-import {
-  type CommandSimulator,
-  type HostContext,
-  listGoalArguments,
-  parseScriptCall,
-  scriptOp,
-  type StepDraft,
-  type StepKind,
-} from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { type HostContext, listGoalArguments, type StepDraft, type StepKind } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
 import { holdsSystemFiles } from './systemFolders.ts'
 import { buildUndo, nameUndoNote, NOTE_FUNCTIONS } from './undoNote.ts'
+import { scriptCommand, scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** The mode, owner and group that a step sets. A missing member stays as it is on the host. */
 export type Permissions = { readonly [name in 'mode' | 'owner' | 'group']?: string }
 
-const LOOK_SCRIPT_NAME = 'runbook-step-permissions'
+const CHECK_SCRIPT_NAME = 'runbook-step-permissions'
 const SET_SCRIPT_NAME = 'runbook-step-permissions-set'
 
-/**
- * Prints `TYPE|MODE|OWNER|GROUP` of the path $1. If $2 is `yes`, also prints each distinct combination found
- * below that path.
- */
-const LOOK_SCRIPT = `LC_ALL=C stat -L -c '%F|%a|%U|%G' -- "$1" || exit
+/** Prints the type, mode, owner and group of the path $1. If $2 is `yes`, does the same for everything below it. */
+const CHECK_SCRIPT = `LC_ALL=C stat -L -c '%F|%a|%U|%G' -- "$1" || exit
 [ "$2" = yes ] || exit 0
 tree=$(find -H "$1" ! -type l -printf '%y|%m|%u|%g\\n') && printf '%s\\n' "$tree" | sort -u`
 
-/** Changes only the entries that differ. The owner comes first, because chown clears the setuid and setgid bits. */
+/** Sets owner, group and mode where they differ. The owner comes first, because chown clears the setuid and setgid bits. */
 const SET_SCRIPT = `path=$1 mode=$2 folder_mode=$3 owner=$4 group=$5 recursive=$6 create=$7
 ${NOTE_FUNCTIONS}
 each() { if [ "$recursive" = yes ]; then find -H "$path" ! -type l "$@"; else find -H "$path" -maxdepth 0 "$@"; fi; }
@@ -55,12 +45,10 @@ export const permissionsFact: Fact = {
   about:
     'Mode, owner and group of args {path}, or of its target if it is a link: null, or {mode, owner, group}. With args {tree: {mode?, directoryMode?, owner?, group?}} also {tree: true} if everything below the path has those. Args {ifMissing} is the answer for a missing path.',
   scope: 'host',
-  probe: args => ({
-    argv: [
-      ...['sh', '-c', LOOK_SCRIPT, LOOK_SCRIPT_NAME, textArg(args, 'path')],
-      getProperty(args, 'tree') === undefined ? 'no' : 'yes',
-    ],
-  }),
+  probe(args) {
+    const isRecursive = getProperty(args, 'tree') !== undefined
+    return scriptCommand(CHECK_SCRIPT, CHECK_SCRIPT_NAME, [textArg(args, 'path'), isRecursive ? 'yes' : 'no'])
+  },
   parse({ code, stdout, stderr }, args) {
     if (code !== 0)
       return stdout === '' && /No such file or directory/.test(stderr)
@@ -88,46 +76,51 @@ function parseStatLine(line: string): (Required<Permissions> & { readonly type: 
   return mode === undefined ? undefined : { type, mode: mode.padStart(4, '0'), owner, group }
 }
 
-/** Evaluates `path`, and those of `mode`, `owner` and `group` that the step has. @throws StepError */
 export function readPermissions(
   spec: FileTargetSpec,
   context: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): { readonly path: string; readonly permissions: Permissions } {
-  const { path, mode, ...ownership } = readFileTarget(spec, '0644', context, at)
+  const { path, mode, ...ownership } = readFileTarget(spec, '0644', context, keyPath)
   return { path, permissions: { ...(spec.mode !== undefined && { mode }), ...ownership } }
 }
 
-function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, at: StepError['path']): StepDraft {
+function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read, slug } = context
-  const { path, permissions } = readPermissions(spec, context, at)
+  const { path, permissions } = readPermissions(spec, context, keyPath)
   const { mode, ...ownership } = permissions
   if (spec.directoryMode !== undefined && !spec.recursive)
-    throw invalidKeys([...at, 'directoryMode'], "'directoryMode' needs 'recursive: true'", "write 'mode'")
+    throw invalidKeys(
+      [...keyPath, 'directoryMode'],
+      "'directoryMode' needs 'recursive: true'",
+      "write 'mode'",
+    )
   const directoryMode =
-    spec.directoryMode === undefined ? mode : readMode(read, spec.directoryMode, [...at, 'directoryMode'])
+    spec.directoryMode === undefined
+      ? mode
+      : readMode(read, spec.directoryMode, [...keyPath, 'directoryMode'])
   if (Object.keys(permissions).length === 0 && directoryMode === undefined && !spec.create)
-    throw invalidKeys(at, 'the step sets no permission', "add 'mode', 'owner' or 'group'")
+    throw invalidKeys(keyPath, 'the step sets no permission', "add 'mode', 'owner' or 'group'")
   if (spec.recursive && holdsSystemFiles(path))
     throw invalidValue(
-      [...at, 'path'],
+      [...keyPath, 'path'],
       `'${path}' is a system folder, which cannot be changed recursively`,
       'name a folder inside it',
     )
   const tree = { ...permissions, ...(directoryMode !== undefined && { directoryMode }) }
-  const words = [
+  const scriptArgs = [
     ...[path, mode ?? '', directoryMode ?? '', ownership.owner ?? '', ownership.group ?? ''],
     ...[spec.recursive, spec.create].map(flag => (flag ? 'yes' : 'no')),
   ]
-  const note = nameUndoNote(slug, path, words)
+  const undoRecord = nameUndoNote(slug, path, scriptArgs)
   return {
     goal: [
       spec.recursive
         ? { fact: permissionsFact.name, host, args: { path, tree }, is: { ...ownership, tree: true } }
         : { fact: permissionsFact.name, host, args: { path }, is: permissions },
     ],
-    run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...words, note], spec.recursive ? 1_200 : 30)],
-    undo: buildUndo(host, note, RESTORE_SCRIPT, [path]),
+    run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...scriptArgs, undoRecord], spec.recursive ? 1_200 : 30)],
+    undo: buildUndo(host, undoRecord, RESTORE_SCRIPT, [path]),
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: spec.recursive ? 30 : 2 },
   }
@@ -139,18 +132,18 @@ export function setSimulatedPermissions(
   host: string,
   entry: string,
   { mode = '', owner = '', group = '' }: Permissions,
-  noteName: string,
+  undoRecordName: string,
 ): void {
   const state = editStepState(estate, host)
   const files = estate.hosts[host]?.files ?? {}
   const path = entry.replace(/\/$/, '')
   const before = state.owners[path] ?? 'root:root'
-  const note = state.undo?.[noteName]
+  const undoRecord = state.undo?.[undoRecordName]
   state.undo = {
     ...state.undo,
-    [noteName]: {
-      files: { [entry]: files[entry] ?? null, ...note?.files },
-      owners: { [path]: before, ...note?.owners },
+    [undoRecordName]: {
+      files: { [entry]: files[entry] ?? null, ...undoRecord?.files },
+      owners: { [path]: before, ...undoRecord?.owners },
     },
   }
   files[entry] = { content: '', mode: '0644', ...files[entry], ...(mode !== '' && { mode }) }
@@ -160,22 +153,18 @@ export function setSimulatedPermissions(
 
 const simulatePermissions: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
-  if (script?.name !== LOOK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
+  if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const files = estate.hosts[host]?.files ?? {}
-  const [path = '', mode = '', folderMode = '', owner = '', group = '', , , note = ''] = script.words
-  const isRecursive = script.words[script.name === LOOK_SCRIPT_NAME ? 1 : 5] === 'yes'
+  const [path = '', mode = '', folderMode = '', owner = '', group = '', , , undoRecord = ''] = script.args
+  const isRecursive = script.args[script.name === CHECK_SCRIPT_NAME ? 1 : 5] === 'yes'
   const top = files[`${path}/`] === undefined ? path : `${path}/`
   const below = Object.keys(files).filter(entry => isRecursive && entry.startsWith(`${path}/`))
   if (script.name === SET_SCRIPT_NAME) {
     // Simulated hosts lack the files that packages install, so a missing file is created.
-    for (const entry of [top, ...below])
-      setSimulatedPermissions(
-        estate,
-        host,
-        entry,
-        { mode: entry.endsWith('/') ? folderMode : mode, owner, group },
-        note,
-      )
+    for (const entry of [top, ...below]) {
+      const permissions = { mode: entry.endsWith('/') ? folderMode : mode, owner, group }
+      setSimulatedPermissions(estate, host, entry, permissions, undoRecord)
+    }
     return exit(0)
   }
   if (files[top] === undefined)

@@ -3,16 +3,13 @@ import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { formatJsonValue, getProperty, textArg } from '../../catalog/os/text.ts'
-import { type CommandSimulator, parseScriptCall } from '../stepKind.ts'
 import { gitFact, RUN_AS_OWNER } from './git.ts'
+import { scriptCommand, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const PACKAGES_SCRIPT_NAME = 'runbook-step-dependencies'
 const COMMIT_SCRIPT_NAME = 'runbook-step-commit'
 
-/**
- * Dry-runs a package installation with the host's current package lists.
- * Empty cache paths keep apt from writing anything.
- */
+/** Dry-runs `apt-get install` to list the packages that it would add. Empty cache paths keep apt from writing files. */
 const PACKAGES_SCRIPT = `command -v apt-get >/dev/null || { echo unknown; exit; }
 plan=$(LC_ALL=C apt-get -s -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= install "$@" 2>/dev/null) || { echo unknown; exit; }
 printf '%s\\n' "$plan" | grep '^Inst '
@@ -31,24 +28,13 @@ const dependenciesFact: Fact<{ readonly packages?: readonly Installation[] }> = 
     'What `apt-get install` with args {words} would install or upgrade: {packages: [{name, version, from?}]}, or {} if apt cannot tell. Used only to show what will change.',
   scope: 'host',
   volatile: true,
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      PACKAGES_SCRIPT,
-      PACKAGES_SCRIPT_NAME,
-      ...(getProperty(args, 'words') as readonly string[]),
-    ],
-  }),
+  probe: args =>
+    scriptCommand(PACKAGES_SCRIPT, PACKAGES_SCRIPT_NAME, getProperty(args, 'words') as readonly string[]),
   parse({ code, stdout }) {
     if (stdout === 'unknown\n') return {}
     if (code !== 0 || !stdout.endsWith('end\n')) return undefined
     const packages = [...stdout.matchAll(/^Inst (\S+) (?:\[(\S+)\] )?\((\S+)/gm)].map(
-      ([, name = '', from, version = '']) => ({
-        name,
-        version,
-        ...(from !== undefined && { from }),
-      }),
+      ([, name = '', from, version = '']) => ({ name, version, ...(from !== undefined && { from }) }),
     )
     return { packages }
   },
@@ -60,7 +46,7 @@ const commitFact: Fact<{ readonly commit: string }> = {
     'The commit that is checked out at args {path}: {commit}, or null. Used only to show what will change.',
   scope: 'host',
   volatile: true,
-  probe: args => ({ argv: ['sh', '-c', COMMIT_SCRIPT, COMMIT_SCRIPT_NAME, textArg(args, 'path')] }),
+  probe: scriptProbe(COMMIT_SCRIPT, COMMIT_SCRIPT_NAME, ['path']),
   parse({ code, stdout }) {
     if (stdout === 'none\n') return null
     return code === 0 && /^\S+\n$/.test(stdout) ? { commit: stdout.trim() } : undefined
@@ -69,16 +55,12 @@ const commitFact: Fact<{ readonly commit: string }> = {
 
 export const planNoteFacts: readonly Fact[] = [dependenciesFact, commitFact]
 
-/**
- * A host query about a step, and a function that turns the answer into a remark in the plan.
- * An empty remark is not shown.
- */
+/** A host query, and a function that turns its answer into a remark that the plan shows beside a step. */
 interface NoteQuery {
   readonly ref: FactRef
   readonly describe: (answer: Json) => string
 }
 
-/** Returns the host query that provides a remark about this step, or undefined if there is none. */
 export function findNoteQuery({ kind, host, goal, run }: Step): NoteQuery | undefined {
   const checkout = goal.find(({ fact }) => fact === gitFact.name)?.args
   if (checkout !== undefined)
@@ -114,10 +96,12 @@ function describeExtraPackages(
   requestedNames: readonly string[],
 ): string {
   if (packages === undefined) return 'the packages that come along are known only when the step runs'
-  const others = packages.filter(({ name }) => !requestedNames.includes(name))
-  const added = others.filter(({ from }) => from === undefined).map(({ name }) => name)
-  const upgraded = others.flatMap(({ name, from, version }) =>
-    from === undefined ? [] : `${name} ${from} to ${version}`,
+  const extraPackages = packages.filter(({ name }) => !requestedNames.includes(name))
+  const added = extraPackages
+    .filter(({ from: oldVersion }) => oldVersion === undefined)
+    .map(({ name }) => name)
+  const upgraded = extraPackages.flatMap(({ name, from: oldVersion, version }) =>
+    oldVersion === undefined ? [] : `${name} ${oldVersion} to ${version}`,
   )
   return [
     ...(added.length === 0 ? [] : [`also installs ${added.sort().join(', ')}`]),
@@ -125,14 +109,11 @@ function describeExtraPackages(
   ].join('; ')
 }
 
-/**
- * Simulates the queries for plan remarks.
- * Simulated packages have no dependencies, and a checkout's revision is read from `.git/HEAD`.
- */
+/** On a simulated host, packages have no dependencies, and a checkout's revision is stored in `.git/HEAD`. */
 export const simulatePlanNotes: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name === PACKAGES_SCRIPT_NAME) return exit(0, 'end\n')
   if (script?.name !== COMMIT_SCRIPT_NAME) return undefined
-  const head = estate.hosts[host]?.files[`${script.words[0] ?? ''}/.git/HEAD`]
+  const head = estate.hosts[host]?.files[`${script.args[0] ?? ''}/.git/HEAD`]
   return exit(0, head?.content.replace(/^\S+ /, '') ?? 'none\n')
 }

@@ -4,10 +4,11 @@ import type { Touches } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, textArg } from '../../catalog/os/text.ts'
-import { type CommandSimulator, type StepDraft, parseScriptCall, type HostContext } from '../stepKind.ts'
-import { invalidValue, StepError, UndecidedError } from '../errors.ts'
+import type { StepDraft, HostContext } from '../stepKind.ts'
+import { invalidValue, StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import { readPath } from './paths.ts'
 import type { CreatedPath } from './createdPaths.ts'
+import { parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const LIST_SCRIPT_NAME = 'runbook-step-others'
 
@@ -48,24 +49,25 @@ export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
   },
 }
 
-/** Returns the names that pruning keeps: the copied files, and everything that other steps create in the folder. @throws StepError */
+/** Returns the names that are not deleted from the folder: the copied files, and whatever other steps create there. */
 function listAllowedNames(
   path: string,
   copiedNames: readonly string[],
-  puts: readonly CreatedPath[],
-  at: StepError['path'],
+  createdPaths: readonly CreatedPath[],
+  keyPath: KeyPath,
 ): readonly string[] {
-  const below = puts.map(put => ({ ...put, name: `${put.path.replace(/\/+$/, '')}/` }))
+  const below = createdPaths.map(created => ({ ...created, name: `${created.path.replace(/\/+$/, '')}/` }))
   const copied = new Set(copiedNames)
   const nameIn = (name: string): string => name.slice(path.length + 1, -1)
   const conflict = below.find(
-    ({ name, isOpen }) => isOpen && (`${path}/`.startsWith(name) || copied.has(nameIn(name))),
+    ({ name, hasUnknownFiles }) =>
+      hasUnknownFiles && (`${path}/`.startsWith(name) || copied.has(nameIn(name))),
   )
   if (conflict !== undefined)
     throw new StepError(
       'RB0916',
-      [...at, 'prune'],
-      `'${conflict.by}' also puts files into ${path}, and which ones cannot be told: they would be removed`,
+      [...keyPath, 'prune'],
+      `'${conflict.stepName}' also puts files into ${path}, and which ones cannot be told: they would be removed`,
       "delete 'prune', or give each a folder of its own",
     )
   const names = new Set(below.flatMap(({ name }) => (name.startsWith(`${path}/`) ? nameIn(name) : [])))
@@ -73,13 +75,8 @@ function listAllowedNames(
   const keptTrees = others.filter(
     name => !listParentFolders(name).some(folder => names.has(folder) && !copied.has(folder)),
   )
-  return [
-    ...new Set([
-      ...copiedNames,
-      ...keptTrees.flatMap(listParentFolders),
-      ...keptTrees.map(name => `${name}/`),
-    ]),
-  ]
+  const treeNames = keptTrees.map(name => `${name}/`)
+  return [...new Set([...copiedNames, ...keptTrees.flatMap(listParentFolders), ...treeNames])]
 }
 
 /** Returns ['a', 'a/b'] for 'a/b/c'. */
@@ -91,57 +88,43 @@ function listParentFolders(name: string): readonly string[] {
 /** Builds a step that deletes exactly the extra files found during planning. @throws StepError, UndecidedError */
 export function draftPruneStep(
   { path: rawPath, keep: copiedNames = [] }: FileSpec,
-  { host, read, facts = new Map(), puts }: HostContext,
-  at: StepError['path'],
+  { host, read, facts = new Map(), puts: createdPaths }: HostContext,
+  keyPath: KeyPath,
 ): StepDraft {
-  const path = readPath(read, rawPath, [...at, 'path'])
-  if (puts === undefined && read.unseen === undefined)
+  const path = readPath(read, rawPath, [...keyPath, 'path'])
+  if (createdPaths === undefined && read.unseen === undefined)
     throw new UndecidedError(`what other steps put into ${path} is told by ${host}`)
-  const keep = listAllowedNames(path, copiedNames, puts ?? [], at)
-  const ref = { fact: extraFilesFact.name, host, args: { path, keep } }
-  const answer = lookUpAnswer<{ readonly others: readonly string[] }>(ref, facts)
+  const keep = listAllowedNames(path, copiedNames, createdPaths ?? [], keyPath)
+  const query = { fact: extraFilesFact.name, host, args: { path, keep } }
+  const answer = lookUpAnswer<{ readonly others: readonly string[] }>(query, facts)
   const takes = { p50Seconds: 1, p90Seconds: 5 }
   if (!answer && read.unseen !== undefined) {
     const ask = `By hand on ${host}: remove from ${path} what these steps did not put there.`
     return { goal: [], run: [{ ask, answer: { enum: ['yes'] } }], withinSeconds: 0, takes }
   }
-  if (!answer) throw new UndecidedError(`what else is in ${path} is told by ${host}`, ref)
+  if (!answer) throw new UndecidedError(`what else is in ${path} is told by ${host}`, query)
   const { others } = answer
   if (others.length > MAX_PRUNED_FILES)
     throw invalidValue(
-      [...at, 'prune'],
+      [...keyPath, 'prune'],
       `more than ${MAX_PRUNED_FILES} other files are in ${path} on ${host}, and would be removed`,
       'name a folder that has nothing but these files, or remove them by hand',
     )
-  return {
-    goal: [{ ...ref, is: { others: [] } }],
-    run:
-      others.length === 0
-        ? []
-        : [
-            {
-              exec: {
-                argv: ['rm', '-rf', '--one-file-system', '--', ...others.map(name => `${path}/${name}`)],
-              },
-              timeoutSeconds: 300,
-            },
-          ],
-    withinSeconds: 5,
-    takes,
-  }
+  const argv = ['rm', '-rf', '--one-file-system', '--', ...others.map(name => `${path}/${name}`)]
+  const run = others.length === 0 ? [] : [{ exec: { argv }, timeoutSeconds: 300 }]
+  return { goal: [{ ...query, is: { others: [] } }], run, withinSeconds: 5, takes }
 }
 
-/** Returns the paths that a prune step removes. Undefined for other steps. */
-export function listPruneTouches(draft: StepDraft): Touches | undefined {
+export function listSideEffectsOfPruneStep(draft: StepDraft): Touches | undefined {
   if (draft.goal[0]?.fact !== extraFilesFact.name) return undefined
-  const words = listStepCommands(draft).flatMap(({ argv }) => argv)
-  return { paths: words.filter((word): word is string => typeof word === 'string' && word.startsWith('/')) }
+  const args = listStepCommands(draft).flatMap(({ argv }) => argv)
+  return { paths: args.filter((arg): arg is string => typeof arg === 'string' && arg.startsWith('/')) }
 }
 
 export const simulateExtraFiles: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name !== LIST_SCRIPT_NAME) return undefined
-  const [path = ''] = script.words
+  const [path = ''] = script.args
   const keep = new Set((line.stdin ?? '').split('\n'))
   const keptTrees = [...keep].filter(name => name.endsWith('/'))
   const others = Object.keys(estate.hosts[host]?.files ?? {})

@@ -9,12 +9,13 @@ import { engineRestartOutageChecks } from '../../catalog/docker/upgrade.ts'
 import { getClusterSpec } from '../../catalog/swarm/clusterSpec.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { parseScriptCall, scriptOp, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { mountFact } from './mount.ts'
 import { writeSimulatedNote } from '../placing/noteFacts.ts'
 import { editStepState } from './simulatedState.ts'
 import { sysctlFact } from './sysctl.ts'
 import { systemFact } from './system.ts'
+import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
  * Prints `yes` if the host needs a reboot. Debian and Ubuntu signal this with /run/reboot-required, or by a kernel newer than
@@ -59,7 +60,7 @@ export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }
   subject: (_, host) => `whether ${host} is up`,
   about: 'Whether the system has started completely, and is not going down: {up, state}, as systemd says.',
   scope: 'host',
-  reason: seen => (seen === null ? undefined : `systemd says that the system is '${seen.state}'`),
+  reason: answer => (answer === null ? undefined : `systemd says that the system is '${answer.state}'`),
   probe: () => ({ argv: ['systemctl', 'is-system-running'] }),
   parse({ code, stdout }) {
     const state = stdout.trim()
@@ -69,22 +70,25 @@ export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }
   },
 }
 
-/** Writes a note under /run and reboots. The reboot clears /run, so a remaining note means that the reboot is still pending. */
+/** Writes a marker file under /run and reboots. A reboot clears /run, so the marker shows that it is still pending. */
 const REBOOT_SCRIPT = `umask 077
 mkdir -p "${REBOOT_NOTES_FOLDER}/$1" && echo "$2" >"${REBOOT_NOTES_FOLDER}/$1/itself" && exec systemctl reboot`
 const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
 
-function draftRebootStep({ withinSeconds }: RebootSpec, { host, due }: HostContext): StepDraft {
-  if (due === undefined) throw new Error('a reboot needs the name of its notes')
-  const { step, causes } = due
+function draftRebootStep({ withinSeconds }: RebootSpec, { host, due: trigger }: HostContext): StepDraft {
+  if (trigger === undefined) throw new Error('a reboot needs the name of its notes')
+  const { step: marker, causes: hasOnChange } = trigger
   const isUp = { fact: systemUpFact.name, host, is: { up: true } }
-  const settled = [noNotePendingCheck(host, step), isUp]
+  const hasRebooted = [noNotePendingCheck(host, marker), isUp]
   const run: readonly Op[] = [
-    scriptOp(REBOOT_SCRIPT, REBOOT_SCRIPT_NAME, [step, { run: 'id' }], 120),
-    { await: settled, withinSeconds },
+    scriptOp(REBOOT_SCRIPT, REBOOT_SCRIPT_NAME, [marker, { run: 'id' }], 120),
+    { await: hasRebooted, withinSeconds },
   ]
   return {
-    goal: [...(causes ? [] : [{ fact: rebootNeededFact.name, host, is: { wanted: false } }]), ...settled],
+    goal: [
+      ...(hasOnChange ? [] : [{ fact: rebootNeededFact.name, host, is: { wanted: false } }]),
+      ...hasRebooted,
+    ],
     // If the host is already booting or shutting down, wait for that to finish first.
     requires: [{ ...isUp, withinSeconds }],
     run,
@@ -92,7 +96,7 @@ function draftRebootStep({ withinSeconds }: RebootSpec, { host, due }: HostConte
     takes: { p50Seconds: Math.min(60, withinSeconds), p90Seconds: Math.min(300, withinSeconds) },
     risk: 'interrupts',
     inDoubt: 'ask',
-    undo: { goal: settled, run, withinSeconds },
+    undo: { goal: hasRebooted, run, withinSeconds },
   }
 }
 
@@ -109,11 +113,8 @@ export function guardRebootWithQuorums(
 ): Step {
   if (step.kind !== 'step.reboot') return step
   const { host } = step
-  const during = engineRestartOutageChecks(
-    topology,
-    host,
-    getClusterSpec(topology)?.managers.includes(host) === true,
-  )
+  const isManager = getClusterSpec(topology)?.managers.includes(host) === true
+  const during = engineRestartOutageChecks(topology, host, isManager)
   const rejoinChecks: readonly Check[] = quorums()
     .flatMap(({ voters }) => voters)
     .filter(({ name, up }) => (name === host || up.host === host) && (isLast || checkHolds(up, facts)))
@@ -136,7 +137,7 @@ const simulateReboot: CommandModel = (line, host, estate, within) => {
   if (script?.name === REBOOT_NEEDED_SCRIPT_NAME)
     return exit(0, simulatedHost.files['/run/reboot-required'] === undefined ? 'no\n' : 'yes\n')
   if (script?.name !== REBOOT_SCRIPT_NAME) return undefined
-  const [step = '', run = ''] = script.words
+  const [step = '', run = ''] = script.args
   writeSimulatedNote(estate, host, step, 'itself', run)
   const { services } = getOsState(estate, host)
   for (const [name, unit] of Object.entries(services))

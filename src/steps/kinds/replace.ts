@@ -1,30 +1,30 @@
 import type { ReplaceSpec } from '../../playbook/steps.ts'
 import { type HostContext, listGoalArguments, type StepDraft, type StepKind } from '../stepKind.ts'
-import { invalidValue, type StepError } from '../errors.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
 import { draftEditStep } from './editFile.ts'
 import { compilePattern } from './pattern.ts'
 import { REPLACEMENT_ESCAPE } from './replaceText.ts'
 
-function draftReplaceStep(spec: ReplaceSpec, context: HostContext, at: StepError['path']): StepDraft {
+function draftReplaceStep(spec: ReplaceSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { read } = context
   const patterns: { [key: string]: string } = {}
   for (const key of ['match', 'after', 'before'] as const) {
     if (spec[key] === undefined) continue
-    const pattern = read.text(spec[key], [...at, key])
-    if (pattern === '') throw invalidValue([...at, key], `'${key}' must not be empty`)
-    compilePattern(pattern, [...at, key])
+    const pattern = read.text(spec[key], [...keyPath, key])
+    if (pattern === '') throw invalidValue([...keyPath, key], `'${key}' must not be empty`)
+    compilePattern(pattern, [...keyPath, key])
     patterns[key] = pattern
   }
-  const replacement = read.text(spec.with, [...at, 'with'])
-  const groupCount = compilePattern(patterns['match'] ?? '', at).groupCount()
+  const replacement = read.text(spec.with, [...keyPath, 'with'])
+  const groupCount = compilePattern(patterns['match'] ?? '', keyPath).groupCount()
   for (const [reference, long, short] of replacement.matchAll(REPLACEMENT_ESCAPE))
     if (Number(long ?? short) > groupCount)
       throw invalidValue(
-        [...at, 'with'],
+        [...keyPath, 'with'],
         `'${reference}' refers to a group that 'match' does not have`,
         String.raw`put that part of the pattern in parentheses, or write \\ for a backslash`,
       )
-  return draftEditStep(spec, { ...patterns, with: replacement }, context, at)
+  return draftEditStep(spec, { ...patterns, with: replacement }, context, keyPath)
 }
 
 export const replaceKind: StepKind<ReplaceSpec> = {
@@ -32,7 +32,6 @@ export const replaceKind: StepKind<ReplaceSpec> = {
   does: 'Replaces every match of the pattern `match` in a file. The keys `after` and `before` limit this to a part of the file. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
   care: 'The step fails, and changes nothing, if a second replacement would change the file again. The host needs perl 5.26 or later.',
   draft: draftReplaceStep,
-  // Mark the whole file as changed, because a replacement may add or remove text that a later edit of the file
-  // looks for.
+  // A replacement may add or remove text that a later step looks for, so count the whole file as changed.
   touches: draft => ({ goalPaths: true, paths: listGoalArguments(draft, 'path') }),
 }

@@ -1,3 +1,4 @@
+import type { RE2JS } from 're2js'
 import { compilePattern } from './pattern.ts'
 
 /** The keys of a `replace` step. An empty `after` or `before` does not limit the range. */
@@ -13,34 +14,44 @@ export const REPLACEMENT_ESCAPE = /\\(?:g<(\d+)>|(\d)|([ntr\\]))/g
 
 const ESCAPES: { readonly [letter: string]: string } = { n: '\n', t: '\t', r: '\r', '\\': '\\' }
 
-/** Makes the same replacement as `REPLACE_TEXT_SCRIPT`, for simulated hosts. */
+/** Replaces text on a simulated host exactly as the Perl script does on a real host. */
 export function replaceText(text: string, replacement: Replacement): string {
   const range = findRangeBetweenPatterns(text, replacement)
   if (range === undefined) return text
-  const part = text.slice(...range)
-  const matcher = compilePattern(replacement.match, [], '(?m)').matcher(part)
-  let [result, position] = ['', 0]
-  while (matcher.find()) {
-    const expanded = replacement.with.replaceAll(
-      REPLACEMENT_ESCAPE,
-      (_, long?: string, short?: string, letter?: string) =>
-        letter === undefined ? (matcher.group(Number(long ?? short)) ?? '') : (ESCAPES[letter] ?? ''),
-    )
-    result += part.slice(position, matcher.start()) + expanded
-    position = matcher.end()
-  }
-  return text.slice(0, range[0]) + result + part.slice(position) + text.slice(range[1])
+  const [start, end] = range
+  const pattern = compilePattern(replacement.match, [], '(?m)')
+  const replaced = replaceAllMatches(text.slice(start, end), pattern, replacement.with, REPLACEMENT_ESCAPE)
+  return text.slice(0, start) + replaced + text.slice(end)
 }
 
-/** The range ends at the first `before` that follows `after`. Without `after`, it ends at the last `before`. */
+/** `escapeSyntax` must capture, in this order, the group number in `\g<1>`, that in `\1`, and the letter in `\n`. */
+export function replaceAllMatches(
+  text: string,
+  pattern: RE2JS,
+  replacement: string,
+  escapeSyntax: RegExp,
+): string {
+  const matcher = pattern.matcher(text)
+  const expandEscape = (_: string, longGroup?: string, shortGroup?: string, letter?: string): string =>
+    (letter === undefined ? matcher.group(Number(longGroup ?? shortGroup)) : ESCAPES[letter]) ?? ''
+  let [result, position] = ['', 0]
+  while (matcher.find()) {
+    result += text.slice(position, matcher.start()) + replacement.replaceAll(escapeSyntax, expandEscape)
+    position = matcher.end()
+  }
+  return result + text.slice(position)
+}
+
+/** The range ends at the first match of `before` that follows `after`. Without `after`, it ends at the last match. */
 function findRangeBetweenPatterns(
   text: string,
-  { after, before }: Replacement,
+  { after: startPattern, before: endPattern }: Replacement,
 ): readonly [number, number] | undefined {
-  const start = compilePattern(after, [], '(?s)').matcher(text)
-  if (!start.find()) return undefined
-  const from = start.end()
-  if (before === '') return [from, text.length]
-  const end = compilePattern(`(.*${after === '' ? '' : '?'})(?:${before})`, [], '(?s)').matcher(text)
-  return end.find(from) ? [from, end.end(1)] : undefined
+  const startMatcher = compilePattern(startPattern, [], '(?s)').matcher(text)
+  if (!startMatcher.find()) return undefined
+  const from = startMatcher.end()
+  if (endPattern === '') return [from, text.length]
+  const skippedText = startPattern === '' ? '(.*)' : '(.*?)'
+  const endMatcher = compilePattern(`${skippedText}(?:${endPattern})`, [], '(?s)').matcher(text)
+  return endMatcher.find(from) ? [from, endMatcher.end(1)] : undefined
 }

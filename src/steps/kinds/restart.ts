@@ -1,9 +1,10 @@
 import { clearNotesOp, noNotePendingCheck, SET_NOTES_FOLDER } from '../../plan/owed.ts'
 import type { Change, Op } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/estate.ts'
-import { parseScriptCall, scriptOp, type StepDraft, type HostContext } from '../stepKind.ts'
+import type { StepDraft, HostContext } from '../stepKind.ts'
 import type { ChangeTrigger } from '../placing/onChange.ts'
 import { afterSuccess, clearSimulatedNotes } from '../placing/noteFacts.ts'
+import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
  * Restarts or reloads a unit, unless it is running and no `onChange` trigger is pending.
@@ -23,24 +24,20 @@ const UNDO_VERBS = { restarted: 'try-restart', reloaded: 'reload-or-try-restart'
 export function draftRestartStep(
   name: string,
   state: keyof typeof RESTART_VERBS,
-  { host, due }: Pick<HostContext, 'host'> & { readonly due: ChangeTrigger },
+  { host, due: trigger }: Pick<HostContext, 'host'> & { readonly due: ChangeTrigger },
   running: Pick<StepDraft, 'goal' | 'run' | 'withinSeconds'>,
 ): StepDraft {
-  const { step, on } = due
-  const elsewhere = on.filter(noteHost => noteHost !== host)
-  const settled = on.map(noteHost => noNotePendingCheck(noteHost, step))
+  const { step: marker, on: markerHosts } = trigger
+  const otherHosts = markerHosts.filter(markerHost => markerHost !== host)
+  const noTriggerPending = markerHosts.map(markerHost => noNotePendingCheck(markerHost, marker))
+  const markerLocation = otherHosts.length > 0 ? 'elsewhere' : 'here'
   const restart = (verb: string): readonly Op[] => [
-    scriptOp(
-      RESTART_SCRIPT,
-      RESTART_SCRIPT_NAME,
-      [verb, name, elsewhere.length > 0 ? 'elsewhere' : 'here', step],
-      180,
-    ),
-    ...elsewhere.map(noteHost => clearNotesOp(noteHost, step)),
+    scriptOp(RESTART_SCRIPT, RESTART_SCRIPT_NAME, [verb, name, markerLocation, marker], 180),
+    ...otherHosts.map(markerHost => clearNotesOp(markerHost, marker)),
   ]
-  const undo: Change = { goal: settled, run: restart(UNDO_VERBS[state]), withinSeconds: 10 }
+  const undo: Change = { goal: noTriggerPending, run: restart(UNDO_VERBS[state]), withinSeconds: 10 }
   return {
-    goal: [...running.goal, ...settled],
+    goal: [...running.goal, ...noTriggerPending],
     run: [...running.run, ...restart(RESTART_VERBS[state])],
     withinSeconds: running.withinSeconds,
     takes: { p50Seconds: 2, p90Seconds: 15 },
@@ -52,7 +49,7 @@ export function draftRestartStep(
 export const simulateRestart: CommandModel = (line, host, estate, within) => {
   const script = parseScriptCall(line)
   if (script?.name !== RESTART_SCRIPT_NAME) return undefined
-  const [verb = '', name = '', , step = ''] = script.words
+  const [verb = '', name = '', , step = ''] = script.args
   return afterSuccess(within?.({ ...line, argv: ['systemctl', verb, name] }), estate, now => {
     clearSimulatedNotes(now, host, step)
   })

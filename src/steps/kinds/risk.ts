@@ -13,20 +13,19 @@ import { stepFinding } from '../pages.ts'
  * For a command, deletion is only guessed from its text, so `risk:` or `undo:` overrides the guess.
  */
 export function assessRisk(
-  declared: StepSpec['risk'],
+  declaredRisk: StepSpec['risk'],
   action: ActionSpec,
   draft: StepDraft,
 ): Pick<Step, 'risk' | 'inferredRisk'> {
   const isDestructive =
     action.kind === 'command'
-      ? declared === undefined && action.undo === undefined && isDestructiveCommand(action)
-      : declared !== 'irreversible' && deletesData(action) && draft.run.length > 0
+      ? declaredRisk === undefined && action.undo === undefined && isDestructiveCommand(action)
+      : declaredRisk !== 'irreversible' && deletesData(action) && draft.run.length > 0
   return isDestructive
     ? { risk: 'irreversible', inferredRisk: true }
-    : { risk: declared ?? draft.risk ?? 'none' }
+    : { risk: declaredRisk ?? draft.risk ?? 'none' }
 }
 
-/** Reports a step that deletes data but declares a lower `risk:`. */
 export function findUnderstatedRisk({ spec, path }: StepEntry): readonly Finding[] {
   const { risk, name, actions } = spec
   if (risk === undefined || risk === 'irreversible' || !actions.some(deletesData)) return []
@@ -34,8 +33,11 @@ export function findUnderstatedRisk({ spec, path }: StepEntry): readonly Finding
   return [stepFinding('RB0960', [...path, 'risk'], message, "delete 'risk'")]
 }
 
-/** Folders whose content can be recreated. */
+/** Temporary and cache folders. Deleting files there does not count as data loss. */
 const SCRATCH_FOLDERS = ['/tmp', '/var/tmp', '/run', '/var/cache', '/var/lib/apt/lists', '/dev/shm']
+
+/** Matches what may precede a program's name in a shell command: keywords, sudo, variables and a system folder. */
+const COMMAND_PREFIX = /^(?:(?:then|else|do|sudo|exec|(?:ba)?sh -c|\w+=\S*)\s+)*(?:\/usr)?(?:\/s?bin\/)?/
 
 const DESTRUCTIVE_COMMANDS = [
   /^(?:userdel|deluser|groupdel|delgroup|dropdb|lvremove|vgremove|shred|wipefs|mkfs(?:\.\w+)?) /,
@@ -49,19 +51,17 @@ function isDestructiveCommand({ argv, shell }: Pick<CommandSpec, 'argv' | 'shell
   return line
     .replaceAll(/\$\{\{.*?\}\}/g, '$VALUE')
     .split(/&&|\|\||[;|\n]/)
-    .map(part => part.replaceAll(/["']/g, '').trim())
-    .map(part =>
-      part.replace(/^(?:(?:then|else|do|sudo|exec|(?:ba)?sh -c|\w+=\S*)\s+)*(?:\/usr)?(?:\/s?bin\/)?/, ''),
-    )
+    .map(command => command.replaceAll(/["']/g, '').trim().replace(COMMAND_PREFIX, ''))
     .some(
-      command => DESTRUCTIVE_COMMANDS.some(form => form.test(command)) || deletesNonTemporaryPath(command),
+      command =>
+        DESTRUCTIVE_COMMANDS.some(pattern => pattern.test(command)) || deletesNonTemporaryPath(command),
     )
 }
 
 function deletesNonTemporaryPath(command: string): boolean {
-  const [program, ...words] = command.split(/\s+/)
-  if (program !== 'rm' && !(program === 'find' && words.includes('-delete'))) return false
-  return words
-    .filter(word => word.startsWith('/'))
+  const [program, ...args] = command.split(/\s+/)
+  if (program !== 'rm' && !(program === 'find' && args.includes('-delete'))) return false
+  return args
+    .filter(arg => arg.startsWith('/'))
     .some(path => !SCRATCH_FOLDERS.some(folder => isInFolder(normalizePath(path), folder)))
 }

@@ -2,16 +2,17 @@ import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { CommandModel } from '../../twin/estate.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { type StepKind, type StepDraft, parseScriptCall, type HostContext } from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { draftRestartStep } from './restart.ts'
+import { scriptCommand, parseScriptCall } from './scripts.ts'
 
 /** Matches the warning that `systemctl enable` prints, with exit code 0, for a unit without an [Install] section. */
 const NOT_TO_BE_ENABLED = String.raw`have no (installation config|\[Install\])`
 
 /**
- * Arguments: `enable` or `disable`, and a unit. systemctl refuses to enable an alias, such as `sshd` on Debian, so the script
- * uses the unit's real name. Disabling removes the aliases in /etc, after which no later step would find the unit by that name.
+ * Enables or disables a systemd unit by its real name, because systemctl refuses aliases such as `sshd` on Debian.
+ * Refuses to disable a unit by an alias in /etc, since that would delete the alias.
  */
 const SET_BOOT_SCRIPT = `unit=$(systemctl show --property=Id "$2" | sed -n 's/^Id=//p')
 case $unit in '' | "$2" | "$2.service") exec systemctl "$1" "$2" ;; esac
@@ -25,12 +26,12 @@ const SET_BOOT_SCRIPT_NAME = 'runbook-step-service-boot'
 /** Folders that installers and administrators change, and running services do not. */
 const CONFIGURATION_FOLDERS = ['/etc', '/usr', '/boot', '/opt', '/root', '/home']
 
-function draftServiceStep(spec: ServiceSpec, context: HostContext, at: StepError['path']): StepDraft {
+function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read, due } = context
-  const name = read.text(spec.name, [...at, 'name'])
+  const name = read.text(spec.name, [...keyPath, 'name'])
   if (!/^[A-Za-z0-9][A-Za-z0-9@:._\\-]*$/.test(name))
     throw invalidValue(
-      [...at, 'name'],
+      [...keyPath, 'name'],
       `'${name}' is not a valid systemd unit name`,
       "as systemctl lists it, as in 'chrony'",
     )
@@ -39,16 +40,14 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, at: StepError
     { fact: 'os.service', host, args: { name }, is: { active: shouldRun, enabled: spec.enabled } },
   ]
   const atBoot: Op = {
-    exec: {
-      argv: ['sh', '-c', SET_BOOT_SCRIPT, SET_BOOT_SCRIPT_NAME, spec.enabled ? 'enable' : 'disable', name],
-    },
+    exec: scriptCommand(SET_BOOT_SCRIPT, SET_BOOT_SCRIPT_NAME, [spec.enabled ? 'enable' : 'disable', name]),
     timeoutSeconds: 180,
     ...(spec.enabled && { failsOn: NOT_TO_BE_ENABLED }),
   }
   if (spec.state === 'restarted' || spec.state === 'reloaded') {
     if (due === undefined)
       throw invalidKeys(
-        [...at, 'state'],
+        [...keyPath, 'state'],
         `'${spec.state}' without 'onChange' would run on every apply`,
         "name the steps after which it is due, under 'onChange'",
       )
@@ -67,7 +66,7 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, at: StepError
 const simulateSetBoot: CommandModel = (line, _host, _estate, within) => {
   const script = parseScriptCall(line)
   if (script?.name !== SET_BOOT_SCRIPT_NAME) return undefined
-  const argv = ['systemctl', ...script.words]
+  const argv = ['systemctl', ...script.args]
   return within?.({ ...line, argv }) ?? exit(127, '', `sh: not modelled: ${argv.join(' ')}\n`)
 }
 

@@ -1,3 +1,4 @@
+import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { escapeGlob, type ShellCheck } from '../../plan/shellCheck.ts'
 
@@ -6,42 +7,35 @@ const ABSENT = '[!0]||*No such file or directory*'
 const SHA256_GLOB = '[0-9a-f]'.repeat(64)
 const SUPPORTED_MEMBERS = new Set(['kind', 'mode', 'owner', 'group', 'sha256', 'same'])
 
-/**
- * Returns the shell pattern for "the path exists". The opposite case is not handled, because no step checks
- * absence this way.
- */
 export function existsShellCheck(expected: Json): ShellCheck | undefined {
   return expected === true ? buildShellCheck('0|there|*', [ABSENT, ''], true) : undefined
 }
 
 /** Translates an expected path status into shell patterns over the output of `stat`. Returns undefined if patterns cannot express it. */
-export function pathShellCheck(expected: Json, quick: boolean): ShellCheck | undefined {
-  if (expected === null)
-    return buildShellCheck(
-      ABSENT,
-      [quick ? '0|*|[0-7]*|?*|?*|*' : `0|regular*|[0-7]*|?*|?*\n${SHA256_GLOB}  -|*`, ''],
-      quick,
-    )
-  if (typeof expected !== 'object' || Array.isArray(expected)) return undefined
-  const wanted = expected as { readonly [name: string]: Json }
-  if (
-    Object.entries(wanted).some(([name, value]) => !SUPPORTED_MEMBERS.has(name) || !isStringOrBoolean(value))
-  )
-    return undefined
-  const kind = wanted['kind'] ?? 'any'
+export function pathShellCheck(expected: Json, isStatOnly: boolean): ShellCheck | undefined {
+  const anyStatus = (contentGlob: string): string =>
+    isStatOnly ? '0|*|[0-7]*|?*|?*|*' : `0|regular*|[0-7]*|?*|?*\n${contentGlob}`
+  if (expected === null) return buildShellCheck(ABSENT, [anyStatus(CONTENT_GLOBS.sha256), ''], isStatOnly)
+  if (!isObject(expected)) return undefined
+  const isSupported = ([name, value]: [string, Json]): boolean =>
+    SUPPORTED_MEMBERS.has(name) && (typeof value === 'string' || typeof value === 'boolean')
+  if (!Object.entries(expected).every(isSupported)) return undefined
+  const kind = expected['kind'] ?? 'any'
   const type = typeof kind === 'string' ? FILE_TYPE_GLOBS[kind] : undefined
-  const contentLine = formatExpectedChecksumLine(wanted)
+  const contentLine = expectedContentOutput(expected)
   if (type === undefined || contentLine === undefined) return undefined
-  // A quick check cannot compare content. A full check works only for a regular file with expected content.
-  if (quick ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
-  const mode = modeGlob(wanted['mode'])
-  const words = [type, mode, ...['owner', 'group'].map(name => accountGlob(wanted[name]))]
-  if (words.includes(undefined)) return undefined
+  // The quick probe runs only `stat`, so it cannot compare content. The full probe needs a regular file and content.
+  if (isStatOnly ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
+  const mode = modeGlob(expected['mode'])
+  const statGlobs = [type, mode, ...['owner', 'group'].map(name => accountGlob(expected[name]))]
+  if (statGlobs.includes(undefined)) return undefined
   // Exit code 0 guarantees that the output after the stat line (a digest or comparison result) is complete.
-  const known = quick
-    ? '0|*|[0-7]*|?*|?*|*'
-    : `0|regular*|[0-7]*|?*|?*\n${CONTENT_GLOBS[contentCheckKind(wanted)]}`
-  return buildShellCheck(`0|${words.join('|')}${quick ? '' : '\n'}${contentLine}|*`, [known, ABSENT], quick)
+  const conclusive = anyStatus('same' in expected ? CONTENT_GLOBS.same : CONTENT_GLOBS.sha256)
+  return buildShellCheck(
+    `0|${statGlobs.join('|')}${isStatOnly ? '' : '\n'}${contentLine}|*`,
+    [conclusive, ABSENT],
+    isStatOnly,
+  )
 }
 
 const FILE_TYPE_GLOBS: { readonly [kind: string]: string } = {
@@ -51,13 +45,9 @@ const FILE_TYPE_GLOBS: { readonly [kind: string]: string } = {
 }
 const CONTENT_GLOBS = { sha256: `${SHA256_GLOB}  -|*`, same: '[os][ta][hm]*|*' } as const
 
-function contentCheckKind(wanted: { readonly [name: string]: Json }): 'sha256' | 'same' {
-  return 'same' in wanted ? 'same' : 'sha256'
-}
-
-function formatExpectedChecksumLine(wanted: { readonly [name: string]: Json }): string | undefined {
-  const { sha256, same } = wanted
-  if (same !== undefined) return same === true ? 'same' : undefined
+function expectedContentOutput(expected: { readonly [name: string]: Json }): string | undefined {
+  const { sha256, same: hasSameContent } = expected
+  if (hasSameContent !== undefined) return hasSameContent === true ? 'same' : undefined
   if (sha256 === undefined) return ''
   return typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256) ? `${sha256}  -` : undefined
 }
@@ -72,24 +62,19 @@ function accountGlob(name: Json | undefined): string | undefined {
   return typeof name === 'string' && name !== '' && !name.includes('|') ? escapeGlob(name) : undefined
 }
 
-function isStringOrBoolean(value: Json): boolean {
-  return typeof value === 'string' || typeof value === 'boolean'
+function buildShellCheck(holds: string, known: readonly [string, string], isStatOnly: boolean): ShellCheck {
+  return { holds, known, ...(isStatOnly && { quick: true as const }) }
 }
 
-function buildShellCheck(holds: string, known: readonly [string, string], quick: boolean): ShellCheck {
-  return { holds, known, ...(quick && { quick: true as const }) }
-}
-
-/** Translates an expected exit code and optional output into shell patterns. */
 export function commandShellCheck(args: Json | undefined, expected: Json): ShellCheck | undefined {
-  if (typeof expected !== 'object' || expected === null || Array.isArray(expected)) return undefined
-  const { exit, output, ...otherMembers } = expected as { readonly [name: string]: Json }
-  if (typeof exit !== 'number' || Object.keys(otherMembers).length > 0) return undefined
-  const known = ['[0-9]*|*', ''] as const
-  if (output === undefined) return { holds: `${exit}|*`, known }
+  if (!isObject(expected)) return undefined
+  const { exit: exitCode, output, ...otherMembers } = expected
+  if (typeof exitCode !== 'number' || Object.keys(otherMembers).length > 0) return undefined
+  const anyExitCode = ['[0-9]*|*', ''] as const
+  if (output === undefined) return { holds: `${exitCode}|*`, known: anyExitCode }
   const hasOutput = typeof args === 'object' && args !== null && 'output' in args
-  // Long output may be truncated, so leave it to the fact's parser.
+  // Long output may be truncated, so runbook compares it instead of the host's shell.
   if (typeof output !== 'string' || !hasOutput || output === '' || output.length > 1_000) return undefined
-  const text = escapeGlob(output)
-  return text === undefined ? undefined : { holds: `${exit}|${text}|*`, known }
+  const outputGlob = escapeGlob(output)
+  return outputGlob === undefined ? undefined : { holds: `${exitCode}|${outputGlob}|*`, known: anyExitCode }
 }

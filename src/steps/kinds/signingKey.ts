@@ -1,25 +1,23 @@
 import type { Change } from '../../plan/step.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { type CommandSimulator, type HostContext, parseScriptCall, scriptOp } from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import type { HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildFetchOp, readSha256 } from './download.ts'
 import { buildFileContentCheck, pathFact, readPath } from './paths.ts'
 import { draftUploadStep } from './upload.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** The part of a `packageSource` step that puts the signing key on the host. */
 interface SigningKey extends Pick<Change, 'goal' | 'run'> {
   readonly path: string
-  /**
-   * Comment lines for the repository's file that record the key's URL and digest.
-   * If either changes, the key is downloaded again.
-   */
+  /** Comments for the repository file with the key's URL and digest, so that changing either downloads the key again. */
   readonly comments?: readonly string[]
 }
 
 const INSTALL_SCRIPT_NAME = 'runbook-step-source-key'
 
-/** Installs a downloaded key. A binary key is armoured, because apt expects text in a `.asc` file. Arguments: download, path, URL. */
+/** Installs a downloaded OpenPGP key. A binary key is converted to ASCII armor, which apt expects in a `.asc` file. */
 const INSTALL_SCRIPT = `part=$1 path=$2
 trap 'rm -f -- "$part" "$part.asc"' EXIT
 if grep -aq -e '-----BEGIN PGP PUBLIC KEY BLOCK-----' "$part"; then cat -- "$part"
@@ -29,45 +27,49 @@ else
   printf '%s\\n\\n' '-----BEGIN PGP PUBLIC KEY BLOCK-----' && base64 -w 64 "$part" && echo '-----END PGP PUBLIC KEY BLOCK-----'
 fi >"$part.asc" && chmod 0644 "$part.asc" && mv -f -- "$part.asc" "$path"`
 
-/** Returns undefined for a source without a key. @param path destination of an armoured key @throws StepError */
+/** Returns undefined for a package repository without a signing key. `path` is where an ASCII-armored key is stored. */
 export function draftSigningKey(
   spec: PackageSourceSpec,
   path: string,
   context: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): SigningKey | undefined {
   const { host, read } = context
   const { key, keyUrl, signedBy } = spec
   const [first, second] = (['key', 'keyUrl', 'signedBy'] as const).filter(name => spec[name] !== undefined)
   if (second !== undefined)
     throw invalidKeys(
-      [...at, second],
+      [...keyPath, second],
       `'${first ?? ''}' and '${second}' exclude each other`,
       'delete one of them',
     )
   if (spec.keySha256 !== undefined && keyUrl === undefined)
-    throw invalidKeys([...at, 'keySha256'], "'keySha256' needs 'keyUrl'", "delete 'keySha256'")
+    throw invalidKeys([...keyPath, 'keySha256'], "'keySha256' needs 'keyUrl'", "delete 'keySha256'")
   if (signedBy !== undefined) {
-    const existing = readPath(read, signedBy, [...at, 'signedBy'])
+    const existing = readPath(read, signedBy, [...keyPath, 'signedBy'])
     if (!/[\s\],]/.test(existing)) return { path: existing, goal: [], run: [] }
-    throw invalidValue([...at, 'signedBy'], `apt cannot read the path '${existing}'`, 'no blank, comma or ]')
+    throw invalidValue(
+      [...keyPath, 'signedBy'],
+      `apt cannot read the path '${existing}'`,
+      'no blank, comma or ]',
+    )
   }
   if (key?.bytes !== undefined) {
     const binaryPath = path.replace(/\.asc$/, '.gpg')
-    return { ...draftUploadStep(key, key.bytes, { path: binaryPath }, context, at), path: binaryPath }
+    return { ...draftUploadStep(key, key.bytes, { path: binaryPath }, context, keyPath), path: binaryPath }
   }
   if (key !== undefined) {
     const goal = [buildFileContentCheck({ path, mode: '0644' }, key, host)]
     return { path, goal, run: [{ write: path, content: key, mode: '0644' }] }
   }
   if (keyUrl === undefined) return undefined
-  const url = read.text(keyUrl, [...at, 'keyUrl'])
-  const sha256 = readSha256(context, spec.keySha256, [...at, 'keySha256'])
+  const url = read.text(keyUrl, [...keyPath, 'keyUrl'])
+  const sha256 = readSha256(context, spec.keySha256, [...keyPath, 'keySha256'])
   if (!/^https?:\/\/[^\s/]\S*$/.test(url))
-    throw invalidValue([...at, 'keyUrl'], `'${url}' is not a URL`, 'it begins with https://')
+    throw invalidValue([...keyPath, 'keyUrl'], `'${url}' is not a URL`, 'it begins with https://')
   if (url.startsWith('http:') && sha256 === '')
     throw invalidKeys(
-      [...at, 'keyUrl'],
+      [...keyPath, 'keyUrl'],
       'a key from an http:// URL can be replaced on its way to the host',
       "add 'keySha256', or use https://",
     )
@@ -86,7 +88,7 @@ export function draftSigningKey(
 export const simulateKeyInstall: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name !== INSTALL_SCRIPT_NAME) return undefined
-  const [download = '', path = '', url = ''] = script.words
+  const [download = '', path = '', url = ''] = script.args
   const files = estate.hosts[host]?.files ?? {}
   Reflect.deleteProperty(files, download)
   files[path] = { content: url, mode: '0644' }

@@ -3,7 +3,7 @@ import { simulatePing } from '../../catalog/dtr/state.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { findControllerOnHost } from '../../catalog/ucp/estate.ts'
-import type { CommandSimulator } from '../stepKind.ts'
+import type { CommandSimulator } from './scripts.ts'
 
 /** Simulates the port and HTTP checks of the `waitFor` step. */
 export const simulateNetwork: CommandSimulator = ({ argv }, host, estate) => {
@@ -18,13 +18,9 @@ export const simulateNetwork: CommandSimulator = ({ argv }, host, estate) => {
     const [address = '', port = ''] = argv.slice(-2)
     const owner = findSimulatedHostByAddress(address, host, estate)
     const isOpen = owner !== undefined && (port === '22' || isListening(owner, Number(port), estate))
-    return isOpen
-      ? exit(0)
-      : exit(
-          1,
-          '',
-          `bash: connect: Connection refused\nbash: /dev/tcp/${address}/${port}: Connection refused\n`,
-        )
+    if (isOpen) return exit(0)
+    const stderr = `bash: connect: Connection refused\nbash: /dev/tcp/${address}/${port}: Connection refused\n`
+    return exit(1, '', stderr)
   }
   if (argv[3] === 'runbook-os-listening') {
     const lines = [22, ...listPortsOfActiveSystemdUnits(host, estate)].map(
@@ -35,22 +31,23 @@ export const simulateNetwork: CommandSimulator = ({ argv }, host, estate) => {
   return undefined
 }
 
+const UNIT_FILE = /\/systemd\/system\/([^/]+)\.service$/
+const UNIT_DEFAULTS_FILE = /^\/etc\/default\/([^/]+)$/
+const PORT_NUMBER = /(?<=[\s:=])\d{1,5}(?![^\s"])/g
+
 /** Guesses the ports of running units from the numbers in their ExecStart lines and their ARGS in /etc/default, as in `httpd -p 80`. */
 function listPortsOfActiveSystemdUnits(host: string, estate: Estate): readonly number[] {
   const { services } = getOsState(estate, host)
   return Object.entries(estate.hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {
-    const [, ofUnitFile, unit = ofUnitFile] =
-      /\/systemd\/system\/([^/]+)\.service$|^\/etc\/default\/([^/]+)$/.exec(path) ?? []
+    const unit = UNIT_FILE.exec(path)?.[1] ?? UNIT_DEFAULTS_FILE.exec(path)?.[1]
     if (unit === undefined || services[unit]?.active !== true) return []
-    return [...content.matchAll(/^(ExecStart|ARGS)=.*$/gm)].flatMap(([line]) =>
-      [...line.matchAll(/(?<=[\s:=])\d{1,5}(?![^\s"])/g)].map(Number),
-    )
+    const commandLines = content.match(/^(ExecStart|ARGS)=.*$/gm) ?? []
+    return commandLines.flatMap(line => line.match(PORT_NUMBER) ?? []).map(Number)
   })
 }
 
-/** Returns the name of the running host that an address refers to, as seen from the host `from`. */
-function findSimulatedHostByAddress(address: string, from: string, estate: Estate): string | undefined {
-  if (['127.0.0.1', 'localhost', '[::1]'].includes(address)) return from
+function findSimulatedHostByAddress(address: string, clientHost: string, estate: Estate): string | undefined {
+  if (['127.0.0.1', 'localhost', '[::1]'].includes(address)) return clientHost
   return Object.keys(estate.hosts).find(name => {
     const { address: hostAddress, hostname } = getOsState(estate, name)
     return estate.hosts[name]?.up === true && [name, hostAddress, hostname].includes(address)
@@ -65,7 +62,6 @@ function isListening(host: string, port: number, estate: Estate): boolean {
   )
 }
 
-/** Returns undefined if nothing listens on the URL's port. */
 function simulateHttpStatus(url: URL, host: string | undefined, estate: Estate): number | undefined {
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
   if (host === undefined || !isListening(host, port, estate)) return undefined

@@ -1,19 +1,16 @@
 import type { Exit } from '../../plan/fact.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
-import type { CommandSimulator } from '../stepKind.ts'
+import type { CommandSimulator } from './scripts.ts'
 
-/**
- * Simulates a few common programs in user-written commands, including `&&`, `;`, `>` and `>>` in a shell line. Returns
- * undefined for anything else.
- */
+/** Simulates a few common programs in user-written commands, with `&&`, `;`, `>` and `>>` between them. */
 export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host, estate) => {
   const [program, ...words] = argv
   const files = estate.hosts[host]?.files ?? {}
   const exists = (path: string): boolean => files[path] !== undefined || files[`${path}/`] !== undefined
 
-  const runProgram = (name: string | undefined, rest: readonly string[]): Exit | undefined => {
-    const last = rest.at(-1) ?? ''
+  const runProgram = (name: string | undefined, args: readonly string[]): Exit | undefined => {
+    const last = args.at(-1) ?? ''
     switch (name) {
       case 'true':
       case ':':
@@ -21,7 +18,7 @@ export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host
       case 'false':
         return exit(1)
       case 'echo':
-        return exit(0, `${rest.join(' ')}\n`)
+        return exit(0, `${args.join(' ')}\n`)
       case 'hostname':
         return exit(0, `${getOsState(estate, host).hostname}\n`)
       case 'touch':
@@ -31,7 +28,7 @@ export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host
         files[`${last.replace(/\/$/, '')}/`] ??= { content: '', mode: '0755' }
         return exit(0)
       case 'cat': {
-        if (rest.length === 0) return exit(0, stdin ?? '')
+        if (args.length === 0) return exit(0, stdin ?? '')
         const content = files[last]?.content
         return content === undefined
           ? exit(1, '', `cat: ${last}: No such file or directory\n`)
@@ -39,14 +36,17 @@ export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host
       }
       case 'grep': {
         const content = files[last]?.content
-        const wanted = rest.at(-2) ?? ''
+        const wanted = args.at(-2) ?? ''
         if (content === undefined) return exit(2, '', `grep: ${last}: No such file or directory\n`)
-        const found = content.split('\n').filter(line => line.includes(wanted))
-        const isQuiet = rest.some(word => /^-[a-z]*q/.test(word))
-        return exit(found.length > 0 ? 0 : 1, isQuiet ? '' : found.map(line => `${line}\n`).join(''))
+        const matchingLines = content.split('\n').filter(line => line.includes(wanted))
+        const isQuiet = args.some(word => /^-[a-z]*q/.test(word))
+        return exit(
+          matchingLines.length > 0 ? 0 : 1,
+          isQuiet ? '' : matchingLines.map(line => `${line}\n`).join(''),
+        )
       }
       case 'test': {
-        const [flag = '', path = ''] = rest
+        const [flag = '', path = ''] = args
         if (flag === '-e') return exit(exists(path) ? 0 : 1)
         if (flag === '-f') return exit(files[path] === undefined ? 1 : 0)
         if (flag === '-d') return exit(files[`${path}/`] === undefined ? 1 : 0)
@@ -59,13 +59,11 @@ export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host
 
   if (program !== 'sh' || words[0] !== '-c' || words.length !== 2) return runProgram(program, words)
   let output = ''
-  for (const part of (words[1] ?? '')
-    .split(/&&|;|\n/)
-    .map(part => part.trim())
-    .filter(part => part !== '')) {
+  const commands = (words[1] ?? '').split(/&&|;|\n/).map(command => command.trim())
+  for (const part of commands.filter(command => command !== '')) {
     const [, text = '', redirect, target = ''] = /^([^<>|`()]*?)\s*(?:(>>?)\s*(\S+))?$/.exec(part) ?? []
-    const [name, ...rest] = splitShellWords(text, env)
-    const result = runProgram(name, rest)
+    const [name, ...args] = splitShellWords(text, env)
+    const result = runProgram(name, args)
     if (result === undefined) return undefined
     if (redirect === undefined) output += result.stdout
     else {
@@ -79,8 +77,11 @@ export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host
 
 /** Splits a simple shell command into words, removes quotes and expands `$NAME`. */
 function splitShellWords(text: string, env: { readonly [name: string]: string }): readonly string[] {
-  return [...text.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(([, single, double, bare]) => {
-    if (single !== undefined) return single
-    return (double ?? bare ?? '').replaceAll(/\$([A-Za-z_]\w*)/g, (_, name: string) => env[name] ?? '')
+  return [...text.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(([, singleQuoted, doubleQuoted, unquoted]) => {
+    if (singleQuoted !== undefined) return singleQuoted
+    return (doubleQuoted ?? unquoted ?? '').replaceAll(
+      /\$([A-Za-z_]\w*)/g,
+      (_, name: string) => env[name] ?? '',
+    )
   })
 }

@@ -23,9 +23,8 @@ export interface SimulatedStepState {
   readonly sysctl: { [name: string]: string }
   /** Drained HAProxy servers, as BACKEND/SERVER. */
   drained?: readonly string[]
-  /** Number of reboots. */
   boots?: number
-  /** Whether each firewall rule exists, by its text. The key `active` is true once the firewall is enabled. */
+  /** Whether each firewall rule exists, keyed by 'PORT SOURCE'. The key `active` says whether the firewall is on. */
   firewall?: { readonly [rule: string]: boolean }
   /** The state saved for each rollback, by record name. A null file means that the file did not exist. */
   undo?: {
@@ -52,7 +51,7 @@ const INITIAL_STATE: SimulatedStepState = {
   },
 }
 
-/** Returns the state for reading. Does not create it, so that read-only commands leave the host unchanged. */
+/** Does not store the default state on the simulated host, so that read-only commands leave the host unchanged. */
 export function readStepState(estate: Estate, host: string): SimulatedStepState {
   return (estate.hosts[host]?.state['steps'] as unknown as SimulatedStepState | undefined) ?? INITIAL_STATE
 }
@@ -64,7 +63,6 @@ export function hasUser(estate: Estate, host: string, name: string): boolean {
   return readStepState(estate, host).users[name] !== undefined || SYSTEM_USERS.includes(name)
 }
 
-/** Returns the state for modification, and creates it if needed. */
 export function editStepState(estate: Estate, host: string): SimulatedStepState {
   const simulatedHost = estate.hosts[host]
   if (simulatedHost === undefined) throw new Error(`the estate has no host ${host}`)

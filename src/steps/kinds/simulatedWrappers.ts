@@ -2,7 +2,7 @@ import { listAcceptedExitCodes, unwrapCommand } from '../../plan/wrapped.ts'
 import type { Exit } from '../../plan/fact.ts'
 import type { CommandModel } from '../../twin/estate.ts'
 
-/** Simulates a command that is wrapped by `user:` or `exits:`, by simulating the inner command. */
+/** Simulates the command inside the wrapper that runs it as another user or accepts further exit codes. */
 export const simulateWrappedCommand: CommandModel = (line, _host, _estate, within) => {
   const argv = unwrapCommand(line.argv)
   if (argv.length === line.argv.length) return undefined

@@ -2,16 +2,11 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { SysctlSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { textArg } from '../../catalog/os/text.ts'
-import {
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  listGoalArguments,
-  type HostContext,
-} from '../stepKind.ts'
-import { invalidValue, type StepError } from '../errors.ts'
+import { type StepKind, type StepDraft, listGoalArguments, type HostContext } from '../stepKind.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
+import type { CommandSimulator } from './scripts.ts'
 
 /** The current value of a kernel parameter, with whitespace collapsed. */
 export const sysctlFact: Fact<{ readonly value: string }> = {
@@ -25,19 +20,19 @@ export const sysctlFact: Fact<{ readonly value: string }> = {
   },
 }
 
-function draftSysctlStep(spec: SysctlSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
-  const name = read.text(spec.name, [...at, 'name'])
+function draftSysctlStep(spec: SysctlSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
+  const name = read.text(spec.name, [...keyPath, 'name'])
   if (!/^[a-z0-9_]+(\.[A-Za-z0-9_-]+)+$/.test(name))
     throw invalidValue(
-      [...at, 'name'],
+      [...keyPath, 'name'],
       `'${name}' is not a valid kernel parameter name`,
       "as sysctl writes it, as in 'vm.max_map_count'",
     )
   const value = collapseBlanks(
-    typeof spec.value === 'number' ? String(spec.value) : read.text(spec.value, [...at, 'value']),
+    typeof spec.value === 'number' ? String(spec.value) : read.text(spec.value, [...keyPath, 'value']),
   )
-  if (!/^[^\r\n]+$/.test(value)) throw invalidValue([...at, 'value'], `'${name}' needs a value`)
-  // The file must sort last to win at boot. /etc/sysctl.conf is read as 99-sysctl.conf.
+  if (!/^[^\r\n]+$/.test(value)) throw invalidValue([...keyPath, 'value'], `'${name}' needs a value`)
+  // At boot the last file in /etc/sysctl.d wins, so this name must sort after 99-sysctl.conf.
   const path = `/etc/sysctl.d/99-z-runbook-${name}.conf`
   const content = `${name} = ${value}\n`
   const target = { path, mode: '0644' }
@@ -75,12 +70,9 @@ const simulateSysctl: CommandSimulator = ({ argv }, host, estate) => {
   for (const line of content.split('\n').filter(text => text !== '')) {
     const [name = '', value = ''] = line.split('=').map(text => text.trim())
     const { sysctl } = editStepState(estate, host)
+    const procPath = `/proc/sys/${name.replaceAll('.', '/')}`
     if (sysctl[name] === undefined)
-      return exit(
-        255,
-        '',
-        `sysctl: cannot stat /proc/sys/${name.replaceAll('.', '/')}: No such file or directory\n`,
-      )
+      return exit(255, '', `sysctl: cannot stat ${procPath}: No such file or directory\n`)
     sysctl[name] = value
   }
   return exit(0)

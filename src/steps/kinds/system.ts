@@ -3,19 +3,11 @@ import type { Check, Op } from '../../plan/step.ts'
 import type { SystemSpec } from '../../playbook/steps.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
-import {
-  listGoalArguments,
-  parseScriptCall,
-  scriptOp,
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
+import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-system'
 const SET_SCRIPT_NAME = 'runbook-step-system-set'
@@ -34,7 +26,6 @@ module)
 esac
 if [ "$now" = "$2" ]; then echo same; else echo "\${now:-none}"; fi`
 
-/** Changes a system setting. Arguments: setting, value. */
 const SET_SCRIPT = `case $1 in
 hostname)
   if [ -d /run/systemd/system ]; then hostnamectl set-hostname "$2"
@@ -65,9 +56,7 @@ export const systemFact: Fact<string> = {
   about:
     "Whether args {name} (hostname, timezone, locale or module) of the host is args {value}: 'same', or what it is, now and at boot.",
   scope: 'host',
-  probe: args => ({
-    argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, textArg(args, 'name'), textArg(args, 'value')],
-  }),
+  probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['name', 'value']),
   parse: ({ code, stdout }) => (code === 0 && stdout.trim() !== '' ? stdout.trim() : undefined),
 }
 
@@ -87,10 +76,10 @@ const SETTING_PATHS: { readonly [setting: string]: readonly string[] } = {
   module: ['/proc', '/sys', '/dev'],
 }
 
-function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, at: StepError['path']): StepDraft {
+function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
   const goal: Check[] = []
   const run: Op[] = []
-  const addGoal = (name: keyof typeof SETTING_FORMATS, given: string, here: StepError['path']): string => {
+  const addGoal = (name: keyof typeof SETTING_FORMATS, given: string, here: KeyPath): string => {
     const [form, help] = SETTING_FORMATS[name]
     if (!form.test(given)) throw invalidValue(here, `'${given}' is no ${name}`, help)
     const value = name === 'module' ? given.replaceAll('-', '_') : given
@@ -100,12 +89,12 @@ function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, at: Step
   for (const name of ['hostname', 'timezone', 'locale'] as const) {
     const words = spec[name]
     if (words === undefined) continue
-    const value = addGoal(name, read.text(words, [...at, name]), [...at, name])
+    const value = addGoal(name, read.text(words, [...keyPath, name]), [...keyPath, name])
     run.push(scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [name, value], 120))
   }
-  const modules = read.list(spec.modules ?? [], [...at, 'modules'])
+  const modules = read.list(spec.modules ?? [], [...keyPath, 'modules'])
   for (const [i, name] of modules.entries()) {
-    const module = addGoal('module', name, [...at, 'modules', i])
+    const module = addGoal('module', name, [...keyPath, 'modules', i])
     const path = `/etc/modules-load.d/runbook-${module}.conf`
     goal.push(buildFileContentCheck({ path, mode: '0644' }, `${module}\n`, host))
     run.push(
@@ -114,14 +103,18 @@ function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, at: Step
     )
   }
   if (goal.length === 0)
-    throw invalidKeys(at, 'the system step has no settings', 'name hostname, timezone, locale or modules')
+    throw invalidKeys(
+      keyPath,
+      'the system step has no settings',
+      'name hostname, timezone, locale or modules',
+    )
   return { goal, run, withinSeconds: 5, takes: { p50Seconds: 1, p90Seconds: 20 } }
 }
 
 /** Simulates system settings. Every time zone, locale and module is available. */
 const simulateSystemSettings: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
-  const [name = '', value = ''] = script?.words ?? []
+  const [name = '', value = ''] = script?.args ?? []
   const { system = {} } = readStepState(estate, host)
   const key = name === 'module' ? `module ${value}` : name
   if (script?.name === CHECK_SCRIPT_NAME) {

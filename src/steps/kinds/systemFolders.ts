@@ -15,10 +15,7 @@ export function isSystemFolder(path: string): boolean {
   return /^\/[^/]*$/.test(path) || PROTECTED_FOLDERS.includes(path)
 }
 
-/**
- * True for a system folder whose files must keep their individual owners and modes.
- * False for a data folder such as /data.
- */
+/** True for a system folder, such as /etc, where a recursive chown or chmod would break the host. */
 export function holdsSystemFiles(path: string): boolean {
   return (
     /^\/(|bin|boot|dev|etc|home|lib|lib64|proc|run|sbin|sys|usr|var)$/.test(path) ||

@@ -1,34 +1,37 @@
 import { posix } from 'node:path'
+import { mapValues } from '../../plan/collections.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { Template, TemplateSpec } from '../../playbook/steps.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { draftWriteStep } from './file.ts'
-import { invalidKeys, type StepError } from '../errors.ts'
+import { invalidKeys, type KeyPath } from '../errors.ts'
 import { renderTemplate } from '../language/render.ts'
 
-function draftTemplateStep(spec: TemplateSpec, context: HostContext, at: StepError['path']): StepDraft {
+function draftTemplateStep(spec: TemplateSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { read } = context
-  const variables = Object.fromEntries(
-    Object.entries(spec.variables).map(([name, value]) => [
-      name,
-      read.plain(value, [...at, 'variables', name]),
-    ]),
+  const variables = mapValues(spec.variables, (value, name) =>
+    read.plain(value, [...keyPath, 'variables', name]),
   )
-  const { text, source } = selectTemplate(spec, context, [...at, 'source'])
-  const content = renderTemplate(text, source.file, variables, read.scope, [...at, 'source'], read.unseen)
-  return draftWriteStep(content, spec, context, at)
+  const sourcePath = [...keyPath, 'source']
+  const { text, source } = selectTemplate(spec, context, sourcePath)
+  const content = renderTemplate(text, source.file, variables, read.scope, sourcePath, read.unseen)
+  return draftWriteStep(content, spec, context, keyPath)
 }
 
 /** Selects this host's template when `source` contains an expression. @throws StepError, UndecidedError */
-function selectTemplate(spec: TemplateSpec, { read }: HostContext, at: StepError['path']): Template {
+function selectTemplate(spec: TemplateSpec, { read }: HostContext, keyPath: KeyPath): Template {
   if (spec.candidates === undefined) return spec
-  const name = read.text(spec.source.file, at)
+  const name = read.text(spec.source.file, keyPath)
   const template = spec.candidates.find(
     ({ source }) => posix.normalize(source.file) === posix.normalize(name),
   )
   if (template !== undefined) return template
   const files = spec.candidates.map(({ source }) => source.file)
-  throw invalidKeys(at, `template '${name}' is not there`, suggestName(name, files, 'the files that match'))
+  throw invalidKeys(
+    keyPath,
+    `template '${name}' is not there`,
+    suggestName(name, files, 'the files that match'),
+  )
 }
 
 export const templateKind: StepKind<TemplateSpec> = {

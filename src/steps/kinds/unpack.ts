@@ -2,24 +2,26 @@ import { createHash } from 'node:crypto'
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
-import { parseComparison, parseScriptCall, scriptOp, type CommandSimulator } from '../stepKind.ts'
-import { invalidValue, type StepError } from '../errors.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
 import type { FileTarget } from './paths.ts'
+import {
+  scriptOp,
+  scriptProbe,
+  parseComparison,
+  parseScriptCall,
+  simulateComparison,
+  type CommandSimulator,
+} from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-unpacked'
 const EXTRACT_SCRIPT_NAME = 'runbook-step-unpack'
 
-/**
- * Shell code that locates the record of an extraction.
- * The record has the archive's digest and member, and each file's size, time and name.
- */
+/** Shell code that finds the host's record of an extracted archive: its digest, and each file's size, time and name. */
 const LOCATE_RECORD = `records=$HOME/.runbook/unpacked
 [ ! -O /var/lib/runbook ] || records=/var/lib/runbook/unpacked
 record=$records/$(printf %s "$path" | sha256sum | cut -c1-32)
 files() { tr '\\n' '\\0' | xargs -0 stat -c '%s %Y %n' --; }`
 
-/** Compares extracted files with their record. Arguments: path, digest, member. */
 const CHECK_SCRIPT = `path=$1 from="$2 $3"
 ${LOCATE_RECORD}
 if [ ! -e "$path" ]; then LC_ALL=C stat -- "$path" 2>&1 | grep -q 'No such file or directory' && echo none; exit; fi
@@ -76,32 +78,27 @@ export const unpackedFact: Fact<'same' | 'other'> = {
   about:
     "Whether what is at args {path} is member args {member} of the archive with the digest args {sha256}, unchanged: 'same' or 'other'; null if nothing is there.",
   scope: 'host',
-  probe: args => ({
-    argv: [
-      ...['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME],
-      ...['path', 'sha256', 'member'].map(name => textArg(args, name)),
-    ],
-  }),
+  probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'sha256', 'member']),
   parse: parseComparison,
 }
 
-/** @throws StepError if the name is absolute or contains `..` */
-export function validateArchiveMember(name: string, at: StepError['path']): string {
+export function validateArchiveMember(name: string, keyPath: KeyPath): string {
   if (!/^\/|(^|\/)\.\.(\/|$)/.test(name)) return name
-  throw invalidValue(at, `'${name}' is not a relative path inside an archive`)
+  throw invalidValue(keyPath, `'${name}' is not a relative path inside an archive`)
 }
 
-/**
- * Returns the check and the operation that extract an archive member and then delete the archive at `part`.
- * By default the files keep the archive's mode and belong to root.
- */
+/** Extracts a member and deletes the archive. By default the files keep the archive's modes and belong to root. */
 export function draftExtraction(
   { path, owner = '', group = '' }: FileTarget,
   mode: string,
-  { part, sha256, member }: { readonly part: string; readonly sha256: string; readonly member: string },
+  {
+    tempPath,
+    sha256,
+    member,
+  }: { readonly tempPath: string; readonly sha256: string; readonly member: string },
   host: string,
 ): { readonly goal: readonly Check[]; readonly op: Op } {
-  const ownership = owner === '' && group === '' ? '' : group === '' ? owner : `${owner}:${group}`
+  const ownership = group === '' ? owner : `${owner}:${group}`
   const is = {
     ...(mode !== '' && { mode }),
     ...(owner !== '' && { owner }),
@@ -112,7 +109,7 @@ export function draftExtraction(
       { fact: unpackedFact.name, host, args: { path, sha256, member }, is: 'same' },
       ...(Object.keys(is).length === 0 ? [] : [{ fact: 'step.path', host, args: { path }, is }]),
     ],
-    op: scriptOp(EXTRACT_SCRIPT, EXTRACT_SCRIPT_NAME, [part, path, sha256, member, mode, ownership], 600),
+    op: scriptOp(EXTRACT_SCRIPT, EXTRACT_SCRIPT_NAME, [tempPath, path, sha256, member, mode, ownership], 600),
   }
 }
 
@@ -123,16 +120,12 @@ export const simulateExtraction: CommandSimulator = (line, host, estate) => {
   const fingerprint = (sha256: string, member: string): string =>
     `sha256:${createHash('sha256').update(`${sha256} ${member}`).digest('hex')}`
   if (script?.name === CHECK_SCRIPT_NAME) {
-    const [path = '', sha256 = '', member = ''] = script.words
-    const file = files[path]
-    return exit(
-      0,
-      file === undefined ? 'none\n' : file.content === fingerprint(sha256, member) ? 'same\n' : 'other\n',
-    )
+    const [path = '', sha256 = '', member = ''] = script.args
+    return simulateComparison(files[path]?.content, fingerprint(sha256, member))
   }
   if (script?.name !== EXTRACT_SCRIPT_NAME) return undefined
-  const [part = '', path = '', sha256 = '', member = '', mode = ''] = script.words
-  Reflect.deleteProperty(files, part)
+  const [tempPath = '', path = '', sha256 = '', member = '', mode = ''] = script.args
+  Reflect.deleteProperty(files, tempPath)
   files[path] = { content: fingerprint(sha256, member), mode: mode === '' ? '0755' : mode }
   return exit(0)
 }

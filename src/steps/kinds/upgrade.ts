@@ -7,9 +7,10 @@ import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { HAS_APT, RPM_TOOL } from '../../catalog/os/rpm.ts'
 import { getProperty } from '../../catalog/os/text.ts'
-import { parseScriptCall, scriptOp, type CommandSimulator, type StepDraft } from '../stepKind.ts'
+import type { StepDraft } from '../stepKind.ts'
 import { listStepEntries } from '../entries.ts'
 import { UndecidedError } from '../errors.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const LIST_UPGRADES_SCRIPT_NAME = 'runbook-step-upgrades'
 const LIST_INSTALLED_SCRIPT_NAME = 'runbook-step-versions'
@@ -104,8 +105,8 @@ export const upgradesFact: Fact<{ readonly packages: readonly AvailableUpgrade[]
   probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),
   parse({ code, stdout }) {
     if (code !== 0 || !/(^|\n)end\n$/.test(stdout)) return undefined
-    const found = stdout.matchAll(/^Inst (\S+) (?:\[([^\]]*)\] )?\((\S+) ([^)]*)\)/gm)
-    const packages = [...found].map(([, name = '', from, to = '', source = '']) => ({
+    const matches = stdout.matchAll(/^Inst (\S+) (?:\[([^\]]*)\] )?\((\S+) ([^)]*)\)/gm)
+    const packages = [...matches].map(([, name = '', from, to = '', source = '']) => ({
       name,
       from: from ?? null,
       to,
@@ -115,7 +116,6 @@ export const upgradesFact: Fact<{ readonly packages: readonly AvailableUpgrade[]
   },
 }
 
-/** Reports which of the given package versions are not installed. */
 export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
   name: 'step.versions',
   about: 'Which of args {packages} (name=version) are not installed in that version: {missing}.',
@@ -149,22 +149,23 @@ function wantsUpgrade({ state, upgrade }: PackageSpec): boolean {
 /** Docker Engine packages, which `upgrade` skips because `docker.version` controls them. */
 const ENGINE_PACKAGES = /^(docker-(ee|ce)|docker\.|moby-engine|containerd)/
 
-/** Upgrades to the exact versions found during planning. `names` is ignored if the step has `upgrade`. @throws UndecidedError */
+/** Upgrades to exactly the versions found during planning, so that apply installs what the reviewers saw. */
 export function draftUpgrade(
   host: HostName,
   { upgrade }: PackageSpec,
   names: readonly string[],
   facts: Facts,
 ): Pick<StepDraft, 'goal' | 'run'> {
-  const ref = { fact: upgradesFact.name, host }
-  const answer = lookUpAnswer<{ readonly packages: readonly AvailableUpgrade[] }>(ref, facts)
-  if (!answer) throw new UndecidedError(`what can be upgraded is told by the package sources of ${host}`, ref)
+  const query = { fact: upgradesFact.name, host }
+  const answer = lookUpAnswer<{ readonly packages: readonly AvailableUpgrade[] }>(query, facts)
+  if (!answer)
+    throw new UndecidedError(`what can be upgraded is told by the package sources of ${host}`, query)
   const newer = answer.packages.filter(({ name, security }) =>
     upgrade === undefined
       ? names.includes(name.replace(/[:.][a-z0-9_]+$/, '')) || names.includes(name)
       : !ENGINE_PACKAGES.test(name) && (upgrade === 'all' || security),
   )
-  if (newer.length === 0) return { goal: [{ ...ref, is: {} }], run: [] }
+  if (newer.length === 0) return { goal: [{ ...query, is: {} }], run: [] }
   const packages = newer.map(({ name, to }) => `${name}=${to}`)
   const words = newer.map(
     ({ from }, i) => `${packages[i] ?? ''} ${from === null ? '(new)' : `instead of ${from}`}`,
@@ -179,13 +180,10 @@ export function draftUpgrade(
 export const simulateUpgrades: CommandSimulator = (line, host, estate) => {
   const script = parseScriptCall(line)
   const os = getOsState(estate, host)
-  if (script?.name === LIST_INSTALLED_SCRIPT_NAME)
-    return exit(
-      0,
-      `${Object.entries(os.packages)
-        .map(([name, version]) => `${name}=${version}\n`)
-        .join('')}end\n`,
-    )
+  if (script?.name === LIST_INSTALLED_SCRIPT_NAME) {
+    const lines = Object.entries(os.packages).map(([name, version]) => `${name}=${version}\n`)
+    return exit(0, `${lines.join('')}end\n`)
+  }
   if (script?.name === LIST_UPGRADES_SCRIPT_NAME) {
     const lines = Object.entries(os.packages).flatMap(([name, version]) => {
       const to = os.archive[name]?.version ?? version
@@ -194,7 +192,7 @@ export const simulateUpgrades: CommandSimulator = (line, host, estate) => {
     return exit(0, `${lines.join('')}end\n`)
   }
   if (script?.name !== UPGRADE_SCRIPT_NAME) return undefined
-  for (const word of script.words) {
+  for (const word of script.args) {
     const [name = '', version = ''] = word.split(/[= ]/)
     os.packages[name] = version
   }

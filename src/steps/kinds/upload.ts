@@ -1,13 +1,15 @@
 import type { LocalFile } from '../../playbook/topology.ts'
-import { scriptOp, type StepDraft, type HostContext } from '../stepKind.ts'
-import type { StepError } from '../errors.ts'
+import type { StepDraft, HostContext } from '../stepKind.ts'
 import {
   validateFilePath,
   buildFileContentCheck,
   buildChownOps,
   MOVE_UPLOAD_SCRIPT_NAME,
   readFileTarget,
+  type FileTargetSpec,
 } from './paths.ts'
+import type { KeyPath } from '../errors.ts'
+import { scriptOp } from './scripts.ts'
 
 const MOVE_UPLOAD_SCRIPT = [
   'if [ -d "$3" ]; then echo "$3 is a folder" >&2; exit 1; fi',
@@ -26,32 +28,23 @@ const MOVE_UPLOAD_SCRIPT = [
 const MIN_BYTES_PER_SECOND = 500_000
 const HASHED_BYTES_PER_SECOND = 20_000_000
 
-/**
- * Builds a step that uploads a large or binary file to a temporary name, verifies its digest and renames it. An interruption
- * leaves either the old file or the new one. @throws StepError
- */
+/** Uploads a file under a temporary name, verifies and renames it, so an interruption never leaves a partial file. */
 export function draftUploadStep(
   { file, sha256 }: LocalFile,
   bytes: number,
-  spec: Parameters<typeof readFileTarget>[0],
+  spec: FileTargetSpec,
   context: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): StepDraft {
-  const target = readFileTarget(spec, '0644', context, at, validateFilePath)
+  const target = readFileTarget(spec, '0644', context, keyPath, validateFilePath)
   const { path, mode } = target
   const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-${sha256.slice(0, 16)}`
+  const uploadSeconds = Math.ceil(bytes / MIN_BYTES_PER_SECOND)
   const hashSeconds = Math.ceil(bytes / HASHED_BYTES_PER_SECOND)
   return {
     goal: [buildFileContentCheck(target, { file, sha256 }, context.host)],
     run: [
-      {
-        send: file,
-        sha256,
-        bytes,
-        to: tempPath,
-        mode,
-        timeoutSeconds: 60 + Math.ceil(bytes / MIN_BYTES_PER_SECOND),
-      },
+      { send: file, sha256, bytes, to: tempPath, mode, timeoutSeconds: 60 + uploadSeconds },
       scriptOp(MOVE_UPLOAD_SCRIPT, MOVE_UPLOAD_SCRIPT_NAME, [tempPath, sha256, path], 60 + hashSeconds),
       ...buildChownOps(target),
     ],

@@ -2,25 +2,18 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Op, Touches } from '../../plan/step.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { getProperty, textArg } from '../../catalog/os/text.ts'
-import {
-  listGoalArguments,
-  parseScriptCall,
-  scriptOp,
-  type StepKind,
-  type CommandSimulator,
-  type StepDraft,
-  type HostContext,
-} from '../stepKind.ts'
+import { getProperty } from '../../catalog/os/text.ts'
+import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authorizedKeys.ts'
-import { invalidValue, type StepError } from '../errors.ts'
+import { invalidValue, type KeyPath } from '../errors.ts'
 import { validateAccountName, readAccountName, readPath } from './paths.ts'
 import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
+import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const READ_USER_SCRIPT =
   'getent passwd "$1"; rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && id -nG -- "$1"'
-/** Arguments: name, options of useradd. useradd fails if a group has the user's name, unless it is told to use that group. */
+/** Creates a user. If a group of the same name exists, useradd fails unless it is told to use that group. */
 const ADD_USER_SCRIPT = `name=$1
 shift
 getent passwd "$name" >/dev/null && exit
@@ -32,37 +25,28 @@ export const userFact: Fact = {
   name: 'step.user',
   about: 'A user account on the host, args {name}: null, or {uid, shell, home, groups: {name: true}}.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', READ_USER_SCRIPT, 'runbook-step-user', textArg(args, 'name')] }),
+  probe: scriptProbe(READ_USER_SCRIPT, 'runbook-step-user', ['name']),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     if (stdout.trim() === 'none') return null
     const [line = '', groups = ''] = stdout.trimEnd().split('\n')
     const fields = line.split(':')
-    const uid = Number(fields[2])
-    if (fields.length !== 7 || fields[2] === '' || !Number.isInteger(uid)) return undefined
-    return {
-      uid,
-      home: fields[5] ?? '',
-      shell: fields[6] ?? '',
-      groups: Object.fromEntries(
-        groups
-          .split(' ')
-          .filter(name => name !== '')
-          .map(name => [name, true]),
-      ),
-    }
+    const [, , uidText = '', , , home = '', shell = ''] = fields
+    const uid = Number(uidText)
+    if (fields.length !== 7 || uidText === '' || !Number.isInteger(uid)) return undefined
+    const groupNames = groups.split(' ').filter(name => name !== '')
+    return { uid, home, shell, groups: Object.fromEntries(groupNames.map(name => [name, true])) }
   },
 }
 
 const READ_ACCOUNT_SCRIPT =
   'user=$(getent passwd "$1"); rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && echo "$user" && id -gn -- "$1"'
 
-/** A user's primary group and comment field. */
 export const accountFact: Fact<{ readonly group: string; readonly comment: string }> = {
   name: 'step.account',
   about: 'The own group and the comment of a user on the host, args {name}: null, or {group, comment}.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', READ_ACCOUNT_SCRIPT, 'runbook-step-account', textArg(args, 'name')] }),
+  probe: scriptProbe(READ_ACCOUNT_SCRIPT, 'runbook-step-account', ['name']),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     if (stdout.trim() === 'none') return null
@@ -72,13 +56,12 @@ export const accountFact: Fact<{ readonly group: string; readonly comment: strin
   },
 }
 
-/** Builds a step that creates, updates or removes a user. Existing group memberships are kept. @throws StepError */
-function draftUserStep(spec: UserSpec, context: HostContext, at: StepError['path']): StepDraft {
+function draftUserStep(spec: UserSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read } = context
-  const name = readAccountName(read, spec.name, [...at, 'name'])
+  const name = readAccountName(read, spec.name, [...keyPath, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 5 }
   if (spec.state === 'absent') {
-    if (name === 'root') throw invalidValue([...at, 'name'], "'root' is protected and cannot be removed")
+    if (name === 'root') throw invalidValue([...keyPath, 'name'], "'root' is protected and cannot be removed")
     return {
       goal: [{ fact: userFact.name, host, args: { name }, is: null }],
       run: [{ exec: { argv: ['userdel', name] }, timeoutSeconds: 60 }],
@@ -86,17 +69,18 @@ function draftUserStep(spec: UserSpec, context: HostContext, at: StepError['path
       takes,
     }
   }
-  const uid = spec.uid === undefined ? undefined : read.number(spec.uid, [...at, 'uid'])
+  const uid = spec.uid === undefined ? undefined : read.number(spec.uid, [...keyPath, 'uid'])
   const groups = read
-    .list(spec.groups ?? [], [...at, 'groups'])
-    .map((group, i) => validateAccountName(group, [...at, 'groups', i]))
-  const shell = spec.shell === undefined ? undefined : readPath(read, spec.shell, [...at, 'shell'])
-  const home = spec.home === undefined ? undefined : readPath(read, spec.home, [...at, 'home'])
-  const group = spec.group === undefined ? undefined : readAccountName(read, spec.group, [...at, 'group'])
-  const comment = spec.comment === undefined ? undefined : read.text(spec.comment, [...at, 'comment'])
+    .list(spec.groups ?? [], [...keyPath, 'groups'])
+    .map((group, i) => validateAccountName(group, [...keyPath, 'groups', i]))
+  const shell = spec.shell === undefined ? undefined : readPath(read, spec.shell, [...keyPath, 'shell'])
+  const home = spec.home === undefined ? undefined : readPath(read, spec.home, [...keyPath, 'home'])
+  const group =
+    spec.group === undefined ? undefined : readAccountName(read, spec.group, [...keyPath, 'group'])
+  const comment = spec.comment === undefined ? undefined : read.text(spec.comment, [...keyPath, 'comment'])
   if (comment !== undefined && /[:\r\n]/.test(comment))
-    throw invalidValue([...at, 'comment'], "a comment has neither ':' nor a line end")
-  const credentials = draftSshKeysAndPassword(spec, name, context, at)
+    throw invalidValue([...keyPath, 'comment'], "a comment has neither ':' nor a line end")
+  const credentials = draftSshKeysAndPassword(spec, name, context, keyPath)
   const commonOptions = [
     ...(uid === undefined ? [] : ['--uid', String(uid)]),
     ...(shell === undefined ? [] : ['--shell', shell]),
@@ -112,47 +96,31 @@ function draftUserStep(spec: UserSpec, context: HostContext, at: StepError['path
     ...(modify.length === 0 ? [] : [{ exec: { argv: ['usermod', ...modify, name] }, timeoutSeconds: 60 }]),
     ...credentials.map(({ op }) => op),
   ]
-  return {
-    goal: [
-      {
-        fact: userFact.name,
-        host,
-        args: { name },
-        is: {
-          ...(uid !== undefined && { uid }),
-          ...(shell !== undefined && { shell }),
-          ...(home !== undefined && { home }),
-          ...(groups.length > 0 && { groups: Object.fromEntries(groups.map(group => [group, true])) }),
-        },
-      },
-      ...(group === undefined && comment === undefined
-        ? []
-        : [
-            {
-              fact: accountFact.name,
-              host,
-              args: { name },
-              is: { ...(group !== undefined && { group }), ...(comment !== undefined && { comment }) },
-            },
-          ]),
-      ...credentials.map(({ check }) => check),
-    ],
-    run,
-    withinSeconds: 5,
-    takes,
+  const user = {
+    ...(uid !== undefined && { uid }),
+    ...(shell !== undefined && { shell }),
+    ...(home !== undefined && { home }),
+    ...(groups.length > 0 && { groups: Object.fromEntries(groups.map(group => [group, true])) }),
   }
+  const account = { ...(group !== undefined && { group }), ...(comment !== undefined && { comment }) }
+  const goal = [
+    { fact: userFact.name, host, args: { name }, is: user },
+    ...(Object.keys(account).length === 0
+      ? []
+      : [{ fact: accountFact.name, host, args: { name }, is: account }]),
+    ...credentials.map(({ check }) => check),
+  ]
+  return { goal, run, withinSeconds: 5, takes }
 }
 
 function draftSshKeysAndPassword(
   spec: UserSpec,
   name: string,
   { host, read }: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ) {
-  const [keysAt, passwordAt] = [
-    [...at, 'authorizedKeys'],
-    [...at, 'password'],
-  ]
+  const keysAt = [...keyPath, 'authorizedKeys']
+  const passwordAt = [...keyPath, 'password']
   const { authorizedKeys: keys, password } = spec
   return [
     ...(keys === undefined ? [] : [draftAuthorizedKeys(host, name, read.list(keys, keysAt), keysAt)]),
@@ -181,18 +149,16 @@ const simulateUsers: CommandSimulator = (line, host, estate) => {
     return exit(0)
   }
   if (script?.name === 'runbook-step-user') {
-    const [name = ''] = script.words
+    const [name = ''] = script.args
     const user = readStepState(estate, host).users[name]
     if (user === undefined) return exit(0, 'none\n')
-    return exit(
-      0,
-      `${name}:x:${user.uid}:${user.uid}::${user.home}:${user.shell}\n${user.groups.join(' ')}\n`,
-    )
+    const passwdLine = `${name}:x:${user.uid}:${user.uid}::${user.home}:${user.shell}`
+    return exit(0, `${passwdLine}\n${user.groups.join(' ')}\n`)
   }
   if (script?.name === 'runbook-step-account') {
-    const user = readStepState(estate, host).users[script.words[0] ?? '']
+    const user = readStepState(estate, host).users[script.args[0] ?? '']
     const fields = `x:${user?.uid}:${user?.uid}:${user?.comment ?? ''}:${user?.home}:${user?.shell}`
-    return exit(0, user === undefined ? 'none\n' : `${script.words[0]}:${fields}\n${user.group}\n`)
+    return exit(0, user === undefined ? 'none\n' : `${script.args[0]}:${fields}\n${user.group}\n`)
   }
   const [program = '', ...rest] = line.argv
   // The simulation does not track groups that these commands create.
@@ -201,7 +167,7 @@ const simulateUsers: CommandSimulator = (line, host, estate) => {
   const isScript = script?.name === 'runbook-step-user-add'
   const isAdd = isScript || isUserCommand
   if (!isAdd && program !== 'usermod') return undefined
-  const words = isScript ? script.words : rest
+  const words = isScript ? script.args : rest
   const name = (isScript ? words[0] : words.at(-1)) ?? ''
   const before = readStepState(estate, host).users[name]
   if (isUserCommand && before !== undefined) return exit(9, '', `${program}: user '${name}' already exists\n`)

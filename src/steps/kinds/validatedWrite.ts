@@ -2,14 +2,15 @@ import { quote } from '../../plan/quote.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { parseScriptCall, scriptOp, type CommandSimulator, type HostContext } from '../stepKind.ts'
+import type { HostContext } from '../stepKind.ts'
 import { buildCommand } from './command.ts'
-import { invalidKeys, type StepError } from '../errors.ts'
+import { invalidKeys, type KeyPath } from '../errors.ts'
+import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 export const VALIDATE_SECONDS = 30
 const FILE_PLACEHOLDER = /\$\{\{\s*file\s*\}\}/g
 
-/** Marks a command that only validates a file and changes nothing. */
+/** The name of the script that runs a step's `validate` command. It identifies an operation that changes nothing. */
 export const VALIDATE_SCRIPT_NAME = 'runbook-step-try'
 
 /** Runs a validation command, and deletes the temporary file if it fails. Arguments: temporary file, command. */
@@ -32,30 +33,24 @@ export function tempPathFor(path: string): string {
   return `${path.slice(0, slash)}/.runbook-new-${path.slice(slash + 1)}`
 }
 
-/** Returns the `validate` command with `${{ file }}` replaced by the given path. @throws StepError */
 export function buildValidateArgv(
   validate: CommandLine,
   file: string,
   context: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): readonly Value[] {
   if (!JSON.stringify(validate).match(FILE_PLACEHOLDER))
     throw invalidKeys(
-      at,
+      keyPath,
       'the validate command does not refer to the new file',
       'write ${{ file }} where the file\'s name belongs, as in [visudo, -cf, "${{ file }}"]',
     )
   const { argv, shell } = validate
-  const { argv: words } = buildCommand(
-    {
-      ...(argv !== undefined && { argv: argv.map(word => word.replaceAll(FILE_PLACEHOLDER, () => file)) }),
-      ...(shell !== undefined && { shell: shell.replaceAll(FILE_PLACEHOLDER, () => quote(file)) }),
-    },
-    {},
-    context,
-    at,
-  )
-  return words
+  const withFile = {
+    ...(argv !== undefined && { argv: argv.map(arg => arg.replaceAll(FILE_PLACEHOLDER, () => file)) }),
+    ...(shell !== undefined && { shell: shell.replaceAll(FILE_PLACEHOLDER, () => quote(file)) }),
+  }
+  return buildCommand(withFile, {}, context, keyPath).argv
 }
 
 /** Returns operations that write a temporary file, validate it, and only then replace the real file. @throws StepError */
@@ -64,13 +59,13 @@ export function buildValidatedWrite(
   content: Value,
   validate: CommandLine,
   context: HostContext,
-  at: StepError['path'],
+  keyPath: KeyPath,
 ): readonly Op[] {
   const tempPath = tempPathFor(path)
-  const words = buildValidateArgv(validate, tempPath, context, at)
+  const validateArgv = buildValidateArgv(validate, tempPath, context, keyPath)
   return [
     { write: tempPath, content, mode, replaces: path },
-    scriptOp(VALIDATE_SCRIPT, VALIDATE_SCRIPT_NAME, [tempPath, ...words], VALIDATE_SECONDS),
+    scriptOp(VALIDATE_SCRIPT, VALIDATE_SCRIPT_NAME, [tempPath, ...validateArgv], VALIDATE_SECONDS),
     scriptOp(REPLACE_SCRIPT, 'runbook-step-tested', [tempPath, path], 30),
   ]
 }
@@ -80,7 +75,7 @@ export const simulateValidatedWrite: CommandSimulator = (line, host, estate) => 
   const script = parseScriptCall(line)
   if (script?.name === VALIDATE_SCRIPT_NAME) return exit(0)
   if (script?.name !== 'runbook-step-tested') return undefined
-  const [tempPath = '', path = ''] = script.words
+  const [tempPath = '', path = ''] = script.args
   const files = estate.hosts[host]?.files ?? {}
   const candidate = files[tempPath]
   if (candidate === undefined || files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder\n`)

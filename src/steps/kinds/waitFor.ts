@@ -4,7 +4,7 @@ import type { WaitForSpec } from '../../playbook/steps.ts'
 import { getProperty, formatJsonValue, textArg } from '../../catalog/os/text.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { buildCommandCheck } from './command.ts'
-import { invalidKeys, invalidValue, type StepError } from '../errors.ts'
+import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 
 const PROBE_SECONDS = 5
 
@@ -49,8 +49,8 @@ export const httpFact: Fact = {
   },
 }
 
-function draftWaitStep(spec: WaitForSpec, context: HostContext, at: StepError['path']): StepDraft {
-  const check = buildWaitCheck(spec, context, at)
+function draftWaitStep(spec: WaitForSpec, context: HostContext, keyPath: KeyPath): StepDraft {
+  const check = buildWaitCheck(spec, context, keyPath)
   const { withinSeconds } = spec
   return {
     goal: [check],
@@ -60,39 +60,44 @@ function draftWaitStep(spec: WaitForSpec, context: HostContext, at: StepError['p
   }
 }
 
-function buildWaitCheck(spec: WaitForSpec, context: HostContext, at: StepError['path']): Check {
+function buildWaitCheck(spec: WaitForSpec, context: HostContext, keyPath: KeyPath): Check {
   const { host, read } = context
   const given = (['port', 'http', 'command'] as const).filter(key => spec[key] !== undefined)
   if (given.length !== 1)
     throw invalidKeys(
-      at,
+      keyPath,
       "what is waited for is one of 'port', 'http' and 'command'",
       given.length === 0 ? 'name one' : 'write a separate step for each',
     )
   if (spec.address !== undefined && spec.port === undefined)
-    throw invalidKeys([...at, 'address'], "an 'address' goes with a 'port'", 'a URL has its address in it')
+    throw invalidKeys(
+      [...keyPath, 'address'],
+      "an 'address' goes with a 'port'",
+      'a URL has its address in it',
+    )
   if (spec.port !== undefined) {
-    const port = read.number(spec.port, [...at, 'port'])
-    if (port < 1 || port > 65_535) throw invalidValue([...at, 'port'], `${port} is no port`, '1 to 65535')
+    const port = read.number(spec.port, [...keyPath, 'port'])
+    if (port < 1 || port > 65_535)
+      throw invalidValue([...keyPath, 'port'], `${port} is no port`, '1 to 65535')
     if (spec.address === undefined)
       return { fact: 'os.listening', host, args: { port }, is: { listening: true } }
-    const address = read.text(spec.address, [...at, 'address'])
+    const address = read.text(spec.address, [...keyPath, 'address'])
     if (!/^[A-Za-z0-9]([A-Za-z0-9.:-]*[A-Za-z0-9])?$/.test(address))
-      throw invalidValue([...at, 'address'], `'${address}' is no address`, 'an IP address or a name')
+      throw invalidValue([...keyPath, 'address'], `'${address}' is no address`, 'an IP address or a name')
     return { fact: portFact.name, host, args: { address, port }, is: { open: true } }
   }
   if (spec.http !== undefined) {
-    const url = read.text(spec.http.url, [...at, 'http', 'url'])
+    const url = read.text(spec.http.url, [...keyPath, 'http', 'url'])
     if (!/^https?:\/\/[^\s/@]+(\/\S*)?$/.test(url))
       throw invalidValue(
-        [...at, 'http', 'url'],
+        [...keyPath, 'http', 'url'],
         `'${url}' is no URL`,
         'http:// or https://, without user and password',
       )
     const { insecure, status } = spec.http
     return { fact: httpFact.name, host, args: { url, ...(insecure && { insecure }) }, is: { status } }
   }
-  return buildCommandCheck(spec.command ?? {}, {}, context, [...at, 'command'])
+  return buildCommandCheck(spec.command ?? {}, {}, context, [...keyPath, 'command'])
 }
 
 export const waitForKind: StepKind<WaitForSpec> = {

@@ -1,3 +1,4 @@
+import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
 import { parseComputedAction } from '../../playbook/wholeAction.ts'
@@ -21,13 +22,8 @@ export function evaluateWholeAction({ whole = [] }: StepSpec, read: ValueReader)
     )
   const action = parseComputedAction(kind, toPlaybookJson(value))
   if ('kind' in action) return action
-  throw new StepError(
-    action.code,
-    [kind],
-    action.message,
-    action.help,
-    read.scope.itemAt && [...read.scope.itemAt, ...action.path],
-  )
+  const { itemAt } = read.scope
+  throw new StepError(action.code, [kind], action.message, action.help, itemAt && [...itemAt, ...action.path])
 }
 
 /** Converts a value back to playbook syntax. A literal `${{` is escaped, and secrets become references again. */
@@ -39,5 +35,5 @@ function toPlaybookJson(value: Data): Json {
   if (typeof value === 'string') return value.includes('${{') ? `\${{ ${JSON.stringify(value)} }}` : value
   if (typeof value !== 'object' || value === null) return value
   if (isList(value)) return value.map(toPlaybookJson)
-  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, toPlaybookJson(child)]))
+  return mapValues(value, toPlaybookJson)
 }

@@ -1,6 +1,7 @@
+import { mapValues } from '../../plan/collections.ts'
 import type { Value } from '../../plan/step.ts'
 import { getFileChoice } from '../../plan/valuesByFile.ts'
-import { invalidValue, StepError } from '../errors.ts'
+import { invalidValue, StepError, type KeyPath } from '../errors.ts'
 
 interface Deferred {
   readonly reference: string
@@ -9,17 +10,11 @@ interface Deferred {
 
 /** Name of the host query for playbook facts that have `after`, and so are read only during the run. */
 export const LATER_FACT = 'step.later'
-/** Name of the fact that evaluates a condition at run time. */
 export const CONDITION_FACT = 'step.condition'
 
-/**
- * A reference to a value that is unavailable during planning: a secret, or a playbook fact that is read only
- * during the run.
- * Expressions can pass the reference on but cannot compute with it.
- */
+/** Stands for a secret or a value read during the run. Expressions can pass it on, but cannot compute with it. */
 export class DeferredValue implements Deferred {
   readonly reference: string
-  /** The reference as it is stored in the plan. */
   readonly value: Value
   constructor(reference: string, value: Value = { secret: reference }) {
     this.reference = reference
@@ -62,7 +57,6 @@ export function isList(value: Data): value is readonly Data[] {
   return Array.isArray(value)
 }
 
-/** Describes the type of a value for an error message, such as 'a list'. */
 export function describeType(value: Data): string {
   if (value === null) return 'empty'
   if (isDeferred(value)) return isKnownOnlyAtRunTime(value.value) ? 'known only later' : 'a secret'
@@ -81,7 +75,6 @@ export function inferCelType(value: Data): string {
   return `list<${findCommonType(value.map(inferCelType))}>`
 }
 
-/** Returns the type that all items share, or `dyn` if they differ. */
 export function findCommonType(types: readonly string[]): string {
   const [first = 'dyn', ...others] = new Set(types)
   return others.length === 0 ? first : 'dyn'
@@ -98,16 +91,14 @@ export function toCel(value: Data): unknown {
   if (typeof value !== 'object' || value === null || isDeferred(value)) return value
   const existing = celValueByOriginal.get(value)
   if (existing !== undefined) return existing
-  const celValue = isList(value)
-    ? value.map(toCel)
-    : Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toCel(item)]))
+  const celValue = isList(value) ? value.map(toCel) : mapValues(value, toCel)
   originalByCelValue.set(celValue, value)
   celValueByOriginal.set(value, celValue)
   return celValue
 }
 
 /** Converts a CEL result to plain data. @throws StepError if the result has no JSON equivalent */
-export function fromCel(value: unknown, source: string, path: StepError['path']): Data {
+export function fromCel(value: unknown, source: string, path: KeyPath): Data {
   if (typeof value === 'string' && value.includes('\0'))
     throw invalidValue(
       path,
@@ -116,37 +107,25 @@ export function fromCel(value: unknown, source: string, path: StepError['path'])
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value
   if (value instanceof DeferredValue) return value
   if (typeof value === 'number' && Number.isFinite(value)) return value
-  if (
-    typeof value === 'bigint' &&
-    value >= BigInt(Number.MIN_SAFE_INTEGER) &&
-    value <= BigInt(Number.MAX_SAFE_INTEGER)
-  )
-    return Number(value)
+  if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) return Number(value)
   const existing = typeof value === 'object' ? originalByCelValue.get(value) : undefined
   if (existing !== undefined) return existing
   if (Array.isArray(value)) return value.map(item => fromCel(item, source, path))
-  const entries =
-    value instanceof Map
-      ? [...(value as Map<unknown, unknown>)]
-      : isPlainObject(value)
-        ? Object.entries(value)
-        : undefined
-  if (entries === undefined)
+  if (!(value instanceof Map) && !isPlainObject(value))
     throw new StepError(
       'RB0905',
       path,
       `'${abbreviateSource(source)}' gives no text, number, truth value, list or map`,
       'take a member of it, as in host.name or vars.list[0]',
     )
+  const entries: [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value)
   return Object.fromEntries(entries.map(([name, item]) => [String(name), fromCel(item, source, path)]))
 }
 
 function isPlainObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && [Object.prototype, null].includes(prototypeOf(value))
-}
-
-function prototypeOf(value: object): object | null {
-  return Object.getPrototypeOf(value) as object | null
+  if (typeof value !== 'object' || value === null) return false
+  const prototype: unknown = Object.getPrototypeOf(value)
+  return prototype === Object.prototype || prototype === null
 }
 
 export function abbreviateSource(source: string): string {

@@ -1,54 +1,48 @@
+import { mapValues } from '../../plan/collections.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { type Data, isKnownOnlyAtRunTime, isList, isDeferred, type DataMap, DeferredValue } from './data.ts'
 import { StepError } from '../errors.ts'
 import type { Scope } from './scope.ts'
 
-/**
- * A condition to be evaluated at run time, with a snapshot of its inputs.
- * Inputs that are not known yet are stored as references.
- */
+/** A `when` condition that is evaluated during the run. `seen` has its inputs, with references for those not known yet. */
 export type DeferredCondition = { readonly when: string; readonly seen: { readonly [name: string]: Json } }
 
-/**
- * The inputs of an expression: the variables it uses (`reads`), the facts it uses (`asks`, where '' means any)
- * and its top-level names.
- */
+/** The variables, facts and top-level names that an expression uses. The fact name '' stands for all facts. */
 interface ExpressionInputs {
-  readonly reads: readonly string[]
-  readonly asks: readonly string[]
+  readonly varNames: readonly string[]
+  readonly factNames: readonly string[]
   readonly names: ReadonlySet<string>
 }
 
 /** Returns the inputs that are known only at run time, by their name in the expression, such as 'facts.token'. */
-export function findLateInputs(
-  { reads, asks }: ExpressionInputs,
+export function findRuntimeInputs(
+  { varNames, factNames }: ExpressionInputs,
   { vars, facts }: Scope,
 ): ReadonlyMap<string, DeferredValue> {
-  const found = new Map<string, DeferredValue>()
+  const runtimeInputs = new Map<string, DeferredValue>()
   const collect = (section: string, values: DataMap, names: readonly string[]): void => {
     for (const name of names) {
       const value = values[name]
       if (value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value))
-        found.set(`${section}.${name}`, value)
+        runtimeInputs.set(`${section}.${name}`, value)
     }
   }
-  if (reads.length > 0) collect('vars', vars, reads)
-  if (facts !== undefined) collect('facts', facts, asks.includes('') ? Object.keys(facts) : asks)
-  return found
+  if (varNames.length > 0) collect('vars', vars, varNames)
+  if (facts !== undefined) collect('facts', facts, factNames.includes('') ? Object.keys(facts) : factNames)
+  return runtimeInputs
 }
 
-/**
- * Resolves an expression that merely refers to a run-time value or one of its fields.
- * @throws StepError if it computes with such a value
- */
-export function resolveLateReference(
+/** An expression may refer to a value that is read during the run, or to one of its fields, but not compute with it. */
+export function resolveRuntimeReference(
   source: string,
-  late: ReadonlyMap<string, DeferredValue>,
+  runtimeInputs: ReadonlyMap<string, DeferredValue>,
 ): DeferredValue {
   const expression = source.trim()
   const [name = '', deferred] =
-    [...late].find(([lateName]) => expression === lateName || expression.startsWith(`${lateName}.`)) ?? []
+    [...runtimeInputs].find(
+      ([lateName]) => expression === lateName || expression.startsWith(`${lateName}.`),
+    ) ?? []
   const { value } = deferred ?? {}
   if (deferred !== undefined && expression === name) return deferred
   if (typeof value === 'object' && 'fact' in value && /^[\w.]+$/.test(expression)) {
@@ -59,14 +53,13 @@ export function resolveLateReference(
   throw new StepError(
     'RB0921',
     [],
-    `'${expression}' needs '${[...late.keys()].join("' and '")}', known only later: nothing can be made of it before`,
-    `write \${{ ${[...late.keys()][0] ?? ''} }} by itself, or let the command of the fact do it`,
+    `'${expression}' needs '${[...runtimeInputs.keys()].join("' and '")}', known only later: nothing can be made of it before`,
+    `write \${{ ${[...runtimeInputs.keys()][0] ?? ''} }} by itself, or let the command of the fact do it`,
   )
 }
 
-/** Returns the values that an expression reads. @throws StepError if one of them is a secret */
 export function snapshotInputs(
-  { reads, asks, names }: ExpressionInputs,
+  { varNames, factNames, names }: ExpressionInputs,
   scope: Scope,
 ): DeferredCondition['seen'] {
   const { host, machine, hosts, roles, item, vars, facts = {} } = scope
@@ -78,8 +71,8 @@ export function snapshotInputs(
     hosts: names.has('hosts') ? hosts.map(view => ({ ...view, ...(view.vars && { vars: view.vars }) })) : [],
     roles,
     item,
-    vars: pickMembers(vars, reads),
-    facts: pickMembers(facts, asks),
+    vars: pickMembers(vars, varNames),
+    facts: pickMembers(facts, factNames),
   }
   return Object.fromEntries(
     Object.entries(inputs)
@@ -90,15 +83,12 @@ export function snapshotInputs(
 
 function toStorableJson(value: Data): Json {
   if (isDeferred(value)) {
-    const late = value.value
-    // Request the value as JSON, so that it keeps its type.
-    if (
-      typeof late === 'object' &&
-      'fact' in late &&
-      late.pick === value.reference &&
-      isKnownOnlyAtRunTime(late)
-    )
-      return { fact: { ...late.fact }, pick: 'json' }
+    const runtimeValue = value.value
+    // Have the fact returned as JSON, so that it keeps its type.
+    const isWholeFact =
+      typeof runtimeValue === 'object' && 'fact' in runtimeValue && runtimeValue.pick === value.reference
+    if (isWholeFact && isKnownOnlyAtRunTime(runtimeValue))
+      return { fact: { ...runtimeValue.fact }, pick: 'json' }
     throw new StepError(
       'RB0906',
       [],
@@ -107,5 +97,5 @@ function toStorableJson(value: Data): Json {
   }
   if (typeof value !== 'object' || value === null) return value
   if (isList(value)) return value.map(toStorableJson)
-  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, toStorableJson(child)]))
+  return mapValues(value, toStorableJson)
 }

@@ -12,9 +12,9 @@ import {
 } from './data.ts'
 import { StepError, UndecidedError } from '../errors.ts'
 import {
-  resolveLateReference,
+  resolveRuntimeReference,
   type DeferredCondition,
-  findLateInputs,
+  findRuntimeInputs,
   snapshotInputs,
 } from './deferredExpressions.ts'
 import { HOST_TYPES, MACHINE_TYPES, type Scope } from './scope.ts'
@@ -23,15 +23,13 @@ import { getStepTool } from './interpreters.ts'
 
 /** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
 export interface ExpressionLanguage {
-  /** Returns the CEL type of an expression. @throws StepError on a syntax or type error */
   typeOf(source: string): string
-  /** Returns the variant of this language for use inside `forEach`, where `item` is defined too. */
+  /** The evaluator for use inside a `forEach` loop, where the variable `item` is defined too. */
   readonly looped: ExpressionLanguage
-  /** Returns the names under `vars` that the expression reads. */
-  reads(source: string): readonly string[]
+  listVarNames(source: string): readonly string[]
   /** @throws StepError, or UndecidedError if the expression needs a fact that is not known yet */
   evaluate(source: string, scope: Scope, lookUpLocal?: (name: string) => Data | undefined): unknown
-  /** Returns the expression with its inputs if it must be evaluated at run time, else undefined. Throws like `evaluate`. */
+  /** Returns the condition and its inputs if it can be evaluated only during the run, else undefined. */
   later(source: string, scope: Scope): DeferredCondition | undefined
 }
 
@@ -40,7 +38,7 @@ const SECRET_REFERENCE = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)
 /** Name of the RE2-based replacement for `matches`. cel-js does not allow overriding its built-in, which uses a backtracking RegExp. */
 const SAFE_MATCHES = 'matches_in_bounded_time'
 
-/** @param varSets the playbook's `vars` and each host's `vars`, from which the types are inferred */
+/** Creates a CEL type checker and evaluator. Variable types are inferred from the playbook's and the hosts' `vars`. */
 export function createLanguage(...varSets: readonly DataMap[]): ExpressionLanguage {
   return buildLanguage({ vars: inferVariableTypes(varSets) })
 }
@@ -51,24 +49,23 @@ export function createLanguageWithFacts(facts: CelTypes, ...varSets: readonly Da
 
 let untypedLanguage: ExpressionLanguage | undefined
 
-/** Returns a language that accepts any name under `vars` and `facts`, for values whose types are not known yet. */
+/** Returns a CEL evaluator that accepts any name under `vars` and `facts`, for values whose types are not known yet. */
 export function getUntypedLanguage(): ExpressionLanguage {
   return (untypedLanguage ??= buildLanguage({}))
 }
 
 let templateLanguage: ExpressionLanguage | undefined
 
-/** Evaluates an expression of a template. Besides the scope, the expression sees the variables of the template. */
 export function evaluateInTemplate(
   source: string,
   scope: Scope,
-  lookUp: (name: string) => Data | undefined,
+  lookUpTemplateVariable: (name: string) => Data | undefined,
 ): unknown {
   templateLanguage ??= buildLanguage({ hasLocals: true }, true)
-  return templateLanguage.evaluate(source, scope, lookUp)
+  return templateLanguage.evaluate(source, scope, lookUpTemplateVariable)
 }
 
-/** The types of `vars` and `facts`. If `vars` is absent, both accept any member. */
+/** The CEL types of the playbook's variables and facts. Without `vars`, any name passes the type check. */
 interface Declarations {
   readonly vars?: CelTypes
   readonly facts?: CelTypes
@@ -79,24 +76,22 @@ interface Declarations {
 function buildLanguage(declarations: Declarations, hasItem = false): ExpressionLanguage {
   let looped: ExpressionLanguage | undefined
   let environment: Environment | undefined
-  const known = new Map<string, ParsedExpression>()
-  const parsed = (source: string): ParsedExpression => {
-    return getOrCompute(known, source, () =>
+  const parseCache = new Map<string, ParsedExpression>()
+  const parsed = (source: string): ParsedExpression =>
+    getOrCompute(parseCache, source, () =>
       parseExpression(source, (environment ??= createCelEnvironment(declarations, hasItem)), declarations),
     )
-  }
-  /** @throws StepError or UndecidedError if the expression is invalid or one of its inputs has no value */
   const parseAndCheckInputs = (source: string, scope: Scope): ParsedExpression => {
     const expression = parsed(source)
-    const { problem, help, names, reads, asks } = expression
+    const { problem, help, names, varNames, factNames } = expression
     if (problem !== undefined) throw new StepError('RB0904', [], problem, help)
     if (names.has('machine') && scope.machine === undefined)
       throw new UndecidedError(`'${abbreviateSource(source)}' asks what ${scope.host.name} is`)
-    for (const name of reads) {
+    for (const name of varNames) {
       const failed = scope.failed?.get(name)
       if (failed !== undefined) throw failed
     }
-    for (const name of asks.includes('') ? (scope.failedFacts?.keys() ?? []) : asks) {
+    for (const name of factNames.includes('') ? (scope.failedFacts?.keys() ?? []) : factNames) {
       const failed = scope.failedFacts?.get(name)
       if (failed !== undefined) throw failed
     }
@@ -111,12 +106,12 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
     get looped() {
       return (looped ??= hasItem ? this : buildLanguage(declarations, true))
     },
-    reads: source => parsed(source).reads,
+    listVarNames: source => parsed(source).varNames,
     evaluate(source, scope, lookUpLocal) {
       const expression = parseAndCheckInputs(source, scope)
-      const { run, type, asks, names } = expression
-      const late = findLateInputs(expression, scope)
-      if (late.size > 0) return resolveLateReference(source, late)
+      const { run, type, factNames, names } = expression
+      const runtimeInputs = findRuntimeInputs(expression, scope)
+      if (runtimeInputs.size > 0) return resolveRuntimeReference(source, runtimeInputs)
       try {
         const context = toCelContext(scope)
         if (lookUpLocal === undefined) return run(context)
@@ -129,11 +124,11 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
         return run({ ...context, ...Object.fromEntries(locals) })
       } catch (error) {
         if (error instanceof StepError) throw error
-        if (asks.length > 0 && scope.facts === undefined)
+        if (factNames.length > 0 && scope.facts === undefined)
           throw new StepError(
             'RB0904',
             [],
-            `'${['facts', ...asks.slice(0, 1)].filter(name => name !== '').join('.')}' is not known here`,
+            `'${['facts', ...factNames.slice(0, 1)].filter(name => name !== '').join('.')}' is not known here`,
             "a fact is not made of others, and the steps of a file are given what they need by 'with'",
           )
         throw new StepError(
@@ -146,7 +141,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
     },
     later(source, scope) {
       const expression = parseAndCheckInputs(source, scope)
-      return findLateInputs(expression, scope).size === 0
+      return findRuntimeInputs(expression, scope).size === 0
         ? undefined
         : { when: source.trim(), seen: snapshotInputs(expression, scope) }
     },
@@ -157,9 +152,9 @@ interface ParsedExpression {
   readonly type: string
   /** Top-level identifiers in the expression, such as 'machine' and 'vars'. */
   readonly names: ReadonlySet<string>
-  readonly reads: readonly string[]
+  readonly varNames: readonly string[]
   /** Names of the facts that the expression reads. '' means that it may read any fact. */
-  readonly asks: readonly string[]
+  readonly factNames: readonly string[]
   readonly run: (context: object) => unknown
   readonly problem?: string
   readonly help?: string
@@ -173,8 +168,8 @@ function parseExpression(
   const invalid = (problem: string, help = describeAvailableNames(vars, facts)): ParsedExpression => ({
     type: '',
     names: new Set(),
-    reads: [],
-    asks: [],
+    varNames: [],
+    factNames: [],
     run: () => undefined,
     problem,
     help,
@@ -185,30 +180,31 @@ function parseExpression(
   try {
     const expression = environment.parse(source)
     const names = new Set<string>()
-    const reads = new Set<string>()
-    const asks: string[] = []
-    let mentions = 0
+    const varNames = new Set<string>()
+    const factNames: string[] = []
+    let factsMentions = 0
     walkAst(expression.ast, node => {
       if (node.op === 'id') names.add(node.args)
-      if (node.op === 'id' && node.args === 'facts') mentions += 1
-      const [of, name] = node.op === '.' || node.op === '.?' || node.op === '[]' ? node.args : []
-      if (of?.op === 'id' && of.args === 'facts')
-        asks.push(typeof name === 'string' ? name : literalText(name))
-      if (of?.op === 'id' && of.args === 'vars')
-        reads.add(typeof name === 'string' ? name : literalText(name))
+      if (node.op === 'id' && node.args === 'facts') factsMentions += 1
+      const [object, name] = node.op === '.' || node.op === '.?' || node.op === '[]' ? node.args : []
+      if (object?.op === 'id' && object.args === 'facts')
+        factNames.push(typeof name === 'string' ? name : literalText(name))
+      if (object?.op === 'id' && object.args === 'vars')
+        varNames.add(typeof name === 'string' ? name : literalText(name))
       if (node.op === 'rcall' && node.args[0] === 'matches') node.args[0] = SAFE_MATCHES
     })
-    if (mentions > asks.length) asks.push('')
+    if (factsMentions > factNames.length) factNames.push('')
     const { valid, type = '', error } = expression.check()
-    if (valid) return { type, names, reads: [...reads], asks, run: expression }
-    const known = Object.keys(facts)
-    const unknown = asks.find(name => name !== '' && !known.includes(name))
+    if (valid) return { type, names, varNames: [...varNames], factNames, run: expression }
+    const declaredFacts = Object.keys(facts)
+    const unknown = factNames.find(name => name !== '' && !declaredFacts.includes(name))
     if (unknown === undefined)
       return invalid(
         `'${abbreviateSource(source)}' does not fit together: ${summarizeError(error)}`,
         suggestOperatorSymbols(source),
       )
-    const help = known.length === 0 ? "write it under 'facts'" : suggestName(unknown, known, 'facts')
+    const help =
+      declaredFacts.length === 0 ? "write it under 'facts'" : suggestName(unknown, declaredFacts, 'facts')
     return invalid(`no fact is called '${unknown}'`, help)
   } catch (error) {
     const operatorHelp = suggestOperatorSymbols(source)
@@ -227,9 +223,9 @@ const OPERATOR_SYMBOLS: { readonly [word: string]: string } = {
 
 /** Suggests symbols for Ansible-style operators such as `and`. Returns undefined if the source has none. */
 function suggestOperatorSymbols(source: string): string | undefined {
-  const withoutTexts = source.replaceAll(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g, '""')
-  const words = withoutTexts.match(/(?<![\w.])(?:not in|and|or|not)(?![\w.])/g) ?? []
-  const help = [...new Set(words)].map(word => `${OPERATOR_SYMBOLS[word] ?? ''} for '${word}'`)
+  const withoutStrings = source.replaceAll(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g, '""')
+  const wordOperators = withoutStrings.match(/(?<![\w.])(?:not in|and|or|not)(?![\w.])/g) ?? []
+  const help = [...new Set(wordOperators)].map(word => `${OPERATOR_SYMBOLS[word] ?? ''} for '${word}'`)
   return help.length === 0 ? undefined : `write ${help.join(', ')}`
 }
 
@@ -237,7 +233,6 @@ function literalText(node: ASTNode | undefined): string {
   return node?.op === 'value' ? String(node.args) : ''
 }
 
-/** Visits every node. Operands are nodes, lists of nodes, or lists of pairs. */
 function walkAst(node: unknown, visit: (node: ASTNode) => void): void {
   if (Array.isArray(node)) node.forEach(child => walkAst(child, visit))
   else if (typeof node === 'object' && node !== null && 'op' in node && 'args' in node) {
@@ -289,7 +284,6 @@ function createCelEnvironment({ vars, facts, hasLocals }: Declarations, hasItem:
     : environment.registerVariable({ name: 'vars', schema: vars })
 }
 
-/** True if the RE2 pattern matches anywhere in the text. @throws StepError if the pattern is invalid */
 function matchesPattern(text: string, pattern: string): boolean {
   const { RE2JS, RE2JSException, RE2JSSyntaxException } = getStepTool('re2js')
   try {

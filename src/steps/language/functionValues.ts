@@ -1,9 +1,6 @@
 import { DeferredValue } from './data.ts'
 
-/**
- * Value conversions for the functions available in expressions.
- * CEL passes integers as bigint, and maps as objects or as Map.
- */
+/** Conversions for the custom CEL functions. CEL passes integers as bigint, and maps as plain objects or as Map. */
 
 export function isMapValue(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !isSecret(value)
@@ -37,28 +34,26 @@ export function isTruthy(value: unknown): boolean {
 
 /** Prints a value as Python's `str` does, which is what Jinja templates write. */
 export function printValue(value: unknown): string {
-  return typeof value === 'string' ? value : printNested(value)
+  return typeof value === 'string' ? value : toPythonRepr(value)
 }
 
-function printNested(value: unknown): string {
+function toPythonRepr(value: unknown): string {
   if (isSecret(value))
     throw new Error('a secret can only be passed on: it is not known when the plan is made')
   if (value === null) return 'None'
   if (typeof value === 'boolean') return value ? 'True' : 'False'
   if (typeof value === 'bigint') return String(value)
   if (typeof value === 'number') return Number.isInteger(value) ? value.toFixed(1) : String(value)
-  if (Array.isArray(value)) return `[${value.map(printNested).join(', ')}]`
-  if (typeof value !== 'string')
-    return `{${listEntries(value)
-      .map(pair => pair.map(printNested).join(': '))
-      .join(', ')}}`
+  if (Array.isArray(value)) return `[${value.map(toPythonRepr).join(', ')}]`
+  const formatEntry = (entry: readonly unknown[]): string => entry.map(toPythonRepr).join(': ')
+  if (typeof value !== 'string') return `{${listEntries(value).map(formatEntry).join(', ')}}`
   const escaped = JSON.stringify(value).slice(1, -1).replaceAll('\\"', '"')
   return value.includes("'") && !value.includes('"') ? `"${escaped}"` : `'${escaped.replaceAll("'", "\\'")}'`
 }
 
 /** Prints JSON as Python's `json.dumps` does. With `indent`, the keys are sorted. */
 export function printJson(value: unknown, indent?: number, depth = 0): string {
-  if (isSecret(value) || typeof value === 'bigint' || typeof value === 'number') return printNested(value)
+  if (isSecret(value) || typeof value === 'bigint' || typeof value === 'number') return toPythonRepr(value)
   if (!Array.isArray(value) && !isMapValue(value))
     return JSON.stringify(value).replaceAll(
       /[\u0080-\uffff]/g,
@@ -76,7 +71,6 @@ export function printJson(value: unknown, indent?: number, depth = 0): string {
   return `${open}${members.map(member => newLine(depth + 1) + member).join(',')}${newLine(depth)}${close}`
 }
 
-/** @throws Error unless both values are numbers or both are texts */
 export function compareValues(a: unknown, b: unknown): number {
   const kind = describeKind(a)
   if (kind !== describeKind(b) || (kind !== 'number' && typeof a !== 'string'))
@@ -84,8 +78,7 @@ export function compareValues(a: unknown, b: unknown): number {
   return Number((a as string) > (b as string)) - Number((a as string) < (b as string))
 }
 
-/** Returns the newlines to append so that the text ends with `count` newlines. */
-export function listMissingLineEnds(text: string, count: number): string {
+export function missingTrailingNewlines(text: string, count: number): string {
   const present = /\n*$/.exec(text.slice(-count))?.[0].length ?? 0
   return '\n'.repeat(Math.max(0, count - present))
 }

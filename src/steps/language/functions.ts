@@ -9,11 +9,12 @@ import {
   isTruthy,
   listEntries,
   listItems,
-  listMissingLineEnds,
+  missingTrailingNewlines,
   printJson,
   printValue,
 } from './functionValues.ts'
 import { getStepTool } from './interpreters.ts'
+import { replaceAllMatches } from '../kinds/replaceText.ts'
 
 const MAX_RANGE = 10_000
 const MAX_LABEL_CHARS = 40
@@ -26,7 +27,7 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
       ? value
       : refuse(`'${printValue(value)}' has no step: the playbook has steps for ${printJson(allowed)}`),
   'kindOf(dyn): string': describeKind,
-  'label(dyn): string': buildLabel,
+  'label(dyn): string': buildUniqueItemLabel,
   'truthy(dyn): bool': isTruthy,
   'isYes(dyn): bool': (value: unknown) =>
     value === true || value === 1n || (typeof value === 'string' && /^(yes|on|1|true)$/i.test(value)),
@@ -43,7 +44,7 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
   'trimEnd(string, string): string': (text: string, chars: string) =>
     text.slice(0, text.length - countLeading(Array.from(text).toReversed(), chars)),
   'endLines(string, int): string': (text: string, count: bigint) =>
-    text + listMissingLineEnds(text, Number(count)),
+    text + missingTrailingNewlines(text, Number(count)),
   'findMatch(string, string): dyn': (text: string, pattern: string) => {
     const matcher = getStepTool('re2js').RE2JS.compile(pattern).matcher(text)
     return matcher.find() ? matcher.group() : null
@@ -82,24 +83,23 @@ function refuse(message: string): never {
   throw new StepError('RB0962', [], message, 'change the value, or write the step that this case needs')
 }
 
-/**
- * Returns a label for a loop item.
- * Unless the item is a plain word, a hash is appended so that similar items get different step ids.
- */
-function buildLabel(item: unknown): string {
-  const collect = (value: unknown): readonly string[] => {
+/** Unless the loop item is a plain word, a hash is appended, so that similar items get different step ids. */
+function buildUniqueItemLabel(item: unknown): string {
+  const flattenToTexts = (value: unknown): readonly string[] => {
     if (isSecret(value)) return []
-    if (Array.isArray(value)) return value.flatMap(collect)
-    return isMapValue(value) ? listEntries(value).flatMap(collect) : [printValue(value)]
+    if (Array.isArray(value)) return value.flatMap(flattenToTexts)
+    return isMapValue(value) ? listEntries(value).flatMap(flattenToTexts) : [printValue(value)]
   }
-  const all = collect(item)
-  const [first = ''] = isMapValue(item) ? collect(listEntries(item).map(([, value]) => value)) : all
-  if (all.length === 1 && /^[a-z0-9]+(-[a-z0-9]+)*$/.test(first)) return first
-  const digest = createHash('sha256').update(JSON.stringify(all)).digest('hex').slice(0, 6)
-  return `${first.replaceAll(/\s+/g, ' ').slice(0, MAX_LABEL_CHARS)} (${digest})`
+  const texts = flattenToTexts(item)
+  const [firstValue = ''] = isMapValue(item)
+    ? flattenToTexts(listEntries(item).map(([, value]) => value))
+    : texts
+  if (texts.length === 1 && /^[a-z0-9]+(-[a-z0-9]+)*$/.test(firstValue)) return firstValue
+  const digest = createHash('sha256').update(JSON.stringify(texts)).digest('hex').slice(0, 6)
+  return `${firstValue.replaceAll(/\s+/g, ' ').slice(0, MAX_LABEL_CHARS)} (${digest})`
 }
 
-/** Returns 0 for a value that is no number. */
+/** Returns 0 for a value that is not a number, like Jinja's `int` filter. */
 function toInteger(value: unknown): bigint {
   if (typeof value === 'bigint') return value
   const isNumeric =
@@ -118,19 +118,8 @@ function foldCase(value: unknown): unknown {
 
 /** Replaces every match of an RE2 pattern. The replacement may name groups as `\1` or `\g<1>`. */
 function replaceMatches(text: string, pattern: string, replacement: string): string {
-  const matcher = getStepTool('re2js').RE2JS.compile(pattern).matcher(text)
-  const escapes: { readonly [char: string]: string } = { n: '\n', t: '\t', '\\': '\\' }
-  let [result, position] = ['', 0]
-  while (matcher.find()) {
-    result += text.slice(position, matcher.start())
-    result += replacement.replaceAll(
-      /\\(?:(\d)|g<(\d+)>|([nt\\]))/g,
-      (_, short?: string, long?: string, char?: string) =>
-        (char === undefined ? matcher.group(Number(short ?? long)) : escapes[char]) ?? '',
-    )
-    position = matcher.end()
-  }
-  return result + text.slice(position)
+  const escapeSyntax = /\\(?:g<(\d+)>|(\d)|([nt\\]))/g
+  return replaceAllMatches(text, getStepTool('re2js').RE2JS.compile(pattern), replacement, escapeSyntax)
 }
 
 /** Compares runs of digits as numbers and all else as text, like Python's LooseVersion. */
@@ -138,18 +127,18 @@ function compareVersions(a: string, b: string): number {
   const [left = [], right = []] = [a, b].map(version =>
     (version.match(/\d+|[a-z]+|[^\da-z.]+/g) ?? []).map(part => (/^\d/.test(part) ? BigInt(part) : part)),
   )
-  const at = left.findIndex((part, i) => i < right.length && part !== right[i])
-  return at < 0 ? Math.sign(left.length - right.length) : compareValues(left[at], right[at])
+  const firstDifference = left.findIndex((part, i) => i < right.length && part !== right[i])
+  return firstDifference < 0
+    ? Math.sign(left.length - right.length)
+    : compareValues(left[firstDifference], right[firstDifference])
 }
 
-function mergeMaps(base: unknown, added: unknown, isDeep: boolean): object {
+function mergeMaps(base: unknown, overrides: unknown, isDeep: boolean): object {
   const merged = new Map(listEntries(base))
-  for (const [key, value] of listEntries(added)) {
-    const before = merged.get(key)
-    merged.set(
-      key,
-      isDeep && isMapValue(before) && isMapValue(value) ? mergeMaps(before, value, true) : value,
-    )
+  for (const [key, value] of listEntries(overrides)) {
+    const baseValue = merged.get(key)
+    const mergesNestedMaps = isDeep && isMapValue(baseValue) && isMapValue(value)
+    merged.set(key, mergesNestedMaps ? mergeMaps(baseValue, value, true) : value)
   }
   return Object.fromEntries(merged)
 }

@@ -15,54 +15,53 @@ export class HostScopes {
   readonly #scopes = new Map<HostName, Scope>()
   readonly #values = new Map<HostName, HostValues>()
   readonly #hosts: readonly HostView[]
-  readonly #factsOn: (host: HostName) => FactValues
+  readonly #playbookFactsOf: (host: HostName) => FactValues
 
-  /** @param factsOn returns the values of a host's playbook facts. By default `facts` is unavailable */
-  constructor(topology: Topology, facts: Facts, factsOn: (host: HostName) => FactValues = () => ({})) {
+  constructor(
+    topology: Topology,
+    facts: Facts,
+    playbookFactsOf: (host: HostName) => FactValues = () => ({}),
+  ) {
     this.#topology = topology
     this.#facts = facts
-    this.#factsOn = factsOn
+    this.#playbookFactsOf = playbookFactsOf
     const plain = listHostViews(topology.hosts)
     const { vars = {}, hostVars } = topology
     const hasValues = Object.keys(vars).length > 0 || hostVars !== undefined
-    this.#hosts = hasValues ? plain.map(view => this.#withValues(view)) : plain
+    this.#hosts = hasValues ? plain.map(view => this.#withLazyVars(view)) : plain
   }
 
   of(host: HostName): Scope {
     return getOrCompute(this.#scopes, host, () => {
-      const definition = this.#topology.hosts[host]
-      if (definition === undefined) throw new Error(`no host is called ${host}`)
-      const { roles } = this.#topology
-      const machine = readMachineFacts(host, this.#facts)
-      return {
-        host: toHostView(definition),
-        machine,
-        ...this.#valuesOn(host),
-        ...this.#factsOn(host),
-        hosts: this.#hosts,
-        roles,
-      }
+      const baseScope = this.#baseScope(host)
+      return { ...baseScope, ...this.#variablesOf(host), hosts: this.#hosts }
     })
   }
 
-  #valuesOn(host: HostName): HostValues {
-    return getOrCompute(this.#values, host, () => {
-      const { hosts, roles, hostVars } = this.#topology
-      const definition = hosts[host]
-      if (definition === undefined) throw new Error(`no host is called ${host}`)
-      return evaluateHostVars(this.#topology.vars ?? {}, hostVars?.[host], {
-        host: toHostView(definition),
-        machine: readMachineFacts(host, this.#facts),
-        ...this.#factsOn(host),
-        hosts: listHostViews(hosts),
-        roles,
-      })
-    })
+  #variablesOf(host: HostName): HostValues {
+    const { vars = {}, hostVars } = this.#topology
+    return getOrCompute(this.#values, host, () =>
+      evaluateHostVars(vars, hostVars?.[host], this.#baseScope(host)),
+    )
+  }
+
+  #baseScope(host: HostName): Omit<Scope, 'vars'> {
+    const { hosts, roles } = this.#topology
+    const definition = hosts[host]
+    if (definition === undefined) throw new Error(`no host is called ${host}`)
+    const machine = readMachineFacts(host, this.#facts)
+    return {
+      host: toHostView(definition),
+      machine,
+      ...this.#playbookFactsOf(host),
+      hosts: listHostViews(hosts),
+      roles,
+    }
   }
 
   /** Adds a lazy `vars` property. The property is not enumerable, so a template that prints a whole host omits it. */
-  #withValues(view: HostView): HostView {
-    const get = (): DataMap => this.#valuesOn(view.name).vars
+  #withLazyVars(view: HostView): HostView {
+    const get = (): DataMap => this.#variablesOf(view.name).vars
     return Object.defineProperty({ ...view }, 'vars', { get, enumerable: false })
   }
 }

@@ -1,37 +1,33 @@
+import { mapValues } from '../../plan/collections.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import { type Data, isKnownOnlyAtRunTime, isList, isMap, isDeferred, describeType } from './data.ts'
 import { type StepEntry, groupsInSameFile } from '../entries.ts'
 import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
-import { StepError, UndecidedError } from '../errors.ts'
+import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import type { Scope } from './scope.ts'
 import { buildSlugs } from '../placing/slug.ts'
-import { evaluateFileVars } from './variables.ts'
+import { evaluateFileVars, type RawVars } from './variables.ts'
 import { type ValueReader, createValueReader } from './reader.ts'
-
-type Path = StepError['path']
 
 /** A playbook step for one combination of items of its enclosing loops. */
 export interface StepInstance {
   readonly entry: StepEntry
   /** The step's name including its loop items, such as 'Account ann'. */
   readonly name: string
-  /** The label of the current item of each enclosing loop, outermost first. */
   readonly items: readonly string[]
   /** Id prefix from the enclosing `uses` steps, such as 'node-exporter.'. */
   readonly prefix: string
-  /** The variables in scope on each host that has these items. */
   readonly scopes: ReadonlyMap<HostName, Scope>
 }
 
 export interface LoopContext {
   readonly language: ExpressionLanguage
   readonly scopeOf: (host: HostName) => Scope
-  /** Returns the playbook path at which a host's variable is defined. */
-  readonly pathOf: (host: HostName, name: string) => Path
-  readonly mistaken: (path: Path, error: StepError) => void
+  readonly pathOf: (host: HostName, name: string) => KeyPath
+  readonly reportError: (path: KeyPath, error: StepError) => void
   /** Called for a loop list or condition that cannot be evaluated until a host has been queried. */
-  readonly open: (path: Path, host: HostName, why: UndecidedError) => void
+  readonly reportUndecided: (path: KeyPath, host: HostName, why: UndecidedError) => void
 }
 
 /** The current loop items: their labels for step names, and the variables in scope on each host. */
@@ -52,7 +48,7 @@ export function expandLoops(specs: readonly StepSpec[], loopContext: LoopContext
 
 function expandSpecs(
   specs: readonly StepSpec[],
-  parentPath: Path,
+  parentPath: KeyPath,
   groups: readonly StepSpec[],
   frame: LoopFrame,
   loopContext: LoopContext,
@@ -63,17 +59,13 @@ function expandSpecs(
       spec.forEach === undefined
         ? [restrictFrameToStepHosts(spec, frame)]
         : buildItemFrames(entry, spec.forEach, frame, loopContext)
-    return frames.flatMap((itemFrame): readonly StepInstance[] =>
-      spec.steps === undefined
-        ? createInstance(entry, itemFrame)
-        : expandSpecs(
-            spec.steps,
-            entry.path,
-            [...groups, spec],
-            enterUsedFile(entry, itemFrame, loopContext),
-            loopContext,
-          ),
-    )
+    return frames.flatMap((itemFrame): readonly StepInstance[] => {
+      const { prefix, items, scopes } = itemFrame
+      if (spec.steps === undefined)
+        return [{ entry, name: buildLoopStepName(entry, itemFrame), items, prefix, scopes }]
+      const innerFrame = enterUsedFile(entry, itemFrame, loopContext)
+      return expandSpecs(spec.steps, entry.path, [...groups, spec], innerFrame, loopContext)
+    })
   })
 }
 
@@ -96,24 +88,21 @@ function enterUsedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopCont
           return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
         } catch (error) {
           if (!(error instanceof UndecidedError)) throw error
-          loopContext.open(path, host, error)
+          loopContext.reportUndecided(path, host, error)
           return open.push(when.trim()) > 0
         }
       })
       if (!holds) continue
-      const { item: _, itemAt, vars: __, failed, facts, failedFacts, ...around } = scope
-      const given = Object.fromEntries(
-        Object.entries(uses.with).map(([key, value]) => [
-          key,
-          evaluateExpressionsDeep(value, read, ['with', key]),
-        ]),
+      const { item: _, itemAt, vars: __, failed, facts, failedFacts, ...baseScope } = scope
+      const passedVars = mapValues(uses.with, (value, key) =>
+        evaluateExpressionsDeep(value, read, ['with', key]),
       )
-      const pathOf = (key: string): Path => [...path, Object.hasOwn(uses.with, key) ? 'with' : 'vars', key]
-      const values = evaluateFileVars(uses.vars, given, around, pathOf)
-      scopes.set(host, { ...around, ...values, open, later, pathOf })
+      const pathOf = (key: string): KeyPath => [...path, Object.hasOwn(uses.with, key) ? 'with' : 'vars', key]
+      const values = evaluateFileVars(uses.vars, passedVars, baseScope, pathOf)
+      scopes.set(host, { ...baseScope, ...values, open, later, pathOf })
     } catch (error) {
-      if (error instanceof UndecidedError) loopContext.open(path, host, error)
-      else if (error instanceof StepError) loopContext.mistaken([...path, ...error.path], error)
+      if (error instanceof UndecidedError) loopContext.reportUndecided(path, host, error)
+      else if (error instanceof StepError) loopContext.reportError([...path, ...error.path], error)
       else throw error
     }
   }
@@ -130,7 +119,7 @@ function restrictFrameToStepHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFr
   return { ...frame, scopes }
 }
 
-/** Returns one loop context per distinct item across all hosts, in order of first appearance. */
+/** Hosts may loop over different lists. Returns one iteration per distinct item, in order of first appearance. */
 function buildItemFrames(
   entry: StepEntry,
   forEach: Json,
@@ -141,31 +130,27 @@ function buildItemFrames(
   const frames = new Map<string, Map<HostName, Scope>>()
   for (const [host, scope] of restrictFrameToStepHosts(spec, frame).scopes) {
     const usedLabels = new Set<string>()
-    const fail = (error: unknown, where?: Path): void => {
+    const fail = (error: unknown, where?: KeyPath): void => {
       if (error instanceof UndecidedError) {
-        loopContext.open(path, host, error)
-        // The list is unknown, so a single placeholder step represents all its items.
+        loopContext.reportUndecided(path, host, error)
+        // The loop's list is not known yet, so a single placeholder step stands for all its items.
         const itemsOf = typeof forEach === 'string' ? forEach : JSON.stringify(forEach)
         frames.set('', (frames.get('') ?? new Map<HostName, Scope>()).set(host, { ...scope, itemsOf }))
-      } else if (error instanceof StepError) loopContext.mistaken(where ?? [...path, ...error.path], error)
+      } else if (error instanceof StepError) loopContext.reportError(where ?? [...path, ...error.path], error)
       else throw error
     }
     try {
       if (!passesWhenConditionBeforeLoop(entry, scope, loopContext)) continue
-      for (const { item, at } of evaluateLoopItems(forEach, scope, loopContext)) {
+      for (const { item, itemKey } of evaluateLoopItems(forEach, scope, loopContext)) {
         const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
-        const where = findSourcePathOfLoopItem(forEach, at, path, pathOf)
+        const where = findSourcePathOfLoopItem(forEach, itemKey, path, pathOf)
         try {
           const inner: Scope = { ...scope, item, itemAt: where }
           const label = buildLoopItemLabel(entry, inner, loopContext)
           if (usedLabels.has(label)) {
             const message = `two items give the step '${[spec.name, ...frame.labels, label].join(' ')}'`
-            throw new StepError(
-              'RB0931',
-              [],
-              message,
-              'include a value that differs between the items in the step name',
-            )
+            const help = 'include a value that differs between the items in the step name'
+            throw new StepError('RB0931', [], message, help)
           }
           usedLabels.add(label)
           const onHosts = frames.get(label) ?? new Map<HostName, Scope>()
@@ -186,10 +171,7 @@ function buildItemFrames(
   }))
 }
 
-/**
- * Evaluates a step's `when` before its loop, if the condition does not use `item`.
- * Hosts that fail it then need not define the list.
- */
+/** A `when` that does not use `item` is evaluated before the loop, so hosts that skip the step need not define the list. */
 function passesWhenConditionBeforeLoop(
   { spec: { when } }: StepEntry,
   scope: Scope,
@@ -200,44 +182,34 @@ function passesWhenConditionBeforeLoop(
   return read.later(when, ['when']) !== undefined || read.condition(when, ['when'])
 }
 
-/**
- * Selects the expression environment for a scope: with `item` inside a loop, and without type checks inside an
- * included file.
- */
-export function selectLanguage(
-  { item, itemsOf, pathOf }: Scope,
-  language: ExpressionLanguage,
-): ExpressionLanguage {
-  const base = pathOf === undefined ? language : getUntypedLanguage()
-  return item === undefined && itemsOf === undefined ? base : base.looped
+/** Expressions can use `item` only inside a loop, and are not type-checked inside an included file. */
+export function selectLanguage(scope: Scope, playbookLanguage: ExpressionLanguage): ExpressionLanguage {
+  const isInIncludedFile = scope.pathOf !== undefined
+  const isInLoop = scope.item !== undefined || scope.itemsOf !== undefined
+  const language = isInIncludedFile ? getUntypedLanguage() : playbookLanguage
+  return isInLoop ? language.looped : language
 }
 
 export function mentionsItem(text: string): boolean {
   return /\bitem\b/.test(text)
 }
 
-/** Evaluates every `${{ … }}` in a nested value. */
-function evaluateExpressionsDeep(value: Json, read: ValueReader, path: Path): Data {
+function evaluateExpressionsDeep(value: Json, read: ValueReader, path: KeyPath): Data {
   if (typeof value !== 'object' || value === null) return read.plain(value, path)
   if (Array.isArray(value))
     return (value as readonly Json[]).map((child, i) => evaluateExpressionsDeep(child, read, [...path, i]))
-  return Object.fromEntries(
-    Object.entries(value).map(([name, child]) => [
-      name,
-      evaluateExpressionsDeep(child, read, [...path, name]),
-    ]),
-  )
+  return mapValues(value as RawVars, (child, name) => evaluateExpressionsDeep(child, read, [...path, name]))
 }
 
 function evaluateLoopItems(
   forEach: Json,
   scope: Scope,
   { language }: LoopContext,
-): readonly { readonly item: Data; readonly at: string | number }[] {
+): readonly { readonly item: Data; readonly itemKey: string | number }[] {
   const read = createValueReader(selectLanguage(scope, language), scope)
   const list = evaluateExpressionsDeep(forEach, read, ['forEach'])
-  if (isList(list)) return list.map((item, at) => ({ item, at }))
-  if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, at: key }))
+  if (isList(list)) return list.map((item, itemKey) => ({ item, itemKey }))
+  if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, itemKey: key }))
   if (isDeferred(list) && isKnownOnlyAtRunTime(list.value))
     throw new StepError(
       'RB0921',
@@ -252,14 +224,14 @@ function evaluateLoopItems(
 /** Returns the playbook path of a loop item for error messages. The item is often defined under `vars`. */
 function findSourcePathOfLoopItem(
   forEach: Json,
-  at: string | number,
-  path: Path,
-  pathOf: (name: string) => Path,
-): Path {
-  const [, name, memberPath = ''] =
-    typeof forEach === 'string' ? (/^\$\{\{\s*vars\.(\w+)((?:\.\w+)*)\s*\}\}$/.exec(forEach) ?? []) : []
-  if (name !== undefined) return [...pathOf(name), ...memberPath.split('.').slice(1), at]
-  return typeof forEach === 'string' ? [...path, 'forEach'] : [...path, 'forEach', at]
+  itemKey: string | number,
+  stepPath: KeyPath,
+  pathOfVariable: (name: string) => KeyPath,
+): KeyPath {
+  if (typeof forEach !== 'string') return [...stepPath, 'forEach', itemKey]
+  const [, variable, memberPath = ''] = /^\$\{\{\s*vars\.(\w+)((?:\.\w+)*)\s*\}\}$/.exec(forEach) ?? []
+  if (variable === undefined) return [...stepPath, 'forEach']
+  return [...pathOfVariable(variable), ...memberPath.split('.').slice(1), itemKey]
 }
 
 /** Returns the label that distinguishes an item in step names. If the step's name uses `item`, the label is that evaluated name. */
@@ -274,13 +246,8 @@ function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: Loo
   throw new StepError('RB0931', [], "this item has no 'name', 'key' or 'path' that would tell its step", help)
 }
 
-function createInstance(entry: StepEntry, frame: LoopFrame): readonly StepInstance[] {
-  const { prefix, items, scopes } = frame
-  return [{ entry, name: buildLoopStepName(entry, frame), items, prefix, scopes }]
-}
-
 function buildLoopStepName({ spec }: StepEntry, { labels }: LoopFrame): string {
   const nameIncludesItem = spec.forEach !== undefined && mentionsItem(spec.name) && labels.length > 0
-  const [last = '', ...outer] = [...labels].reverse()
-  return nameIncludesItem ? [last, ...outer.reverse()].join(' ') : [spec.name, ...labels].join(' ')
+  const nameParts = nameIncludesItem ? [...labels.slice(-1), ...labels.slice(0, -1)] : [spec.name, ...labels]
+  return nameParts.join(' ')
 }

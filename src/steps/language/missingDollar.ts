@@ -7,14 +7,13 @@ import { type TextPiece, splitExpressions } from './reader.ts'
 
 /** A reference written without `$`, such as `{{ port }}`, and the expression that was probably intended, `vars.port`. */
 interface BareReference {
-  readonly words: string
-  readonly meant: string
+  readonly written: string
+  readonly intended: string
 }
 
 /** Returns the expression for an Ansible-style name, or undefined if the playbook has no such name. */
 type NameResolver = (name: string) => string | undefined
 
-/** Returns a resolver for the names that are in scope at a step. */
 export function createNameResolver({ spec, groups }: StepEntry, topology: Topology): NameResolver {
   const used = groups.findLast(({ uses }) => uses !== undefined)?.uses
   const vars = used === undefined ? listVarSets(topology) : [used.vars]
@@ -35,19 +34,18 @@ export function createNameResolver({ spec, groups }: StepEntry, topology: Topolo
   }
 }
 
-/** Finds the first `{{ name }}` that refers to a playbook value but lacks the leading `$`. */
 export function findBareReference(text: string, resolveName: NameResolver): BareReference | undefined {
   for (const piece of text.includes('{{') ? trySplitExpressions(text) : []) {
     if (typeof piece !== 'string') continue
-    for (const [words, name = ''] of piece.matchAll(/\{\{ *([A-Za-z_]\w*(?:\.\w+)*) *\}\}/g)) {
-      const meant = resolveName(name)
-      if (meant !== undefined) return { words, meant }
+    for (const [written, name = ''] of piece.matchAll(/\{\{ *([A-Za-z_]\w*(?:\.\w+)*) *\}\}/g)) {
+      const intended = resolveName(name)
+      if (intended !== undefined) return { written, intended }
     }
   }
   return undefined
 }
 
-/** Returns no pieces if an expression is unterminated. Another rule reports that error. */
+/** Ignores an unclosed `${{`, because another validation rule reports that error. */
 function trySplitExpressions(text: string): readonly TextPiece[] {
   try {
     return splitExpressions(text, [])

@@ -7,15 +7,17 @@ const OPTIONAL_KEYS: ReadonlySet<string> = new Set(
   'mode owner group uid gid shell home comment password match insertAfter insertBefore sha256'.split(' '),
 )
 
+const EXPRESSION_WITH_NULL = /^\$\{\{.*\bnull\b/s
+
 /** Leaves out each optional key whose `${{ … }}` gives null, as in `owner: ${{ item.?owner.orValue(null) }}`. */
 export function omitNullKeys(action: ActionSpec, read: ValueReader): ActionSpec {
   const givesNull = ([key, value]: readonly [string, unknown]): boolean => {
-    if (!OPTIONAL_KEYS.has(key) || typeof value !== 'string' || !/^\$\{\{.*\bnull\b/s.test(value))
+    if (!OPTIONAL_KEYS.has(key) || typeof value !== 'string' || !EXPRESSION_WITH_NULL.test(value))
       return false
     try {
       return read.plain(value, [action.kind, key]) === null
     } catch (error) {
-      // Ignore the error here. It is reported with better context when the step itself reads this key.
+      // The same error is reported later, when the step is built and evaluates this key again.
       if (error instanceof StepError || error instanceof UndecidedError) return false
       throw error
     }

@@ -10,9 +10,9 @@ import { type Data, describeType, LATER_FACT, DeferredValue } from './data.ts'
 import { createLanguageWithFacts } from './expression.ts'
 import { type FactValues, HostScopes } from './hostScopes.ts'
 import { invalidKeys, invalidValue, StepError, UndecidedError } from '../errors.ts'
-import { createValueReader } from './reader.ts'
+import { createValueReader, type ValueReader } from './reader.ts'
 
-/** Limit on a fact's output, which is stored in the plan and read by reviewers. */
+/** The output of a command under `facts:` is limited, because it is stored in the plan and read by reviewers. */
 const MAX_OUTPUT_CHARS = 100_000
 const MAX_ERROR_CHARS = 200
 
@@ -53,13 +53,10 @@ export const playbookFact: Fact<FactResult> = {
         why: "printed a secret: the output of this command would be stored in the plan. To keep it out, add 'secret: true' to the command's entry under 'facts:'",
       }
     const format = getProperty(args, 'format')
-    if (format === 'lines')
-      return {
-        value: stdout
-          .split('\n')
-          .map(line => line.trimEnd())
-          .filter(line => line !== ''),
-      }
+    if (format === 'lines') {
+      const lines = stdout.split('\n').map(line => line.trimEnd())
+      return { value: lines.filter(line => line !== '') }
+    }
     if (format !== 'json') return { value: stdout.trim() }
     try {
       return { value: JSON.parse(stdout) as Json }
@@ -69,7 +66,6 @@ export const playbookFact: Fact<FactResult> = {
   },
 }
 
-/** The output of a command under `facts:` that is marked `secret: true`. */
 export const secretPlaybookFact: Fact<{ readonly value: string }> = {
   name: 'step.secretAnswer',
   secret: true,
@@ -81,7 +77,6 @@ export const secretPlaybookFact: Fact<{ readonly value: string }> = {
   parse: result => (result.code === 0 && !didNotFinish(result) ? { value: result.stdout.trim() } : undefined),
 }
 
-/** Returns the CEL type of each fact under `facts:`. */
 export function listFactTypes({ facts = {} }: Topology): { readonly [name: string]: string } {
   const types = { text: 'string', lines: 'list<string>', json: 'dyn' }
   return Object.fromEntries(
@@ -99,24 +94,21 @@ export function listFactQueries(topology: Topology): FactQueries {
     const { facts = {}, ...withoutFacts } = topology
     // The commands of playbook facts are built before any host is queried, so they cannot use other facts.
     const scopes = new HostScopes(withoutFacts, new Map())
-    const language = createLanguageWithFacts(
-      listFactTypes(topology),
-      withoutFacts.vars ?? {},
-      ...Object.values(withoutFacts.hostVars ?? {}),
-    )
+    const { vars = {}, hostVars = {} } = topology
+    const language = createLanguageWithFacts(listFactTypes(topology), vars, ...Object.values(hostVars))
     return new Map(
       Object.entries(facts).map(([name, spec]) => {
-        const byHost = new Map<HostName, FactRef | StepError>()
+        const queryByHost = new Map<HostName, FactRef | StepError>()
         for (const host of Object.keys(topology.hosts)) {
-          const on = spec.host ?? host
-          if (topology.hosts[on] === undefined) continue
-          const first = byHost.get(on)
-          byHost.set(
+          const targetHost = spec.host ?? host
+          if (topology.hosts[targetHost] === undefined) continue
+          const createReader = (): ValueReader => createValueReader(language, scopes.of(targetHost))
+          queryByHost.set(
             host,
-            first ?? buildFactQuery(name, spec, on, () => createValueReader(language, scopes.of(on))),
+            queryByHost.get(targetHost) ?? buildFactQuery(name, spec, targetHost, createReader),
           )
         }
-        return [name, byHost] as const
+        return [name, queryByHost] as const
       }),
     )
   })
@@ -126,7 +118,7 @@ function buildFactQuery(
   name: string,
   spec: FactSpec,
   host: HostName,
-  reader: () => ReturnType<typeof createValueReader>,
+  reader: () => ValueReader,
 ): FactRef | StepError {
   const path = ['facts', name]
   try {
@@ -151,10 +143,12 @@ function buildFactQuery(
 /** Returns the fact queries needed for planning. Secret facts and facts with `after` are read at run time instead. */
 export function listPlanTimeQueries(topology: Topology, hosts: readonly HostName[]): readonly FactRef[] {
   if (topology.facts === undefined) return []
-  return [...listFactQueries(topology).values()].flatMap(byHost =>
+  return [...listFactQueries(topology).values()].flatMap(queryByHost =>
     hosts.flatMap(host => {
-      const ref = byHost.get(host)
-      return ref === undefined || ref instanceof StepError || ref.fact !== playbookFact.name ? [] : [ref]
+      const query = queryByHost.get(host)
+      return query === undefined || query instanceof StepError || query.fact !== playbookFact.name
+        ? []
+        : [query]
     }),
   )
 }
@@ -164,12 +158,12 @@ export function readFactValues(topology: Topology, host: HostName, facts: Facts)
   if (topology.facts === undefined) return {}
   const values: { [name: string]: Data } = {}
   const failed = new Map<string, Error>()
-  for (const [name, byHost] of listFactQueries(topology)) {
-    const ref = byHost.get(host)
-    // An unknown host name is reported by another rule.
-    if (ref === undefined) continue
+  for (const [name, queryByHost] of listFactQueries(topology)) {
+    const query = queryByHost.get(host)
+    // The fact names a host that does not exist. Another validation rule reports that.
+    if (query === undefined) continue
     const value =
-      ref instanceof StepError ? ref : resolveFactValue(name, ref, topology.facts[name]?.default, facts)
+      query instanceof StepError ? query : resolveFactValue(name, query, topology.facts[name]?.default, facts)
     if (value instanceof Error) failed.set(name, value)
     else values[name] = value
   }
@@ -178,18 +172,19 @@ export function readFactValues(topology: Topology, host: HostName, facts: Facts)
 
 function resolveFactValue(
   name: string,
-  ref: FactRef,
+  query: FactRef,
   defaultValue: Json | undefined,
   facts: Facts,
 ): Data | Error {
-  if (ref.fact === secretPlaybookFact.name)
-    return new DeferredValue(`facts.${name}`, { fact: ref, pick: 'value' })
-  if (ref.fact === LATER_FACT) return new DeferredValue(`facts.${name}`, { fact: ref, pick: `facts.${name}` })
-  const answer = lookUpAnswer<FactResult>(ref, facts) ?? undefined
-  if (answer === undefined) return new UndecidedError(`'facts.${name}' is told by ${ref.host}`, ref)
+  if (query.fact === secretPlaybookFact.name)
+    return new DeferredValue(`facts.${name}`, { fact: query, pick: 'value' })
+  if (query.fact === LATER_FACT)
+    return new DeferredValue(`facts.${name}`, { fact: query, pick: `facts.${name}` })
+  const answer = lookUpAnswer<FactResult>(query, facts) ?? undefined
+  if (answer === undefined) return new UndecidedError(`'facts.${name}' is told by ${query.host}`, query)
   if ('value' in answer) return answer.value
   if (answer.exit !== 0 && defaultValue !== undefined) return defaultValue
-  const message = `'${showCommand(buildFactCommand(ref.args))}' ${answer.why.replace(/^(ended with \d+|printed[^:]*)/, `$1 on ${ref.host}`)}`
+  const message = `'${showCommand(buildFactCommand(query.args))}' ${answer.why.replace(/^(ended with \d+|printed[^:]*)/, `$1 on ${query.host}`)}`
   const help =
     answer.exit === 0 ? undefined : "give the fact a 'default', or see to it that the command works"
   return new StepError('RB0920', [], message, help, ['facts', name])
@@ -197,7 +192,7 @@ function resolveFactValue(
 
 export function findFactErrors(topology: Topology): readonly StepError[] {
   const commandErrors = [...listFactQueries(topology).values()].flatMap(
-    byHost => [...byHost.values()].find(query => query instanceof StepError) ?? [],
+    queryByHost => [...queryByHost.values()].find(query => query instanceof StepError) ?? [],
   )
   return [
     ...commandErrors,
@@ -208,14 +203,12 @@ export function findFactErrors(topology: Topology): readonly StepError[] {
 function validateFactSpec(name: string, spec: FactSpec): readonly StepError[] {
   const { secret, format, after, default: defaultValue } = spec
   const path = ['facts', name]
-  if (after !== undefined && format === 'lines')
+  if (after !== undefined && format === 'lines') {
+    const help = 'delete \'format\': a condition can ask facts.NAME.contains("…")'
     return [
-      invalidKeys(
-        [...path, 'format'],
-        `'${name}' is known only after '${after}', and is no list`,
-        'delete \'format\': a condition can ask facts.NAME.contains("…")',
-      ),
+      invalidKeys([...path, 'format'], `'${name}' is known only after '${after}', and is no list`, help),
     ]
+  }
   if (secret) {
     const key = defaultValue !== undefined ? 'default' : format !== 'text' ? 'format' : undefined
     const message = `a secret fact has no '${key ?? ''}'`

@@ -12,16 +12,13 @@ import {
 } from './data.ts'
 import type { DeferredCondition } from './deferredExpressions.ts'
 import type { ExpressionLanguage } from './expression.ts'
-import { StepError } from '../errors.ts'
+import { StepError, type KeyPath } from '../errors.ts'
 import type { Scope } from './scope.ts'
 
 /** A piece of a string: literal text, or an expression between `${{` and `}}`. */
 export type TextPiece = string | { readonly expression: string }
 
-type Path = StepError['path']
-
-/** Splits a string into literal text and expressions. @throws StepError if a `${{` is not closed */
-export function splitExpressions(text: Interpolated, path: Path): readonly TextPiece[] {
+export function splitExpressions(text: Interpolated, path: KeyPath): readonly TextPiece[] {
   const pieces: TextPiece[] = []
   let position = 0
   for (;;) {
@@ -66,37 +63,37 @@ function findClosingBraces(text: string, from: number): number {
 /** Evaluates the values of a step for one host. Every method throws StepError, or UndecidedError if a fact is not known yet. */
 export interface ValueReader {
   readonly scope: Scope
-  text(words: Interpolated, path: Path): string
-  /** Like `text`, but allows secrets, which remain references. */
-  value(words: Interpolated, path: Path): Value
+  text(input: Interpolated, path: KeyPath): string
+  /** Evaluates the `${{ … }}` expressions in a string. Secrets are allowed, and stay references in the result. */
+  value(input: Interpolated, path: KeyPath): Value
   /** Evaluates a list of strings. An item that is a single `${{ … }}` and gives a list is flattened. */
-  list(words: readonly Interpolated[], path: Path): readonly string[]
-  /** Like `list`, but allows values that are known only at run time. */
-  values(words: readonly Interpolated[], path: Path): readonly Value[]
-  number(words: Interpolated | number, path: Path): number
+  list(input: readonly Interpolated[], path: KeyPath): readonly string[]
+  /** Evaluates a list of strings whose items may also be values that are read during the run. */
+  values(input: readonly Interpolated[], path: KeyPath): readonly Value[]
+  number(input: Interpolated | number, path: KeyPath): number
   /** Evaluates a value. A string that is a single `${{ … }}` keeps the type of its result. */
-  plain(value: Data, path: Path): Data
-  condition(source: string, path: Path): boolean
+  plain(value: Data, path: KeyPath): Data
+  condition(source: string, path: KeyPath): boolean
   /** Returns the condition with its inputs if it must be evaluated at run time, else undefined. */
-  later(source: string, path: Path): DeferredCondition | undefined
-  /** Placeholders for `machine`, set when a step is rendered for display without facts about its host. */
+  later(source: string, path: KeyPath): DeferredCondition | undefined
+  /** Stand-ins for the `machine` variables. Set only when a step is displayed without querying its host. */
   readonly unseen?: { readonly [name: string]: DeferredValue }
 }
 
 export function createValueReader(language: ExpressionLanguage, scope: Scope): ValueReader {
-  const evaluate = (source: string, path: Path): Data =>
+  const evaluate = (source: string, path: KeyPath): Data =>
     withErrorPath(path, () => fromCel(language.evaluate(source, scope), source, path))
-  const evaluateSingle = (words: Interpolated, path: Path): Data => {
-    const [only] = splitExpressions(words, path)
-    return typeof only === 'object' ? evaluate(only.expression, path) : words
+  const evaluateSingle = (input: Interpolated, path: KeyPath): Data => {
+    const [only] = splitExpressions(input, path)
+    return typeof only === 'object' ? evaluate(only.expression, path) : input
   }
-  const value = (words: Interpolated, path: Path): Value => {
-    if (!words.includes('${{')) return words
-    if (isSingleExpression(words, path)) {
-      const result = toStringOrDeferredValue(evaluateSingle(words, path), words, path, 'one text is wanted')
+  const value = (input: Interpolated, path: KeyPath): Value => {
+    if (!input.includes('${{')) return input
+    if (isSingleExpression(input, path)) {
+      const result = toStringOrDeferredValue(evaluateSingle(input, path), input, path, 'one text is wanted')
       return typeof result === 'string' ? result : result.value
     }
-    const parts = splitExpressions(words, path).map(piece => {
+    const parts = splitExpressions(input, path).map(piece => {
       if (typeof piece === 'string') return piece
       const { expression } = piece
       return toStringOrDeferredValue(evaluate(expression, path), expression, path, 'stands inside a text')
@@ -104,45 +101,41 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
     if (parts.every(part => typeof part === 'string')) return parts.join('')
     return { join: parts.map(part => (typeof part === 'string' ? part : part.value)) }
   }
-  const text = (words: Interpolated, path: Path): string => {
-    const result = value(words, path)
+  const text = (input: Interpolated, path: KeyPath): string => {
+    const result = value(input, path)
     if (typeof result === 'string') return result
     throw createDeferredValueError(path, result)
   }
-  const values = (words: readonly Interpolated[], path: Path): readonly Value[] =>
-    words.flatMap((word, i) => {
-      const here = [...path, i]
-      const result = isSingleExpression(word, here) ? evaluateSingle(word, here) : undefined
-      const all =
+  const values = (input: readonly Interpolated[], path: KeyPath): readonly Value[] =>
+    input.flatMap((word, i) => {
+      const itemPath = [...path, i]
+      const result = isSingleExpression(word, itemPath) ? evaluateSingle(word, itemPath) : undefined
+      const items =
         result !== undefined && isList(result)
           ? result.map(item => {
-              const part = toStringOrDeferredValue(item, word, here, 'texts are wanted')
+              const part = toStringOrDeferredValue(item, word, itemPath, 'texts are wanted')
               return typeof part === 'string' ? part : part.value
             })
-          : [value(word, here)]
-      for (const item of all)
+          : [value(word, itemPath)]
+      for (const item of items)
         if (typeof item !== 'string' && !isKnownOnlyAtRunTime(item))
-          throw createDeferredValueError(here, item)
-      return all
+          throw createDeferredValueError(itemPath, item)
+      return items
     })
   return {
     scope,
     text,
     value,
     values,
-    list: (words, path) =>
-      values(words, path).map((item): string => {
+    list: (input, path) =>
+      values(input, path).map((item): string => {
         if (typeof item === 'string') return item
         throw createDeferredValueError(path, item)
       }),
-    number(words, path) {
-      const result =
-        typeof words === 'number'
-          ? words
-          : isSingleExpression(words, path)
-            ? evaluateSingle(words, path)
-            : text(words, path)
-      return toInteger(result, words, path)
+    number(input, path) {
+      if (typeof input === 'number') return toInteger(input, input, path)
+      const result = isSingleExpression(input, path) ? evaluateSingle(input, path) : text(input, path)
+      return toInteger(result, input, path)
     },
     plain: (given, path) => {
       if (typeof given !== 'string') return given
@@ -170,36 +163,28 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
   }
 }
 
-/** Converts a result for use in a string. `problem` ends the error message if the result is a list or a map. */
+/** Converts an expression's result to text. For a list or a map, throws an error whose message ends with `problem`. */
 function toStringOrDeferredValue(
   result: Data,
   source: string,
-  path: Path,
+  path: KeyPath,
   problem: string,
 ): string | DeferredValue {
   if (result instanceof DeferredValue) return result
   if (typeof result !== 'object') return String(result)
   const help = isList(result) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
-  throw new StepError(
-    'RB0905',
-    path,
-    `'${abbreviateSource(source)}' is ${describeType(result)}, and ${problem}`,
-    help,
-  )
+  const message = `'${abbreviateSource(source)}' is ${describeType(result)}, and ${problem}`
+  throw new StepError('RB0905', path, message, help)
 }
 
-function toInteger(result: Data, source: Interpolated | number, path: Path): number {
+function toInteger(result: Data, source: Interpolated | number, path: KeyPath): number {
   const parsed = typeof result === 'string' && /^-?\d+$/.test(result) ? Number(result) : result
   if (typeof parsed === 'number' && Number.isInteger(parsed)) return parsed
-  throw new StepError(
-    'RB0905',
-    path,
-    `'${String(source)}' is not a whole number`,
-    'write a number, or ${{ }} that gives one',
-  )
+  const help = 'write a number, or ${{ }} that gives one'
+  throw new StepError('RB0905', path, `'${String(source)}' is not a whole number`, help)
 }
 
-function createDeferredValueError(path: Path, value: Value): StepError {
+function createDeferredValueError(path: KeyPath, value: Value): StepError {
   if (isKnownOnlyAtRunTime(value))
     return new StepError(
       'RB0921',
@@ -207,21 +192,22 @@ function createDeferredValueError(path: Path, value: Value): StepError {
       `'${showValue(value)}' is known only later, and a plan has to know what stands here`,
       "it may stand in a command's argv, env and stdin, a file's content, a template's variables, and in 'when'",
     )
-  return new StepError(
-    'RB0906',
-    path,
-    'a secret is not allowed here, because others could see it',
-    "secrets are allowed in a command's env and stdin, in a file's content and in a template's variables",
-  )
+  return createVisibleSecretError(path)
 }
 
-function isSingleExpression(text: Interpolated, path: Path): boolean {
+export function createVisibleSecretError(path: KeyPath): StepError {
+  const message = 'a secret is not allowed here, because others could see it'
+  const help =
+    "secrets are allowed in a command's env and stdin, in a file's content and in a template's variables"
+  return new StepError('RB0906', path, message, help)
+}
+
+function isSingleExpression(text: Interpolated, path: KeyPath): boolean {
   const [first, ...rest] = text.startsWith('${{') ? splitExpressions(text, path) : ['']
   return rest.length === 0 && typeof first === 'object'
 }
 
-/** Runs `compute`, and adds `path` to any StepError that has no path yet. */
-export function withErrorPath<T>(path: Path, compute: () => T): T {
+export function withErrorPath<T>(path: KeyPath, compute: () => T): T {
   try {
     return compute()
   } catch (error) {

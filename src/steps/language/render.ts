@@ -1,4 +1,5 @@
 import type { Liquid, Template } from 'liquidjs'
+import { mapValues } from '../../plan/collections.ts'
 import type { Value } from '../../plan/step.ts'
 import {
   type Data,
@@ -9,7 +10,7 @@ import {
   DeferredValue,
   abbreviateSource,
 } from './data.ts'
-import { StepError, UndecidedError } from '../errors.ts'
+import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import type { Scope } from './scope.ts'
 import { evaluateInTemplate } from './expression.ts'
 import { getStepTool } from './interpreters.ts'
@@ -87,13 +88,14 @@ function containsMap(value: unknown): boolean {
  * Allows an undefined variable if its first filter is `default`. Liquid's `lenientIf` option would also allow undefined
  * variables in conditions.
  */
-function allowMissingWithDefault(templates: readonly Template[]): void {
+function allowUndefinedBeforeDefaultFilter(templates: readonly Template[]): void {
   const { toValueSync, Value } = getStepTool('liquid')
   for (const template of templates) {
     for (const value of template.arguments?.() ?? [])
       if (value instanceof Value && value.filters[0]?.name === 'default')
         value.value = context => Value.prototype.value.call(value, context, true)
-    if (template.children !== undefined) allowMissingWithDefault(toValueSync(template.children(false, true)))
+    if (template.children !== undefined)
+      allowUndefinedBeforeDefaultFilter(toValueSync(template.children(false, true)))
   }
 }
 
@@ -127,7 +129,7 @@ function getLiquidEngine(): Liquid {
   return created
 }
 
-/** Variables that every template has. */
+/** Variable names that every template gets automatically, so a step cannot define them. */
 const BUILT_IN_NAMES = ['host', 'machine', 'vars', 'hosts', 'roles'] as const
 
 /**
@@ -139,9 +141,9 @@ export function renderTemplate(
   file: string,
   variables: DataMap,
   scope: Scope,
-  path: StepError['path'],
-  /** Placeholders for `machine` when the host is unknown. Templates can only print them. */
-  unseen?: { readonly [name: string]: DeferredValue },
+  path: KeyPath,
+  /** Stand-ins for the `machine` variables of a host that was not queried. A template can only print them. */
+  machineStandIns?: { readonly [name: string]: DeferredValue },
 ): Value {
   if (template.includes('\0'))
     throw new StepError('RB0908', path, `template '${file}' is no text: it holds a NUL`)
@@ -156,87 +158,81 @@ export function renderTemplate(
   const hideSecrets = (value: Data): unknown => {
     if (value instanceof DeferredValue) return new SecretPlaceholder(secrets.push(value) - 1)
     if (typeof value !== 'object' || value === null || !hasSecret(value)) return value
-    return isList(value) ? value.map(hideSecrets) : hideSecretsInMap(value as DataMap)
+    return isList(value) ? value.map(hideSecrets) : mapValues(value as DataMap, hideSecrets)
   }
-  const hideSecretsInMap = (values: DataMap): { readonly [name: string]: unknown } =>
-    Object.fromEntries(Object.entries(values).map(([name, value]) => [name, hideSecrets(value)]))
-  const own = hideSecretsInMap(variables)
+  const stepVariables = mapValues(variables, hideSecrets)
   const vars = hideSecrets(scope.vars)
-  const facts = scope.facts && hideSecretsInMap(dropUnusedLateFacts(template, scope.facts))
-  const machine = scope.machine ?? (unseen && hideSecretsInMap(unseen))
+  const facts = scope.facts && mapValues(dropUnusedRuntimeFacts(template, scope.facts), hideSecrets)
+  const machine = scope.machine ?? (machineStandIns && mapValues(machineStandIns, hideSecrets))
   if (secrets.length > 0 && /\{%-?\s*capture\b/.test(template)) {
     const help = 'print the secret where it belongs'
-    throw new StepError(
-      'RB0908',
-      path,
-      `template '${file}' captures text, which could take in a secret`,
-      help,
-    )
+    const message = `template '${file}' captures text, which could take in a secret`
+    throw new StepError('RB0908', path, message, help)
   }
-  const { machine: _, failed, failedFacts, ...known } = scope
+  const { machine: _, failed, failedFacts, ...baseScope } = scope
   for (const [name, error] of failed ?? [])
     if (new RegExp(`\\bvars\\b.*\\b${name}\\b`).test(template)) throw error
   for (const [name, error] of Object.hasOwn(variables, 'facts') ? [] : (failedFacts ?? []))
     if (new RegExp(`\\bfacts\\b.*\\b${name}\\b`).test(template)) throw error
   const evaluate: TagEvaluator = (source, lookUp) => {
-    const result = evaluateInTemplate(source, scope, name => toData(lookUp(name), secrets))
+    const result = evaluateInTemplate(source, scope, name => fromLiquidValue(lookUp(name), secrets))
     return hideSecrets(fromCel(result, source, path))
   }
   try {
     const templates = getLiquidEngine().parse(template)
-    allowMissingWithDefault(templates)
+    allowUndefinedBeforeDefaultFilter(templates)
     if (machine === undefined && mentionsMachine(template))
       throw new UndecidedError(`template '${file}' asks what ${scope.host.name} is`)
     return restoreSecrets(
       getLiquidEngine().renderSync(templates, {
-        ...known,
+        ...baseScope,
         vars,
         ...(facts !== undefined && { facts }),
-        ...own,
+        ...stepVariables,
         [EVALUATOR]: evaluate,
         ...(machine !== undefined && { machine }),
       }) as string,
       secrets,
     )
   } catch (error) {
-    const cause = error instanceof getStepTool('liquid').LiquidError ? error.originalError : error
-    if (cause instanceof UndecidedError) throw cause
-    if (cause instanceof StepError)
-      throw new StepError(
-        cause.code,
-        path,
-        `template '${file}': ${firstLine(error)}`,
-        cause.help,
-        cause.where,
-      )
-    if (error instanceof getStepTool('liquid').LiquidError && error.originalError instanceof UnprintableError)
-      throw new StepError(
-        'RB0908',
-        path,
-        `template '${file}': '${abbreviateSource(error.token.getText())}' ${firstLine(error)}`,
-        'print a member of it, as in {{ host.name }}, or all of it as JSON, as in {{ host | json }}',
-      )
-    throw new StepError(
-      'RB0908',
-      path,
-      `template '${file}': ${firstLine(error)}`,
-      'variables and filters must exist; what may be missing has a default, as in {{ port | default: 80 }}',
-    )
+    throw toTemplateError(error, file, path)
   }
 }
 
+function toTemplateError(error: unknown, file: string, path: KeyPath): Error {
+  const liquidError = error instanceof getStepTool('liquid').LiquidError ? error : undefined
+  const cause = liquidError === undefined ? error : liquidError.originalError
+  if (cause instanceof UndecidedError) return cause
+  const message = `template '${file}': ${firstLine(error)}`
+  if (cause instanceof StepError) return new StepError(cause.code, path, message, cause.help, cause.where)
+  if (liquidError !== undefined && cause instanceof UnprintableError) {
+    const tag = abbreviateSource(liquidError.token.getText())
+    const help = 'print a member of it, as in {{ host.name }}, or all of it as JSON, as in {{ host | json }}'
+    return new StepError('RB0908', path, `template '${file}': '${tag}' ${firstLine(error)}`, help)
+  }
+  const help =
+    'variables and filters must exist; what may be missing has a default, as in {{ port | default: 80 }}'
+  return new StepError('RB0908', path, message, help)
+}
+
 /** Converts a variable of a template back to data. Liquid's `forloop` becomes a map of its counters. */
-function toData(value: unknown, secrets: readonly DeferredValue[]): Data | undefined {
+function fromLiquidValue(value: unknown, secrets: readonly DeferredValue[]): Data | undefined {
   if (value instanceof SecretPlaceholder) return secrets[Number(SecretPlaceholder.mark(value).slice(1, -1))]
   if (typeof value !== 'object' || value === null) return value as Data | undefined
-  if (Array.isArray(value)) return value.map(item => toData(item, secrets) ?? null)
+  if (Array.isArray(value)) return value.map(item => fromLiquidValue(item, secrets) ?? null)
   if ('index0' in value && typeof value.index0 === 'function' && 'length' in value) {
-    const [at, length] = [(value as { index0(): number }).index0(), Number(value.length)]
-    const counters = { index: at + 1, index0: at, rindex: length - at, rindex0: length - at - 1 }
-    return { ...counters, length, first: at === 0, last: at === length - 1 }
+    const [loopIndex, length] = [(value as { index0(): number }).index0(), Number(value.length)]
+    const counters = {
+      index: loopIndex + 1,
+      index0: loopIndex,
+      rindex: length - loopIndex,
+      rindex0: length - loopIndex - 1,
+    }
+    return { ...counters, length, first: loopIndex === 0, last: loopIndex === length - 1 }
   }
-  return Object.fromEntries(
-    Object.entries(value).map(([name, item]) => [name, toData(item, secrets) ?? null]),
+  return mapValues(
+    value as { readonly [name: string]: unknown },
+    item => fromLiquidValue(item, secrets) ?? null,
   )
 }
 
@@ -245,11 +241,8 @@ function hasSecret(value: Data): boolean {
   return value instanceof DeferredValue || Object.values(value).some(child => hasSecret(child as Data))
 }
 
-/**
- * Drops run-time facts that the template does not mention, because any such fact would postpone the whole text to
- * run time.
- */
-function dropUnusedLateFacts(template: string, facts: DataMap): DataMap {
+/** Drops the facts read during the run that a template does not mention, so that it can be rendered during planning. */
+function dropUnusedRuntimeFacts(template: string, facts: DataMap): DataMap {
   const isNeeded = ([name, value]: readonly [string, Data]): boolean =>
     !(value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) || template.includes(name)
   return Object.fromEntries(Object.entries(facts).filter(isNeeded))
@@ -259,10 +252,10 @@ function mentionsMachine(template: string): boolean {
   return /\bmachine\b/.test(template)
 }
 
-function restoreSecrets(text: string, secrets: readonly DeferredValue[]): Value {
-  if (secrets.length === 0) return text
-  // The odd-numbered parts are indexes into `secrets`.
-  const values = text.split('\0').map((part, i): Value => {
+function restoreSecrets(renderedText: string, secrets: readonly DeferredValue[]): Value {
+  if (secrets.length === 0) return renderedText
+  // A rendered secret is its index between two NUL characters, so every second part is an index into `secrets`.
+  const values = renderedText.split('\0').map((part, i): Value => {
     if (i % 2 === 0) return part
     const secret = /^\d+$/.test(part) ? secrets[Number(part)] : undefined
     if (secret === undefined) throw new Error('a NUL cannot stand beside a secret')

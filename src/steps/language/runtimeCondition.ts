@@ -7,21 +7,22 @@ import { getUntypedLanguage } from './expression.ts'
 import type { DeferredCondition } from './deferredExpressions.ts'
 import type { Scope } from './scope.ts'
 
-type LateValue = Extract<Value, { readonly fact: FactRef }>
+type RuntimeReference = Extract<Value, { readonly fact: FactRef }>
 
-function isLateValue(value: unknown): value is LateValue {
-  const { fact, pick } = (value ?? {}) as Partial<LateValue>
+function isRuntimeReference(value: unknown): value is RuntimeReference {
+  const { fact, pick } = (value ?? {}) as Partial<RuntimeReference>
   return typeof pick === 'string' && fact?.fact === LATER_FACT
 }
 
-/** Serializes JSON, leaving placeholders for the values that are filled in at run time. */
 function serializeWithRuntimePlaceholders(args: Json): Value {
-  const late: LateValue[] = []
+  const references: RuntimeReference[] = []
   const text = JSON.stringify(args, (_, value: unknown) =>
-    isLateValue(value) ? `\0${late.push(value) - 1}\0` : value,
+    isRuntimeReference(value) ? `\0${references.push(value) - 1}\0` : value,
   )
-  const join = text.split(/"\\u0000(\d+)\\u0000"/).map((part, i) => (i % 2 === 0 ? part : late[Number(part)]))
-  return { join: join.filter(part => part !== undefined) }
+  const parts = text
+    .split(/"\\u0000(\d+)\\u0000"/)
+    .map((part, i) => (i % 2 === 0 ? part : references[Number(part)]))
+  return { join: parts.filter(part => part !== undefined) }
 }
 
 /**
@@ -38,20 +39,22 @@ export const conditionFact: Fact = {
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     const conditions = JSON.parse(stdout) as readonly DeferredCondition[]
-    return conditions.every(({ when, seen }) => {
+    return conditions.every(({ when, seen: inputs }) => {
       const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
-      const holds = getUntypedLanguage().looped.evaluate(when, { ...emptyScope, ...seen } as unknown as Scope)
+      const holds = getUntypedLanguage().looped.evaluate(when, {
+        ...emptyScope,
+        ...inputs,
+      } as unknown as Scope)
       if (typeof holds !== 'boolean') throw new Error(`'${when}' gives neither true nor false`)
       return holds
     })
   },
 }
 
-/** Returns a copy of the step that runs only if all conditions hold at run time. */
 export function addRuntimeConditions(step: Step, conditions: readonly DeferredCondition[]): Step {
   const { host } = step
   const condition = conditions.map(({ when }) => when).join(' && ')
-  const [firstQuery] = conditions.flatMap(({ seen }) => collectRuntimeFactQueries(seen))
+  const [firstQuery] = conditions.flatMap(({ seen: inputs }) => collectRuntimeFactQueries(inputs))
   return {
     ...step,
     onlyFor: [{ fact: conditionFact.name, host, args: { all: conditions }, is: false }],
@@ -60,7 +63,7 @@ export function addRuntimeConditions(step: Step, conditions: readonly DeferredCo
 }
 
 function collectRuntimeFactQueries(value: Json): readonly FactRef[] {
-  if (isLateValue(value)) return [value.fact]
+  if (isRuntimeReference(value)) return [value.fact]
   if (Array.isArray(value)) return (value as readonly Json[]).flatMap(collectRuntimeFactQueries)
   return isObject(value) ? Object.values(value).flatMap(collectRuntimeFactQueries) : []
 }

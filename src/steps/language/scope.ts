@@ -1,14 +1,13 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Finding } from '../../plan/finding.ts'
 import type { Host, HostName, Json } from '../../plan/step.ts'
 import { askMachine } from '../../catalog/os/facts.ts'
 import type { Data, DataMap } from './data.ts'
 import type { DeferredCondition } from './deferredExpressions.ts'
+import type { KeyPath } from '../errors.ts'
 
-/** The variables that expressions and templates can use on one host. */
 export interface Scope {
   readonly host: HostView
-  /** Undefined until the host has answered. */
+  /** The host's distribution, CPUs and memory. Undefined until the host has been queried. */
   readonly machine: { readonly [name: string]: Json } | undefined
   readonly vars: DataMap
   /** Variables that failed to evaluate on this host. The error is reported when a step uses the variable. */
@@ -19,18 +18,17 @@ export interface Scope {
   readonly failedFacts?: ReadonlyMap<string, Error>
   readonly hosts: readonly HostView[]
   readonly roles: { readonly [role: string]: readonly HostName[] }
-  /** The current `forEach` item. */
   readonly item?: Data
   /** The source text of a `forEach` expression whose items are unknown until the host has been queried. */
   readonly itemsOf?: string
-  /** Inside a `uses` file: returns the playbook path at which a variable is defined. */
-  readonly pathOf?: (name: string) => Finding['path']
+  /** Returns where in the playbook a variable is defined. Only set inside an included (`uses`) file. */
+  readonly pathOf?: (name: string) => KeyPath
   /** Conditions of the enclosing `uses` steps that cannot be evaluated until the host has been queried. */
   readonly open?: readonly string[]
   /** Conditions of the enclosing `uses` steps that are evaluated at run time. */
   readonly later?: readonly DeferredCondition[]
   /** The playbook path of the current `forEach` item. */
-  readonly itemAt?: Finding['path']
+  readonly itemAt?: KeyPath
 }
 
 /** A host as expressions see it, without credentials. */
@@ -45,7 +43,6 @@ export interface HostView {
   readonly vars?: DataMap
 }
 
-/** The CEL types of the members of `host`. */
 export const HOST_TYPES = {
   name: 'string',
   address: 'string',
@@ -70,7 +67,10 @@ export const MACHINE_TYPES = {
 export function readMachineFacts(host: HostName, facts: Facts): Scope['machine'] {
   const machine = lookUpAnswer(askMachine(host), facts)
   if (!machine) return undefined
-  const [family = 'other'] = Object.entries(FAMILIES).find(([, ids]) => ids.test(machine.distribution)) ?? []
+  const [family = 'other'] =
+    Object.entries(FAMILIES).find(([, distributionPattern]) =>
+      distributionPattern.test(machine.distribution),
+    ) ?? []
   return { ...machine, family }
 }
 

@@ -1,5 +1,5 @@
 import type { Context, Emitter, Liquid, TagToken } from 'liquidjs'
-import { listMissingLineEnds } from './functionValues.ts'
+import { missingTrailingNewlines } from './functionValues.ts'
 
 /** Evaluates a CEL expression that sees the template's own variables. Returns a value that Liquid can use. */
 export type TagEvaluator = (source: string, lookUp: (name: string) => unknown) => unknown
@@ -35,7 +35,7 @@ export function registerTags(engine: Liquid): void {
       Object.assign(this, { count: Number(token.args) })
     },
     render(_: Context, emitter: Emitter) {
-      emitter.write(listMissingLineEnds(emitter.buffer, this['count'] as number))
+      emitter.write(missingTrailingNewlines(emitter.buffer, this['count'] as number))
     },
   })
   engine.registerFilter('text', function (value: unknown) {

@@ -1,3 +1,4 @@
+import { mapValues } from '../../plan/collections.ts'
 import type { FactRef, Op, Value } from '../../plan/step.ts'
 import type { ActionSpec } from '../../playbook/steps.ts'
 import { askMachine } from '../../catalog/os/facts.ts'
@@ -9,17 +10,14 @@ import { StepError, UndecidedError } from '../errors.ts'
 import { MACHINE_TYPES } from './scope.ts'
 import { createValueReader } from './reader.ts'
 
-/**
- * Returns the operations of a step for a host whose facts are unknown, with machine-dependent expressions left unevaluated. The
- * result is only displayed, for manual use. runbook never runs it.
- */
+/** Drafts a step's operations for display when its host was not queried. Expressions about the host stay unevaluated. */
 export function draftUnresolvedOps(
   action: ActionSpec,
   { host, slug, due, read: { scope } }: HostContext,
   language: ExpressionLanguage,
 ): readonly Op[] {
   const placeholders = new Placeholders(askMachine(host))
-  const read = createValueReader(placeholders.over(language), scope)
+  const read = createValueReader(placeholders.wrapLanguage(language), scope)
   const unseen = Object.fromEntries(
     Object.keys(MACHINE_TYPES).map(name => [name, new DeferredValue(placeholders.mark(`machine.${name}`))]),
   )
@@ -33,13 +31,15 @@ export function draftUnresolvedOps(
       plain(value, path) {
         const result = read.plain(value, path)
         // Treat the placeholder like a secret, so that templates can print it but not compute with it.
-        return typeof result === 'string' && placeholders.isMark(result) ? new DeferredValue(result) : result
+        return typeof result === 'string' && placeholders.isPlaceholder(result)
+          ? new DeferredValue(result)
+          : result
       },
     },
   }
   const hasMode = 'mode' in action
   return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
-    // Placeholders count as secrets, which makes a file's mode 0600. Restore 0644 unless the file has a real secret.
+    // A file with placeholders got mode 0600, as if they were secrets. Restore 0644 unless it has a real secret.
     const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
     return isPublic ? { ...op, mode: '0644' } : op
   })
@@ -52,20 +52,13 @@ function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonl
   } catch (error) {
     if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
   }
+  const manualTask = (ask: string): Op => ({ ask, answer: { enum: ['yes'] } })
   if (action.kind !== 'template' || action.candidates !== undefined)
-    return [
-      {
-        ask: `By hand on ${host}, with what the machine is: ${JSON.stringify(action)}`,
-        answer: { enum: ['yes'] },
-      },
-    ]
+    return [manualTask(`By hand on ${host}, with what the machine is: ${JSON.stringify(action)}`)]
   const { path, mode = '0644', text, source } = action
   return [
     { write: read.text(path, ['path']), content: text, mode },
-    {
-      ask: `By hand on ${host}: fill in what ${source.file} asks of the machine.`,
-      answer: { enum: ['yes'] },
-    },
+    manualTask(`By hand on ${host}: fill in what ${source.file} asks of the machine.`),
   ]
 }
 
@@ -81,14 +74,14 @@ class Placeholders {
     return `unseen${this.#sources.push({ pick, fact }) - 1}x0`
   }
 
-  isMark(text: string): boolean {
+  isPlaceholder(text: string): boolean {
     return /^unseen\d+x0$/.test(text)
   }
 
-  over(language: ExpressionLanguage): ExpressionLanguage {
+  wrapLanguage(language: ExpressionLanguage): ExpressionLanguage {
     return {
       typeOf: source => language.typeOf(source),
-      reads: source => language.reads(source),
+      listVarNames: source => language.listVarNames(source),
       later: (source, scope) => language.later(source, scope),
       looped: language,
       evaluate: (source, scope) => {
@@ -104,38 +97,34 @@ class Placeholders {
 
   fill(ops: readonly Op[]): readonly Op[] {
     return ops.map((op): Op => {
-      if ('write' in op) return { ...op, write: this.#text(op.write), content: this.#value(op.content) }
-      if ('ask' in op) return { ...op, ask: this.#text(op.ask) }
+      if ('write' in op)
+        return { ...op, write: this.#restoreExpressions(op.write), content: this.#toReferences(op.content) }
+      if ('ask' in op) return { ...op, ask: this.#restoreExpressions(op.ask) }
       if (!('exec' in op)) return op
       const { argv, env, stdin } = op.exec
       return {
         ...op,
         exec: {
-          argv: argv.map(word => this.#value(word)),
-          ...(env !== undefined && {
-            env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, this.#value(value)])),
-          }),
-          ...(stdin !== undefined && { stdin: this.#value(stdin) }),
+          argv: argv.map(word => this.#toReferences(word)),
+          ...(env !== undefined && { env: mapValues(env, value => this.#toReferences(value)) }),
+          ...(stdin !== undefined && { stdin: this.#toReferences(stdin) }),
         },
       }
     })
   }
 
-  #text(text: string): string {
+  #restoreExpressions(text: string): string {
     return text.replaceAll(
       /unseen(\d+)x0/g,
       (_, index: string) => `\${{ ${this.#sources[Number(index)]?.pick ?? ''} }}`,
     )
   }
 
-  /**
-   * Turns placeholders into references to run-time values, so that the printed procedure asks the operator to
-   * fill them in.
-   */
-  #value(value: Value): Value {
+  /** Turns placeholders into references, which a printed plan asks the operator to fill in. */
+  #toReferences(value: Value): Value {
     if (typeof value === 'object') {
-      if ('secret' in value && this.isMark(value.secret)) return this.#value(value.secret)
-      return 'join' in value ? joinValues(value.join.map(part => this.#value(part))) : value
+      if ('secret' in value && this.isPlaceholder(value.secret)) return this.#toReferences(value.secret)
+      return 'join' in value ? joinValues(value.join.map(part => this.#toReferences(part))) : value
     }
     const parts = value.split(/unseen(\d+)x0/)
     return joinValues(parts.map((part, i) => (i % 2 === 0 ? part : (this.#sources[Number(part)] ?? ''))))
@@ -145,6 +134,6 @@ class Placeholders {
 function joinValues(parts: readonly Value[]): Value {
   const flattened = parts.flatMap(part => (typeof part === 'object' && 'join' in part ? part.join : [part]))
   const nonEmpty = flattened.filter(part => part !== '')
-  const [only = ''] = nonEmpty
-  return nonEmpty.length <= 1 ? only : { join: nonEmpty }
+  const [first = ''] = nonEmpty
+  return nonEmpty.length <= 1 ? first : { join: nonEmpty }
 }

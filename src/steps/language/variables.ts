@@ -1,25 +1,22 @@
+import { mapValues } from '../../plan/collections.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Json } from '../../plan/step.ts'
 import { formatJsonValue } from '../../catalog/os/text.ts'
 import { getFileChoice } from '../../plan/valuesByFile.ts'
 import type { Data, DataMap } from './data.ts'
 import { getUntypedLanguage } from './expression.ts'
-import { StepError, UndecidedError } from '../errors.ts'
+import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import type { Scope } from './scope.ts'
 import { splitExpressions, createValueReader } from './reader.ts'
 
 export type HostValues = Pick<Scope, 'vars' | 'failed'>
 
-type Path = StepError['path']
 /** Variables as written in the playbook, with their expressions unevaluated. */
 export type RawVars = { readonly [name: string]: Json }
 
 const valuesCache = new WeakMap<RawVars, HostValues>()
 
-/**
- * Evaluates the variables of one host. A variable that fails becomes an error only when a step uses it.
- * @param hostVars overrides for the playbook's `vars`
- */
+/** Evaluates a host's variables. An invalid variable is reported only when a step uses it. */
 export function evaluateHostVars(
   vars: RawVars,
   hostVars: RawVars | undefined,
@@ -28,21 +25,23 @@ export function evaluateHostVars(
   if (hostVars === undefined && !hasExpression(vars))
     return getOrCompute(valuesCache, vars, () => ({ vars: dropNullValues(vars) }))
   const merged = dropNullValues({ ...vars, ...hostVars })
-  const pathOf = (name: string): Path =>
+  const pathOf = (name: string): KeyPath =>
     hostVars !== undefined && Object.hasOwn(hostVars, name)
       ? ['hosts', baseScope.host.name, 'vars', name]
       : ['vars', name]
-  return hasExpression(merged) ? new VariableResolver(merged, baseScope, pathOf).all() : { vars: merged }
+  return hasExpression(merged)
+    ? new VariableResolver(merged, baseScope, pathOf).resolveAll()
+    : { vars: merged }
 }
 
 /** Evaluates the variables of a `uses` file: the values passed by `with`, and the defaults, which may refer to them. */
 export function evaluateFileVars(
   defaults: RawVars,
-  values: DataMap,
+  passedValues: DataMap,
   baseScope: Omit<Scope, 'vars'>,
-  pathOf: (name: string) => Path,
+  pathOfVariable: (name: string) => KeyPath,
 ): HostValues {
-  return new VariableResolver(dropNullValues(defaults), baseScope, pathOf, values).all()
+  return new VariableResolver(dropNullValues(defaults), baseScope, pathOfVariable, passedValues).resolveAll()
 }
 
 export function hasExpression(value: Json): boolean {
@@ -59,33 +58,33 @@ function dropNullValues(raw: RawVars): RawVars {
 /** Evaluates `${{ … }}` in variables, in dependency order, and detects cycles. */
 class VariableResolver {
   readonly #raw: RawVars
-  readonly #around: Omit<Scope, 'vars'>
-  readonly #pathOf: (name: string) => Path
-  readonly #done: Map<string, Data>
+  readonly #baseScope: Omit<Scope, 'vars'>
+  readonly #pathOf: (name: string) => KeyPath
+  readonly #resolved: Map<string, Data>
   readonly #failed = new Map<string, Error>()
 
   constructor(
     raw: RawVars,
     baseScope: Omit<Scope, 'vars'>,
-    pathOf: (name: string) => Path,
-    known: DataMap = {},
+    pathOf: (name: string) => KeyPath,
+    passedValues: DataMap = {},
   ) {
-    this.#done = new Map(Object.entries(known))
+    this.#resolved = new Map(Object.entries(passedValues))
     this.#raw = raw
-    this.#around = baseScope
+    this.#baseScope = baseScope
     this.#pathOf = pathOf
   }
 
-  all(): HostValues {
-    for (const name of Object.keys(this.#raw)) this.#need(name, [])
+  resolveAll(): HostValues {
+    for (const name of Object.keys(this.#raw)) this.#resolve(name, [])
     return {
-      vars: Object.fromEntries(this.#done),
+      vars: Object.fromEntries(this.#resolved),
       ...(this.#failed.size > 0 && { failed: this.#failed }),
     }
   }
 
-  #need(name: string, dependents: readonly string[]): void {
-    if (this.#done.has(name) || this.#failed.has(name) || !Object.hasOwn(this.#raw, name)) return
+  #resolve(name: string, dependents: readonly string[]): void {
+    if (this.#resolved.has(name) || this.#failed.has(name) || !Object.hasOwn(this.#raw, name)) return
     const chain = [...dependents, name]
     if (dependents.includes(name)) {
       const [first = '', ...others] = chain.slice(dependents.indexOf(name))
@@ -93,8 +92,8 @@ class VariableResolver {
       throw new StepError('RB0930', [], message, 'give one of them a literal value')
     }
     try {
-      const value = this.#chosen(this.#raw[name] ?? null, chain)
-      if (value !== null) this.#done.set(name, this.#filled(value, [], chain))
+      const value = this.#selectFromVarsFile(this.#raw[name] ?? null, chain)
+      if (value !== null) this.#resolved.set(name, this.#evaluateDeep(value, [], chain))
     } catch (error) {
       if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
       const needsLocation = error instanceof StepError && error.where === undefined
@@ -107,47 +106,40 @@ class VariableResolver {
   }
 
   /** Selects the value from this host's variable file. Returns null if the variable is not defined on the host. */
-  #chosen(value: Json, chain: readonly string[]): Json {
+  #selectFromVarsFile(value: Json, chain: readonly string[]): Json {
     const choice = getFileChoice(value)
     if (choice === undefined) return value
     const tried: string[] = []
     for (const name of choice.names) {
-      const file = formatJsonValue(this.#filled(name, [], chain) as Json)
+      const file = formatJsonValue(this.#evaluateDeep(name, [], chain) as Json)
       if (Object.hasOwn(choice.files, file))
-        return choice.files[file] ?? this.#chosen(choice.otherwise ?? null, chain)
+        return choice.files[file] ?? this.#selectFromVarsFile(choice.otherwise ?? null, chain)
       tried.push(`'${file}'`)
     }
-    const message = `${this.#around.host.name} needs the variable file ${tried.join(' or ')}, which is not there`
-    throw new StepError(
-      'RB0925',
-      [],
-      message,
-      'write that file, or make the entry a list that ends with a default file',
-    )
+    const message = `${this.#baseScope.host.name} needs the variable file ${tried.join(' or ')}, which is not there`
+    const help = 'write that file, or make the entry a list that ends with a default file'
+    throw new StepError('RB0925', [], message, help)
   }
 
-  #filled(value: Json, path: Path, chain: readonly string[]): Data {
-    if (typeof value === 'string') return value.includes('${{') ? this.#worked(value, path, chain) : value
+  #evaluateDeep(value: Json, path: KeyPath, chain: readonly string[]): Data {
+    if (typeof value === 'string')
+      return value.includes('${{') ? this.#evaluateText(value, path, chain) : value
     if (typeof value !== 'object' || value === null || !hasExpression(value)) return value
     if (Array.isArray(value))
-      return (value as readonly Json[]).map((child, i) => this.#filled(child, [...path, i], chain))
-    return Object.fromEntries(
-      Object.entries(value).map(([name, child]) => [name, this.#filled(child, [...path, name], chain)]),
-    )
+      return (value as readonly Json[]).map((child, i) => this.#evaluateDeep(child, [...path, i], chain))
+    return mapValues(value as RawVars, (child, name) => this.#evaluateDeep(child, [...path, name], chain))
   }
 
-  #worked(text: string, path: Path, chain: readonly string[]): Data {
+  #evaluateText(text: string, path: KeyPath, chain: readonly string[]): Data {
     for (const piece of splitExpressions(text, path)) {
       if (typeof piece === 'string') continue
-      for (const name of getUntypedLanguage().reads(piece.expression)) {
-        this.#need(name, chain)
+      for (const name of getUntypedLanguage().listVarNames(piece.expression)) {
+        this.#resolve(name, chain)
         const failed = this.#failed.get(name)
         if (failed !== undefined) throw failed
       }
     }
-    return createValueReader(getUntypedLanguage(), {
-      ...this.#around,
-      vars: Object.fromEntries(this.#done),
-    }).plain(text, path)
+    const scope = { ...this.#baseScope, vars: Object.fromEntries(this.#resolved) }
+    return createValueReader(getUntypedLanguage(), scope).plain(text, path)
   }
 }

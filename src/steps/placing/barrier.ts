@@ -13,10 +13,7 @@ export function createBarrierStep(
   return {
     id: `steps.barrier@${first.host}:${side}-${action}-${slug}`,
     kind: 'steps.barrier',
-    title:
-      side === 'before'
-        ? `all ${needs.length} steps before '${spec.name}'`
-        : `all ${needs.length} steps of '${spec.name}'`,
+    title: `all ${needs.length} steps ${side === 'before' ? 'before' : 'of'} '${spec.name}'`,
     section: first.section,
     host: first.host,
     needs,

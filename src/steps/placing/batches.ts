@@ -2,7 +2,6 @@ import type { HostName } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { ExpandedEntry } from '../expand.ts'
 
-/** Splits a group's hosts into batches of `atOnce` hosts. */
 export function splitIntoBatches({ hosts, atOnce }: StepSpec): readonly (readonly HostName[])[] {
   const size = computeBatchSize(atOnce, hosts.length)
   return Array.from({ length: Math.ceil(hosts.length / size) }, (_, i) =>
@@ -10,23 +9,23 @@ export function splitIntoBatches({ hosts, atOnce }: StepSpec): readonly (readonl
   )
 }
 
-/** A percentage is rounded down, to a minimum of one host. */
-function computeBatchSize(atOnce: StepSpec['atOnce'], hostCount: number): number {
-  if (atOnce === undefined) return Math.max(1, hostCount)
-  if (typeof atOnce === 'number') return Math.max(1, atOnce)
-  return Math.max(1, Math.floor((hostCount * Number.parseInt(atOnce, 10)) / 100))
+/** A batch size given as a percentage of the hosts is rounded down, but is at least one host. */
+function computeBatchSize(countOrPercentage: StepSpec['atOnce'], hostCount: number): number {
+  if (countOrPercentage === undefined) return Math.max(1, hostCount)
+  if (typeof countOrPercentage === 'number') return Math.max(1, countOrPercentage)
+  return Math.max(1, Math.floor((hostCount * Number.parseInt(countOrPercentage, 10)) / 100))
 }
 
 /** Orders steps so that each batch of hosts finishes a whole group before the next batch starts. */
 export function orderByBatch(expanded: readonly ExpandedEntry[], depth = 0): readonly ExpandedEntry[] {
-  const runs: { readonly group: StepSpec | undefined; readonly inside: ExpandedEntry[] }[] = []
+  const groupedEntries: { readonly group: StepSpec | undefined; readonly inside: ExpandedEntry[] }[] = []
   for (const entry of expanded) {
     const group = entry.groups[depth]
-    const last = runs.at(-1)
+    const last = groupedEntries.at(-1)
     if (group !== undefined && last?.group === group) last.inside.push(entry)
-    else runs.push({ group, inside: [entry] })
+    else groupedEntries.push({ group, inside: [entry] })
   }
-  return runs.flatMap(({ group, inside }) => {
+  return groupedEntries.flatMap(({ group, inside }) => {
     if (group === undefined) return inside
     if (group.atOnce === undefined) return orderByBatch(inside, depth + 1)
     const batchByHost = new Map(

@@ -16,7 +16,7 @@ import {
 } from '../../catalog/loadBalancer/drain.ts'
 import type { HostContext } from '../stepKind.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { type BackendMember, serverStateCheck, setServerState } from './haproxyDrain.ts'
+import { serverStateCheck, setServerState } from './haproxyDrain.ts'
 import { buildCommand } from '../kinds/command.ts'
 import type { StepEntry } from '../entries.ts'
 import type { ExpandedEntry } from '../expand.ts'
@@ -25,10 +25,10 @@ import { StepError, UndecidedError } from '../errors.ts'
 import { buildSlugs } from './slug.ts'
 import type { ValueReader } from '../language/reader.ts'
 
-/** Time limit of the playbook's `out` and `back` commands. None of runbook's own operations in a drain step has it. */
+/** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
 const USER_COMMAND_SECONDS = 120
 
-/** Returns the playbook's commands in a drain step. They are told by their time limit, which a playbook cannot set. */
+/** The user's commands in a drain step are recognized by their timeout, which none of runbook's own commands has. */
 export function listUserDrainCommands({ run }: Step): readonly Command[] {
   return run.flatMap(op => ('exec' in op && op.timeoutSeconds === USER_COMMAND_SECONDS ? [op.exec] : []))
 }
@@ -36,16 +36,14 @@ export function listUserDrainCommands({ run }: Step): readonly Command[] {
 /** Step kinds that change nothing, so a host is not drained for them. */
 const PASSIVE_KINDS = ['step.waitFor', 'step.pause']
 
-/** The inputs for draining one host. */
 interface DrainTarget {
   readonly host: HostName
   readonly slug: string
-  /** `true` selects the playbook's own `loadBalancer`. */
+  /** How to reach the load balancer. `true` means the one that this playbook manages. */
   readonly drain: DrainSpec | true
   readonly topology: Topology
   readonly read: ValueReader
   readonly path: ExpandedEntry['path']
-  /** The group's heading in the plan. */
   readonly section: string
 }
 
@@ -58,18 +56,15 @@ interface DrainCommands {
   readonly mark?: NoteName
 }
 
-/**
- * Adds a drain step before and an undrain step after each group with `drain`, for every host that the group changes. Adds
- * nothing if a drain command is invalid or depends on unknown facts.
- */
+/** Takes each host out of its load balancer before a group with `drain` changes it, and puts the host back afterwards. */
 export function addDrainSteps(
   expanded: readonly ExpandedEntry[],
   topology: Topology,
-  readerOn: (group: StepSpec, host: HostName) => ValueReader,
+  createReader: (group: StepSpec, host: HostName) => ValueReader,
   reportError: (error: StepError) => void,
 ): readonly ExpandedEntry[] {
   try {
-    return wrapGroupsInDrains(expanded, topology, readerOn)
+    return wrapGroupsInDrains(expanded, topology, createReader)
   } catch (error) {
     if (error instanceof StepError) reportError(error)
     else if (!(error instanceof UndecidedError)) throw error
@@ -77,18 +72,16 @@ export function addDrainSteps(
   }
 }
 
-/** Returns the name of a group as used in step ids and in the names of marker files. */
 function buildGroupSlug(group: StepSpec, outerGroups: readonly StepSpec[]): string {
   return [...outerGroups.filter(({ uses }) => uses !== undefined), group]
     .map(({ name }) => buildSlugs([name]).get(name) ?? '')
     .join('.')
 }
 
-/** @throws UndecidedError, or StepError with a path from the playbook's root */
 function wrapGroupsInDrains(
   expanded: readonly ExpandedEntry[],
   topology: Topology,
-  readerOn: (group: StepSpec, host: HostName) => ValueReader,
+  createReader: (group: StepSpec, host: HostName) => ValueReader,
 ): readonly ExpandedEntry[] {
   const groups = new Set(
     expanded.flatMap(item => item.groups.filter(({ drain = false }) => hasExactlyOneDrainMethod(drain))),
@@ -110,7 +103,7 @@ function wrapGroupsInDrains(
       )
       .map((host): DrainTarget => {
         const section = changingSteps.get(host)?.[0]?.section ?? group.name
-        return { host, slug, drain, topology, read: readerOn(group, host), path, section }
+        return { host, slug, drain, topology, read: createReader(group, host), path, section }
       })
     const entry = (direction: 'out' | 'back', all: readonly Step[]): ExpandedEntry => ({
       spec: {
@@ -128,10 +121,8 @@ function wrapGroupsInDrains(
       slug: `${slug}-${direction}`,
       steps: all,
     })
-    const out = entry(
-      'out',
-      targets.map(target => buildDrainStep(target, changingSteps.get(target.host) ?? [])),
-    )
+    const drainSteps = targets.map(target => buildDrainStep(target, changingSteps.get(target.host) ?? []))
+    const out = entry('out', drainSteps)
     const back = entry('back', targets.map(buildUndrainStep))
     return steps.flatMap(item => [...(item === first ? [out] : []), item, ...(item === last ? [back] : [])])
   }, expanded)
@@ -139,57 +130,46 @@ function wrapGroupsInDrains(
 
 function hasExactlyOneDrainMethod(drain: DrainSpec | boolean): boolean {
   if (typeof drain === 'boolean') return drain
-  const { haproxy, out, back } = drain
+  const { haproxy, out: drainCommand, back: undrainCommand } = drain
   return haproxy === undefined
-    ? out !== undefined && back !== undefined
-    : out === undefined && back === undefined
+    ? drainCommand !== undefined && undrainCommand !== undefined
+    : drainCommand === undefined && undrainCommand === undefined
 }
 
 export function validateDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
   const { drain, name } = spec
   if (drain === undefined) return warnOfMissingDrain({ spec, path, groups }, topology)
   if (drain === false) return []
-  const here = [...path, 'drain']
-  if (drain === true && !spec.hosts.some(host => isPoolMember(topology, host))) {
-    const message = `none of the hosts of '${name}' stands behind a 'loadBalancer' of this playbook`
-    return [
-      stepFinding('RB0903', here, message, 'for another balancer write { on: [HOST], haproxy: BACKEND }'),
-    ]
-  }
+  const reject = (message: string, help: string) => [stepFinding('RB0903', [...path, 'drain'], message, help)]
+  if (drain === true && !spec.hosts.some(host => isPoolMember(topology, host)))
+    return reject(
+      `none of the hosts of '${name}' stands behind a 'loadBalancer' of this playbook`,
+      'for another balancer write { on: [HOST], haproxy: BACKEND }',
+    )
   if (!hasExactlyOneDrainMethod(drain))
-    return [
-      stepFinding(
-        'RB0903',
-        here,
-        "'drain' has either 'haproxy', or 'out' and 'back'",
-        'haproxy: the backend that has the hosts; out and back: commands that run on the balancer',
-      ),
-    ]
-  const hasLoop = [...groups, spec].some(({ forEach }) => forEach !== undefined)
-  return hasLoop
-    ? [
-        stepFinding(
-          'RB0903',
-          here,
-          "'drain' and 'forEach' do not go together: each host would leave the balancer for each item",
-          "put the loop into a group inside the one with 'drain'",
-        ),
-      ]
-    : []
+    return reject(
+      "'drain' has either 'haproxy', or 'out' and 'back'",
+      'haproxy: the backend that has the hosts; out and back: commands that run on the balancer',
+    )
+  if ([...groups, spec].every(({ forEach }) => forEach === undefined)) return []
+  return reject(
+    "'drain' and 'forEach' do not go together: each host would leave the balancer for each item",
+    "put the loop into a group inside the one with 'drain'",
+  )
 }
 
 /** Reports a rolling group (`atOnce`) without `drain` whose hosts keep receiving traffic while they change. */
 function warnOfMissingDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
-  const { name, atOnce, hosts, steps = [] } = spec
-  if (atOnce === undefined || groups.some(({ drain }) => drain !== undefined)) return []
-  const isPassive = steps.every(
+  const { name, atOnce: batchSize, hosts, steps = [] } = spec
+  if (batchSize === undefined || groups.some(({ drain }) => drain !== undefined)) return []
+  const changesNothing = steps.every(
     ({ actions }) =>
       actions.length > 0 && actions.every(({ kind }) => PASSIVE_KINDS.includes(`step.${kind}`)),
   )
-  const members = hosts.filter(host => isPoolMember(topology, host))
-  if (isPassive || members.length === 0) return []
-  const verb = members.length === 1 ? 'stays' : 'stay'
-  const message = `${members.join(', ')} ${verb} in the load balancer while '${name}' changes something there`
+  const balancedHosts = hosts.filter(host => isPoolMember(topology, host))
+  if (changesNothing || balancedHosts.length === 0) return []
+  const verb = balancedHosts.length === 1 ? 'stays' : 'stay'
+  const message = `${balancedHosts.join(', ')} ${verb} in the load balancer while '${name}' changes something there`
   return [stepFinding('RB0922', path, message, "write 'drain: true', or 'drain: false' if that is intended")]
 }
 
@@ -199,7 +179,6 @@ function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostNa
     .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
 }
 
-/** Returns the name of the marker file that records that a host still has to be put back into the load balancer. */
 export function undrainNoteName(playbook: string, slug: string, host: HostName): NoteName {
   return `${playbook}/${slug}-back@${host}`
 }
@@ -217,8 +196,7 @@ function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): St
       ...(mark === undefined ? [] : [writeNotesOp('out', [mark])]),
     ],
     leaves: [notePendingCheck(host, undrainMarker)],
-    // A step without checks always runs.
-    // So the drain can be skipped only if every step has checks that may show it is unneeded.
+    // The drain is skipped if all goals in the group are met. A step without a goal always runs, so it rules that out.
     ...(changingSteps.every(({ goal }) => goal.length > 0) && {
       onlyFor: changingSteps.flatMap(({ goal }) => goal),
     }),
@@ -261,7 +239,7 @@ function buildCommonFields(
   { host, slug, section }: DrainTarget,
   direction: 'out' | 'back',
   title: string,
-): Omit<Step, 'goal' | 'run' | 'withinSeconds'> & Pick<Step, 'withinSeconds'> {
+): Omit<Step, 'goal' | 'run'> {
   return {
     id: `steps.drain@${host}:${slug}-${direction}`,
     kind: 'steps.drain',
@@ -282,23 +260,15 @@ function buildCommonFields(
 function buildDrainCommands(target: DrainTarget): DrainCommands {
   const { host, slug, drain, topology, read, path } = target
   const mark = `${topology.name}/${slug}-out@${host}`
+  const trackedByMarker = { isOut: [notePendingCheck(host, mark)], mark }
   if (drain === true) {
-    const [out, back, isOut] = [
-      drainHostOps(topology, host),
-      enableHostOps(topology, host),
-      hostDrainedChecks(topology, host),
-    ]
-    return isOut.length > 0
-      ? { out, back, isOut }
-      : { out, back, isOut: [notePendingCheck(host, mark)], mark }
+    const ops = { out: drainHostOps(topology, host), back: enableHostOps(topology, host) }
+    const isOut = hostDrainedChecks(topology, host)
+    return isOut.length > 0 ? { ...ops, isOut } : { ...ops, ...trackedByMarker }
   }
   const { on, haproxy, out, back } = drain
   if (haproxy !== undefined) {
-    const member: BackendMember = {
-      backend: haproxy,
-      server: host,
-      address: topology.hosts[host]?.address ?? host,
-    }
+    const member = { backend: haproxy, server: host, address: topology.hosts[host]?.address ?? host }
     return {
       out: on.map(balancer => setServerState(balancer, 'drain', member)),
       back: [
@@ -313,10 +283,5 @@ function buildDrainCommands(target: DrainTarget): DrainCommands {
     const exec: Command = buildCommand(line ?? {}, {}, context, [...path, key])
     return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: USER_COMMAND_SECONDS }))
   }
-  return {
-    out: runOnBalancers(out, 'out'),
-    back: runOnBalancers(back, 'back'),
-    isOut: [notePendingCheck(host, mark)],
-    mark,
-  }
+  return { out: runOnBalancers(out, 'out'), back: runOnBalancers(back, 'back'), ...trackedByMarker }
 }

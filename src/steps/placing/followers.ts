@@ -5,21 +5,23 @@ import { listNoteQueries } from './orphanedNotes.ts'
 import { expandSteps } from '../expand.ts'
 import { buildNoteName } from './onChange.ts'
 
-/**
- * Lists the `onChange` steps that `--only` excludes.
- * A step that is already pending includes the id of the run that triggered it.
- */
+/** Lists the `onChange` handlers that `--only` excludes, each with the run that triggered it if it is already pending. */
 export function listUnselectedFollowers(topology: Topology, facts: Facts): readonly Follower[] {
-  const notes = new Map(
-    listNoteQueries(topology).flatMap(question => Object.entries(lookUpAnswer(question, facts) ?? {})),
+  const runIdByMarker = new Map(
+    listNoteQueries(topology).flatMap(query => Object.entries(lookUpAnswer(query, facts) ?? {})),
   )
   return expandSteps(topology, facts).others.flatMap(entry =>
     entry.spec.onChange === undefined
       ? []
       : entry.steps.map(({ host }) => {
-          const owed = buildNoteName(entry, entry.slug, host, topology.name)
-          const since = notes.get(owed.slice(topology.name.length + 1))
-          return { owed, name: entry.name, host, ...(since !== undefined && { since }) }
+          const markerName = buildNoteName(entry, entry.slug, host, topology.name)
+          const triggeringRun = runIdByMarker.get(markerName.slice(topology.name.length + 1))
+          return {
+            owed: markerName,
+            name: entry.name,
+            host,
+            ...(triggeringRun !== undefined && { since: triggeringRun }),
+          }
         }),
   )
 }

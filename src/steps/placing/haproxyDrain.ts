@@ -2,9 +2,8 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/estate.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
-import { parseScriptCall } from '../stepKind.ts'
 import { editStepState, readStepState } from '../kinds/simulatedState.ts'
+import { scriptCommand, scriptProbe, parseScriptCall } from '../kinds/scripts.ts'
 
 /** A host in a backend of an HAProxy that runbook does not manage. The server is matched by name or address. */
 export interface BackendMember {
@@ -57,15 +56,7 @@ export const balancerFact: Fact<{ readonly out: boolean; readonly up: boolean }>
   about:
     'Whether HAProxy sends requests to args {server, address} in args {backend}: null if it has no such server, or {out, up}. out: drained or in maintenance.',
   scope: 'cluster',
-  probe: args => ({
-    argv: [
-      'sh',
-      '-c',
-      STATE_SCRIPT,
-      STATE_SCRIPT_NAME,
-      ...['backend', 'server', 'address'].map(name => textArg(args, name)),
-    ],
-  }),
+  probe: scriptProbe(STATE_SCRIPT, STATE_SCRIPT_NAME, ['backend', 'server', 'address']),
   parse({ code, stdout }) {
     const lines = stdout.split('\n').filter(line => line !== '')
     if (code !== 0 || lines.at(-1) !== 'end') return undefined
@@ -78,37 +69,33 @@ export const balancerFact: Fact<{ readonly out: boolean; readonly up: boolean }>
   },
 }
 
-/** Returns a check that the HAProxy on host `on` reports the member as drained (`out`) or healthy (`up`). */
 export function serverStateCheck(
-  on: HostName,
+  balancerHost: HostName,
   member: BackendMember,
-  is: { readonly [state: string]: boolean },
+  expectedState: { readonly [state: string]: boolean },
 ): Check {
-  return { fact: balancerFact.name, host: on, args: { ...member }, is }
+  return { fact: balancerFact.name, host: balancerHost, args: { ...member }, is: expectedState }
 }
 
 export function setServerState(
-  on: HostName,
+  balancerHost: HostName,
   state: 'drain' | 'ready',
   { backend, server, address }: BackendMember,
 ): Op {
-  return {
-    exec: { argv: ['sh', '-c', SET_STATE_SCRIPT, SET_STATE_SCRIPT_NAME, state, backend, server, address] },
-    timeoutSeconds: 60,
-    on,
-  }
+  const exec = scriptCommand(SET_STATE_SCRIPT, SET_STATE_SCRIPT_NAME, [state, backend, server, address])
+  return { exec, timeoutSeconds: 60, on: balancerHost }
 }
 
 /** Simulates an HAProxy that knows every server and remembers which ones are drained. */
 export const simulateExternalHaproxy: CommandModel = (line, host, estate) => {
   const script = parseScriptCall(line)
   if (script?.name === STATE_SCRIPT_NAME) {
-    const [backend = '', server = ''] = script.words
+    const [backend = '', server = ''] = script.args
     const isOut = readStepState(estate, host).drained?.includes(`${backend}/${server}`) === true
     return exit(0, `${server} 2 ${isOut ? '8' : '0'}\nend\n`)
   }
   if (script?.name !== SET_STATE_SCRIPT_NAME) return undefined
-  const [state, backend = '', server = ''] = script.words
+  const [state, backend = '', server = ''] = script.args
   const simulated = editStepState(estate, host)
   const others = (simulated.drained ?? []).filter(entry => entry !== `${backend}/${server}`)
   simulated.drained = state === 'drain' ? [...others, `${backend}/${server}`].sort() : others

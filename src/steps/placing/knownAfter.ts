@@ -12,62 +12,63 @@ import { stepFinding } from '../pages.ts'
 import { findReachable, type Placement } from './place.ts'
 
 /** A playbook fact with `after`, which has a value only once certain steps have run. */
-interface LateFact {
+interface RuntimeFact {
   readonly name: string
   readonly after: string
   /** The steps that must finish before the fact can be read on this host. */
   readonly steps: readonly StepId[]
 }
 
-/**
- * Links each step that uses a run-time fact (one with `after`) to the steps that must precede it, and reports
- * uses that come too early.
- * @param kinds returns every step kind that a plan of this playbook can contain
- */
-export function linkLateFacts(
+/** Records the steps that must finish before a fact with `after` can be read, and reports steps that use it too early. */
+export function linkRuntimeFacts(
   allSteps: readonly Step[],
   expanded: readonly ExpandedEntry[],
   products: readonly ProductSteps[],
   topology: Topology,
-  kinds: () => ReadonlySet<string>,
+  stepKinds: () => ReadonlySet<string>,
 ): Placement {
   if (Object.values(topology.facts ?? {}).every(({ after }) => after === undefined))
     return { steps: allSteps, findings: [] }
-  const late = indexRuntimeFactsByKey(allSteps, expanded, products, topology)
+  const runtimeFactsByKey = indexRuntimeFactsByKey(allSteps, expanded, products, topology)
   const byId = new Map(allSteps.map(step => [step.id, step]))
-  const used = new Map<StepId, readonly LateFact[]>()
+  const factsByStep = new Map<StepId, readonly RuntimeFact[]>()
   for (const step of allSteps) {
-    const lateFacts = [...new Set(collectFactKeys([step.goal, step.run, step.onlyFor, step.undo]))].flatMap(
-      key => late.get(key) ?? [],
-    )
-    if (lateFacts.length > 0) used.set(step.id, lateFacts)
+    const runtimeFacts = [
+      ...new Set(collectFactKeys([step.goal, step.run, step.onlyFor, step.undo])),
+    ].flatMap(key => runtimeFactsByKey.get(key) ?? [])
+    if (runtimeFacts.length > 0) factsByStep.set(step.id, runtimeFacts)
   }
   const tooEarly = expanded.flatMap(({ path, steps, name }) => {
-    const wrong = steps.flatMap(({ id }) => {
-      const lateFacts = used.get(id) ?? []
+    const unavailable = steps.flatMap(({ id }) => {
+      const runtimeFacts = factsByStep.get(id) ?? []
       const ancestors =
-        lateFacts.length === 0 ? new Set<StepId>() : findReachable([id], next => byId.get(next)?.needs ?? [])
-      return lateFacts.filter(fact => fact.steps.some(other => !ancestors.has(other)))
+        runtimeFacts.length === 0
+          ? new Set<StepId>()
+          : findReachable([id], next => byId.get(next)?.needs ?? [])
+      return runtimeFacts.filter(fact => fact.steps.some(other => !ancestors.has(other)))
     })
-    return wrong.slice(0, 1).map(fact => {
+    return unavailable.slice(0, 1).map(fact => {
       const message = `'${name}' uses 'facts.${fact.name}', which is known only after '${fact.after}', and does not come after that`
       return stepFinding('RB0921', path, message, `put it after '${fact.after}'`)
     })
   })
   const steps = allSteps.map(step => {
-    const knownAfter = [...new Set((used.get(step.id) ?? []).flatMap(fact => fact.steps))]
+    const knownAfter = [...new Set((factsByStep.get(step.id) ?? []).flatMap(fact => fact.steps))]
     return knownAfter.length === 0 ? step : { ...step, knownAfter }
   })
-  return { steps, findings: [...reportFactsWithUnknownAfterTarget(topology, products, kinds()), ...tooEarly] }
+  return {
+    steps,
+    findings: [...reportFactsWithUnknownAfterTarget(topology, products, stepKinds()), ...tooEarly],
+  }
 }
 
 function reportFactsWithUnknownAfterTarget(
   { facts = {}, steps = [] }: Topology,
   products: readonly ProductSteps[],
-  kinds: ReadonlySet<string>,
+  stepKinds: ReadonlySet<string>,
 ): readonly Finding[] {
   const stepNames = [...listGroupEntries(steps), ...listStepEntries(steps)].map(({ spec }) => spec.name)
-  const names = [...new Set([...stepNames, ...products.map(({ name }) => name), ...kinds])]
+  const names = [...new Set([...stepNames, ...products.map(({ name }) => name), ...stepKinds])]
   return Object.entries(facts).flatMap(([fact, { after }]) => {
     if (after === undefined || names.includes(after)) return []
     const message = `no step, group or product is called '${after}'`
@@ -76,31 +77,29 @@ function reportFactsWithUnknownAfterTarget(
   })
 }
 
-/** Indexes the playbook facts that are read during the run (those with `after`) by `factKey`. */
 function indexRuntimeFactsByKey(
   allSteps: readonly Step[],
   expanded: readonly ExpandedEntry[],
   products: readonly ProductSteps[],
   topology: Topology,
-): ReadonlyMap<string, LateFact> {
-  const factsByKey = new Map<string, LateFact>()
+): ReadonlyMap<string, RuntimeFact> {
+  const factsByKey = new Map<string, RuntimeFact>()
   for (const [name, { after }] of Object.entries(topology.facts ?? {})) {
     if (after === undefined) continue
     const producers = findStepsByName(after, allSteps, expanded, products)
-    for (const ref of listFactQueries(topology).get(name)?.values() ?? [])
-      if (!(ref instanceof StepError))
-        factsByKey.set(factKey(ref), { name, after, steps: selectProducerIds(ref.host, producers) })
+    for (const query of listFactQueries(topology).get(name)?.values() ?? [])
+      if (!(query instanceof StepError))
+        factsByKey.set(factKey(query), { name, after, steps: selectProducerIds(query.host, producers) })
   }
   return factsByKey
 }
 
-/** Returns the ids of the steps that a run-time fact waits for: those on the given host, or all if that host has none. */
+/** A fact read during the run waits for the producing steps on its own host, or for all of them if that host has none. */
 function selectProducerIds(host: HostName, producers: readonly Step[]): readonly StepId[] {
   const onHost = producers.filter(step => step.host === host)
   return (onHost.length > 0 ? onHost : producers).map(({ id }) => id)
 }
 
-/** Resolves the name of a playbook step, a group, a product or a step kind to its steps. */
 function findStepsByName(
   name: string,
   allSteps: readonly Step[],

@@ -1,3 +1,4 @@
+import { groupByKey } from '../../plan/collections.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Check } from '../../plan/step.ts'
@@ -21,11 +22,10 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
   for (const entry of expanded)
     for (const { host, run } of entry.steps)
       for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, entry)
-  const byPlace = new Map<string, (typeof edits)[number][]>()
-  for (const edit of edits) byPlace.set(edit.place, [...(byPlace.get(edit.place) ?? []), edit])
-  const found = new Map<ExpandedEntry, Finding>()
+  const editsByFile = groupByKey(edits, edit => edit.place)
+  const findings = new Map<ExpandedEntry, Finding>()
   const report = (entry: ExpandedEntry, message: string, help: string): void => {
-    if (!found.has(entry)) found.set(entry, stepFinding('RB0916', entry.path, message, help))
+    if (!findings.has(entry)) findings.set(entry, stepFinding('RB0916', entry.path, message, help))
   }
   for (const { entry, check, place } of edits) {
     const path = textArg(check.args, 'path')
@@ -36,7 +36,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
         `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`,
         'add the line to the content of that step',
       )
-    const other = byPlace
+    const other = editsByFile
       .get(place)
       ?.find(edit => edit.entry !== entry && editRemovesWantedLine(edit.check, check))
     if (other !== undefined)
@@ -47,47 +47,42 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
       )
   }
   const verdicts = new Map<string, readonly number[]>()
-  for (const ofFile of byPlace.values()) {
-    if (ofFile.length < 2 || ofFile.some(({ entry }) => found.has(entry))) continue
-    const args = ofFile.map(({ check }) => check.args)
+  for (const fileEdits of editsByFile.values()) {
+    if (fileEdits.length < 2 || fileEdits.some(({ entry }) => findings.has(entry))) continue
+    const args = fileEdits.map(({ check }) => check.args)
     const repeated = getOrCompute(verdicts, JSON.stringify(args), () =>
       listEditsThatNeverConverge(args),
-    ).flatMap(i => ofFile[i] ?? [])
+    ).flatMap(i => fileEdits[i] ?? [])
     const last = repeated.at(-1)
     if (last === undefined) continue
     const names = repeated.map(({ entry }) => `'${entry.name}'`).join(' and ')
     const message = `${names} would change ${textArg(last.check.args, 'path')} on every apply, because the edits of that file undo each other`
-    const finding = stepFinding(
-      'RB0916',
-      last.entry.path,
-      message,
-      "give each edit its own 'match' or 'marker'",
-    )
-    found.set(last.entry, { ...finding, severity: 'warning' })
+    const help = "give each edit its own 'match' or 'marker'"
+    const finding = stepFinding('RB0916', last.entry.path, message, help)
+    findings.set(last.entry, { ...finding, severity: 'warning' })
   }
-  return [...found.values()]
+  return [...findings.values()]
 }
 
 /** Applies the edits to an empty file repeatedly, and returns the indexes of the edits that keep changing it. */
 function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly number[] {
   let text = ''
-  const applyAll = (): readonly number[] =>
+  const applyAllAndListChanged = (): readonly number[] =>
     edits.flatMap((args, i) => {
       const before = text
       text = applyEdit(before, args)
       return text === before ? [] : [i]
     })
   try {
-    applyAll()
-    applyAll()
-    return applyAll()
+    applyAllAndListChanged()
+    applyAllAndListChanged()
+    return applyAllAndListChanged()
   } catch {
     // An edit removed a block's end marker. Report nothing here, because that block's step fails with its own message.
     return []
   }
 }
 
-/** True if the first edit removes the line that the second edit adds. */
 function editRemovesWantedLine({ args: edit }: Check, { args: wanted }: Check): boolean {
   const isPlainLine = (args: Check['args']): boolean =>
     ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)

@@ -18,7 +18,7 @@ export function applyFailureLimits(
   })
 }
 
-/** A percentage of hosts is rounded down. */
+/** A `mayFail` limit given as a percentage of the group's hosts is rounded down. */
 function readFailureLimit(group: StepSpec | undefined): Step['mayFail'] {
   if (group?.mayFail === undefined) return undefined
   const { name, hosts, mayFail } = group

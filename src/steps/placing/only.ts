@@ -8,16 +8,15 @@ export function isSelectedByName({ spec, groups }: StepEntry, { steps }: Selecte
   return steps === undefined || [...groups, spec].some(({ name }) => steps.includes(name))
 }
 
-/** Splits the steps into those that `--only` selects and the rest. */
 export function partitionBySelection(
   expanded: readonly ExpandedEntry[],
-  only: SelectedScope | undefined,
+  selection: SelectedScope | undefined,
 ): { readonly chosen: readonly ExpandedEntry[]; readonly others: readonly ExpandedEntry[] } {
-  if (only === undefined) return { chosen: expanded, others: [] }
+  if (selection === undefined) return { chosen: expanded, others: [] }
   const filterSteps = (isSelected: boolean): readonly ExpandedEntry[] =>
     expanded.flatMap(entry => {
       const steps = entry.steps.filter(
-        ({ host }) => (isSelectedByName(entry, only) && only.hosts.includes(host)) === isSelected,
+        ({ host }) => (isSelectedByName(entry, selection) && selection.hosts.includes(host)) === isSelected,
       )
       return steps.length === 0 ? [] : [{ ...entry, steps }]
     })
@@ -29,13 +28,13 @@ export function affectsSelection(
   path: StepEntry['path'],
   host: HostName,
   entries: readonly StepEntry[],
-  only: SelectedScope | undefined,
+  selection: SelectedScope | undefined,
 ): boolean {
-  if (only === undefined) return true
-  if (!only.hosts.includes(host)) return false
+  if (selection === undefined) return true
+  if (!selection.hosts.includes(host)) return false
   // A problem in a group concerns every step inside the group.
   const stepPath = path.slice(0, path.findLastIndex((_, i) => path[i - 1] === 'steps') + 1)
   return entries.some(
-    entry => isSelectedByName(entry, only) && stepPath.every((key, i) => key === entry.path[i]),
+    entry => isSelectedByName(entry, selection) && stepPath.every((key, i) => key === entry.path[i]),
   )
 }

@@ -8,10 +8,7 @@ import { expandSteps } from '../expand.ts'
 import { type PendingNotes, notesFact, leftoverNotesFact } from './noteFacts.ts'
 import { stepFinding } from '../pages.ts'
 
-/**
- * Returns the queries for pending `onChange` marker files.
- * If the playbook has no `onChange`, the answers stay out of the plan's digest.
- */
+/** Queries each host for pending `onChange` handlers. The answers affect the plan's digest only if it uses `onChange`. */
 export function listNoteQueries({ name, steps = [] }: Topology): readonly Question<PendingNotes>[] {
   const usesOnChange = listStepEntries(steps).some(({ spec }) => spec.onChange !== undefined)
   const hosts = new Set(steps.flatMap(({ hosts }) => hosts))
@@ -20,37 +17,36 @@ export function listNoteQueries({ name, steps = [] }: Topology): readonly Questi
     .map(host => factQuery(usesOnChange ? notesFact : leftoverNotesFact, host, { playbook: name }))
 }
 
-/** Finds `onChange` marker files on the hosts whose step is no longer in the playbook. */
-function findOrphanedNotes(
+function findOrphanedMarkers(
   topology: Topology,
   facts: Facts,
 ): readonly { readonly host: HostName; readonly step: string; readonly run: string }[] {
-  const questions = listNoteQueries(topology)
-  if (questions.length === 0) return []
-  const expectedNotes = new Set(
+  const queries = listNoteQueries(topology)
+  if (queries.length === 0) return []
+  const expectedMarkers = new Set(
     expandSteps(topology, facts).made.flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
       onChange === undefined && drain === undefined
         ? []
         : hosts.flatMap(host => ['', '+boot'].map(end => `${slug}@${host}${end}`)),
     ),
   )
-  return questions.flatMap(question =>
-    Object.entries(lookUpAnswer(question, facts) ?? {})
-      .filter(([step]) => !expectedNotes.has(step))
-      .map(([step, run]) => ({ host: question.host, step, run })),
+  return queries.flatMap(query =>
+    Object.entries(lookUpAnswer(query, facts) ?? {})
+      .filter(([step]) => !expectedMarkers.has(step))
+      .map(([step, run]) => ({ host: query.host, step, run })),
   )
 }
 
 export function reportOrphanedNotes(topology: Topology, facts: Facts): readonly Finding[] {
-  return findOrphanedNotes(topology, facts).map(({ host, step, run }) => {
+  return findOrphanedMarkers(topology, facts).map(({ host, step, run }) => {
     const message = `'${step.replace('@', "' on ")} is owed since run ${run}, and no step of that name follows a change any more`
     return { ...stepFinding('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
   })
 }
 
 export function buildNoteCleanupSteps(topology: Topology, facts: Facts): readonly Step[] {
-  return findOrphanedNotes(topology, facts).map(({ host, step }): Step => {
-    const owed = `${topology.name}/${step}`
+  return findOrphanedMarkers(topology, facts).map(({ host, step }): Step => {
+    const markerName = `${topology.name}/${step}`
     return {
       id: `steps.forget@${host}:${step.replace('@', '-')}`,
       kind: 'steps.forget',
@@ -60,8 +56,8 @@ export function buildNoteCleanupSteps(topology: Topology, facts: Facts): readonl
       needs: [],
       requires: [],
       during: [],
-      goal: [noNotePendingCheck(host, owed)],
-      run: [clearNotesOp(host, owed)],
+      goal: [noNotePendingCheck(host, markerName)],
+      run: [clearNotesOp(host, markerName)],
       withinSeconds: 5,
       takes: { p50Seconds: 1, p90Seconds: 1 },
       risk: 'none',

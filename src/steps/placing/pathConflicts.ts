@@ -1,4 +1,4 @@
-import { getOrCompute } from '../../plan/cached.ts'
+import { groupByKey } from '../../plan/collections.ts'
 import { isObject } from '../../plan/check.ts'
 import { isInFolder } from '../../plan/commandPaths.ts'
 import type { Finding } from '../../plan/finding.ts'
@@ -7,7 +7,6 @@ import { getProperty, formatJsonValue } from '../../catalog/os/text.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
 
-/** The state that a step wants a path to have. */
 interface PathGoal extends Pick<Check, 'host' | 'is'> {
   readonly entry: ExpandedEntry
   readonly path: string
@@ -34,10 +33,8 @@ const PATH_FACTS: ReadonlySet<string> = new Set([
  */
 export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const goals = expanded.flatMap(listPathGoals)
-  return [
-    ...findAttributeConflicts([...goals, ...listGoalsInheritedFromParentFolders(goals)]),
-    ...findRemovalConflicts(goals),
-  ].map(finding => ({
+  const attributeConflicts = findAttributeConflicts([...goals, ...listGoalsInheritedFromParentFolders(goals)])
+  return [...attributeConflicts, ...findRemovalConflicts(goals)].map(finding => ({
     ...finding,
     severity: 'warning',
   }))
@@ -47,11 +44,19 @@ function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
   // Skip steps with `onChange`, because they do not run on every apply.
   if (entry.spec.onChange !== undefined) return []
   return entry.steps.flatMap(({ goal }) =>
-    goal.flatMap(({ fact, host, args, is }): readonly PathGoal[] => {
+    goal.flatMap(({ fact, host, args, is: expected }): readonly PathGoal[] => {
       const path = getProperty(args, 'path')
       const tree = getProperty(args, 'tree')
       return PATH_FACTS.has(fact) && typeof path === 'string'
-        ? [{ entry, host, path: path.replace(/(?<=.)\/$/, ''), is, ...(tree !== undefined && { tree }) }]
+        ? [
+            {
+              entry,
+              host,
+              path: path.replace(/(?<=.)\/$/, ''),
+              is: expected,
+              ...(tree !== undefined && { tree }),
+            },
+          ]
         : []
     }),
   )
@@ -59,12 +64,11 @@ function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
 
 /** Applies recursive permissions to the files and folders that other steps put below their path. */
 function listGoalsInheritedFromParentFolders(goals: readonly PathGoal[]): readonly PathGoal[] {
-  const recursiveGoalsByHost = new Map<string, PathGoal[]>()
-  for (const goal of goals)
-    if (goal.tree !== undefined) getOrCompute(recursiveGoalsByHost, goal.host, () => []).push(goal)
-  return goals.flatMap(({ host, path, is }) =>
+  const recursiveGoals = goals.filter(goal => goal.tree !== undefined)
+  const recursiveGoalsByHost = groupByKey(recursiveGoals, goal => goal.host)
+  return goals.flatMap(({ host, path, is: expected }) =>
     (recursiveGoalsByHost.get(host) ?? []).flatMap(({ entry, path: treeRoot, tree }) => {
-      const kind = getProperty(is, 'kind')
+      const kind = getProperty(expected, 'kind')
       if (kind === undefined || !isInFolder(path, treeRoot) || !isObject(tree)) return []
       const { mode: fileMode, directoryMode, ...ownership } = tree
       const mode = kind === 'directory' ? directoryMode : fileMode
@@ -75,40 +79,42 @@ function listGoalsInheritedFromParentFolders(goals: readonly PathGoal[]): readon
 
 function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] {
   const first = new Map<string, PathGoal>()
-  const found = new Map<ExpandedEntry, Finding>()
+  const findings = new Map<ExpandedEntry, Finding>()
   for (const pathGoal of goals)
     for (const attribute of PATH_ATTRIBUTES) {
-      const { entry, host, path, is } = pathGoal
-      const value = getProperty(is, attribute)
+      const { entry, host, path, is: expected } = pathGoal
+      const value = getProperty(expected, attribute)
       if (value === undefined) continue
       const key = JSON.stringify([host, path, attribute])
       const before = first.get(key)
       const other = getProperty(before?.is, attribute)
       if (before === undefined) first.set(key, pathGoal)
-      else if (before.entry !== entry && other !== value && !found.has(entry)) {
+      else if (before.entry !== entry && other !== value && !findings.has(entry)) {
         const message = `it wants ${path} with ${attribute} ${formatJsonValue(value)}, and '${before.entry.name}' with ${formatJsonValue(other)}: each apply would change it twice`
-        found.set(entry, stepFinding('RB0916', entry.path, message, 'set it in one step only'))
+        findings.set(entry, stepFinding('RB0916', entry.path, message, 'set it in one step only'))
       }
     }
-  return [...found.values()]
+  return [...findings.values()]
 }
 
 function findRemovalConflicts(goals: readonly PathGoal[]): readonly Finding[] {
   const keyOf = (host: string, path: string): string => `${host} ${path}`
   const removals = new Map(
-    goals.filter(({ is }) => is === null).map(pathGoal => [keyOf(pathGoal.host, pathGoal.path), pathGoal]),
+    goals
+      .filter(({ is: expected }) => expected === null)
+      .map(pathGoal => [keyOf(pathGoal.host, pathGoal.path), pathGoal]),
   )
-  const found = new Map<ExpandedEntry, Finding>()
+  const findings = new Map<ExpandedEntry, Finding>()
   if (removals.size === 0) return []
-  for (const { entry, host, path, is } of goals) {
-    if (is === null) continue
+  for (const { entry, host, path, is: expected } of goals) {
+    if (expected === null) continue
     for (let ancestor = path; ancestor !== ''; ancestor = ancestor.slice(0, ancestor.lastIndexOf('/'))) {
       const remover = removals.get(keyOf(host, ancestor))
-      if (remover === undefined || found.has(remover.entry)) continue
+      if (remover === undefined || findings.has(remover.entry)) continue
       const message = `it removes ${ancestor}, and '${entry.name}' makes ${path}: each apply would do both`
       const help = 'delete one of the two; what is needed only for a while is made and removed by one command'
-      found.set(remover.entry, stepFinding('RB0916', remover.entry.path, message, help))
+      findings.set(remover.entry, stepFinding('RB0916', remover.entry.path, message, help))
     }
   }
-  return [...found.values()]
+  return [...findings.values()]
 }

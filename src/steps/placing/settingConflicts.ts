@@ -5,7 +5,6 @@ import { getProperty, formatJsonValue } from '../../catalog/os/text.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
 
-/** The state that a check wants for one service, package, account or other setting of a host. */
 interface Setting {
   readonly subject: string
   readonly wanted: Json
@@ -40,7 +39,7 @@ const SETTINGS: { readonly [fact: string]: SettingReader } = {
 /** Reports steps that want opposite states of one setting. These are warnings, because a service may be stopped for a while on purpose. */
 export function findSettingConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const earlier = new Map<string, { readonly entry: ExpandedEntry; readonly wanted: Json }[]>()
-  const found = new Map<ExpandedEntry, Finding>()
+  const findings = new Map<ExpandedEntry, Finding>()
   for (const entry of expanded)
     for (const check of entry.steps.flatMap(({ goal }) => goal)) {
       const setting = readSetting(check)
@@ -50,19 +49,15 @@ export function findSettingConflicts(expanded: readonly ExpandedEntry[]): readon
       for (const other of earlier.get(key) ?? []) {
         const difference =
           other.entry === entry ? undefined : describeFirstConflictingValues(wanted, other.wanted)
-        if (difference === undefined || found.has(entry)) continue
+        if (difference === undefined || findings.has(entry)) continue
         const message = `'${entry.name}' wants ${subject} ${difference[0]}, and '${other.entry.name}' wants it ${difference[1]}: each apply would change it twice`
-        const finding = stepFinding(
-          'RB0916',
-          entry.path,
-          message,
-          "set it in one step, or give each step a 'when'",
-        )
-        found.set(entry, { ...finding, severity: 'warning' })
+        const help = "set it in one step, or give each step a 'when'"
+        const finding = stepFinding('RB0916', entry.path, message, help)
+        findings.set(entry, { ...finding, severity: 'warning' })
       }
       earlier.set(key, [...(earlier.get(key) ?? []), { entry, wanted }])
     }
-  return [...found.values()]
+  return [...findings.values()]
 }
 
 function readSetting({ fact, args, is }: Check): Setting | undefined {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { groupByKey } from '../../plan/collections.ts'
 
 const MAX_SLUG_CHARS = 60
 const HASH_CHARS = 12
@@ -9,9 +10,9 @@ const HASH_CHARS = 12
  */
 export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, string> {
   const names = [...new Set(allNames)]
-  const counts = new Map<string, number>()
-  for (const name of names) counts.set(toAsciiSlug(name), (counts.get(toAsciiSlug(name)) ?? 0) + 1)
-  return new Map(names.map(name => [name, buildSlug(name, (counts.get(toAsciiSlug(name)) ?? 0) > 1)]))
+  const namesBySlug = groupByKey(names, toAsciiSlug)
+  const collides = (name: string): boolean => (namesBySlug.get(toAsciiSlug(name))?.length ?? 0) > 1
+  return new Map(names.map(name => [name, buildSlug(name, collides(name))]))
 }
 
 function buildSlug(name: string, collidesWithOtherName: boolean): string {
@@ -32,7 +33,7 @@ function toAsciiSlug(name: string): string {
   return slug.slice(0, MAX_SLUG_CHARS).replace(/-$/, '')
 }
 
-/** Keeps the letters of all scripts. Names that differ only in case or punctuation give the same result. */
+/** Keeps non-Latin letters too. Names that differ only in case or punctuation give the same slug. */
 function toUnicodeSlug(name: string): string {
   return name
     .normalize('NFKC')
