@@ -41,8 +41,8 @@ const ANSIBLE_KEY_HELP: { readonly [key: string]: string } = {
   yum: "write 'package'",
 }
 
-/** Candidate runbook equivalents of Ansible's `state` values. The right one depends on the step kind. */
-const ANSIBLE_STATES: { readonly [word: string]: readonly string[] } = {
+/** For each of Ansible's `state` values, the runbook states to suggest instead. */
+const ANSIBLE_STATES: { readonly [ansibleState: string]: readonly string[] } = {
   installed: ['present'],
   latest: ['present'],
   present: ['file', 'mounted'],
@@ -52,9 +52,12 @@ const ANSIBLE_STATES: { readonly [word: string]: readonly string[] } = {
   unmounted: ['absent'],
 }
 
-export function suggestStateForAnsibleWord(word: string, choices: readonly string[]): string | undefined {
-  const equivalent = Object.hasOwn(ANSIBLE_STATES, word)
-    ? ANSIBLE_STATES[word]?.find(state => choices.includes(state))
+export function suggestStateForAnsibleWord(
+  ansibleState: string,
+  choices: readonly string[],
+): string | undefined {
+  const equivalent = Object.hasOwn(ANSIBLE_STATES, ansibleState)
+    ? ANSIBLE_STATES[ansibleState]?.find(state => choices.includes(state))
     : undefined
   return equivalent === undefined ? undefined : `that is Ansible's word; write '${equivalent}'`
 }
@@ -64,7 +67,7 @@ export function helpForAnsibleKey(key: string): string | undefined {
   return help === undefined ? undefined : `that is Ansible's word; ${help}`
 }
 
-/** In Ansible, `block` is a list of tasks. Here it is a map that edits a file. */
+/** In Ansible, `block` is a list of tasks. In runbook it is a step that edits a file, so Ansible users need a hint. */
 export function helpForAnsibleBlock(path: readonly (string | number)[], value: unknown): string | undefined {
   return path.at(-1) === 'block' && Array.isArray(value)
     ? "that is Ansible's word; write 'steps': a group"

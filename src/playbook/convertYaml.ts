@@ -6,7 +6,6 @@ import { depthMax, createInvalidKeyProblem, createTooDeepProblem } from './synta
 
 /** Limit on nodes created by alias expansion, as protection against YAML bombs. Normal playbooks need a few hundred. */
 const aliasedNodesMax = 20_000
-/** Maximum number of problems to report for one file. */
 const problemsMax = 1000
 const plainTags = new Set(
   ['str', 'int', 'float', 'bool', 'null', 'map', 'seq'].map(name => `tag:yaml.org,2002:${name}`),
@@ -18,6 +17,7 @@ interface Converted {
   readonly size: number
 }
 
+type Members = Map<string, { key: Range; node: LocatedNode }>
 type Report = (code: string, range: Range, message: string, help: string) => void
 
 export interface Parsed {
@@ -26,10 +26,7 @@ export interface Parsed {
   readonly problems: readonly Problem[]
 }
 
-/**
- * Converts a syntactically valid YAML document into values with source ranges, and reports constructs that playbooks
- * forbid.
- */
+/** Converts a parsed YAML document to values with source positions, and reports YAML features that playbooks forbid. */
 export function convertYamlDocument(document: Document, text: string, lines: Lines): Parsed {
   const problems: Problem[] = []
   const anchors = new Map<string, Node>()
@@ -50,17 +47,13 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
       budget.isSpent = true
       return leafNode(null, range)
     }
-    const known = converted.get(node)
-    if (known !== undefined) return known
+    const cached = converted.get(node)
+    if (cached !== undefined) return cached
     if (node.anchor !== undefined) anchors.set(node.anchor, node)
     if (node.tag !== undefined && !plainTags.has(node.tag)) {
       const start = Math.max(0, text.lastIndexOf('!', range.start))
-      report(
-        'RB0110',
-        { start, end: range.start },
-        `unknown tag ${node.tag}`,
-        'delete the tag; a playbook is plain data',
-      )
+      const help = 'delete the tag; a playbook is plain data'
+      report('RB0110', { start, end: range.start }, `unknown tag ${node.tag}`, help)
     }
     ancestors.add(node)
     const result = isMap(node)
@@ -76,32 +69,20 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
   function expandAlias(name: string, range: Range, depth: number): Converted {
     const target = anchors.get(name)
     if (target === undefined) {
-      report(
-        'RB0113',
-        range,
-        `alias *${name} without an anchor &${name} above it`,
-        `put '&${name}' before the value that the alias refers to, or write the value out`,
-      )
+      const help = `put '&${name}' before the value that the alias refers to, or write the value out`
+      report('RB0113', range, `alias *${name} without an anchor &${name} above it`, help)
       return leafNode(null, range)
     }
     if (ancestors.has(target)) {
-      report(
-        'RB0111',
-        range,
-        `alias *${name} stands inside the value it repeats`,
-        'write the value out; a playbook cannot contain itself',
-      )
+      const help = 'write the value out; a playbook cannot contain itself'
+      report('RB0111', range, `alias *${name} stands inside the value it repeats`, help)
       return leafNode(null, range)
     }
     const result = visit(target, range, depth)
     budget.aliased += result.size
     if (budget.aliased > aliasedNodesMax && !budget.isSpent) {
-      report(
-        'RB0112',
-        range,
-        `aliases expand the file to more than ${aliasedNodesMax} values`,
-        'write the values out, or share smaller ones',
-      )
+      const help = 'write the values out, or share smaller ones'
+      report('RB0112', range, `aliases expand the file to more than ${aliasedNodesMax} values`, help)
       budget.isSpent = true
     }
     return budget.isSpent
@@ -120,60 +101,51 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
   }
 
   function convertMap(pairs: Pair<Node, Node | null>[], range: Range, depth: number): Converted {
-    const own = new Map<string, { key: Range; node: LocatedNode }>()
-    const merged = new Map<string, { key: Range; node: LocatedNode }>()
+    const members: Members = new Map()
+    const merged: Members = new Map()
     let size = 1
     for (const pair of pairs) {
       const keyRange = getNodeRange(pair.key, range)
-      const key = isScalar(pair.key) ? keyToString(pair.key.value) : undefined
-      if (key === undefined) {
+      if (!isScalar(pair.key)) {
         problems.push(createInvalidKeyProblem(keyRange))
         continue
       }
+      const key = typeof pair.key.value === 'string' ? pair.key.value : '' // the parser yields null for an empty key
       const child = visit(pair.value, keyRange, depth + 1)
       size += child.size
-      if (key === '<<' && isScalar(pair.key) && pair.key.type === 'PLAIN') {
-        const sources = child.placed.items ?? [child.placed]
-        for (const source of sources) {
-          if (source.members === undefined)
-            report(
-              'RB0116',
-              keyRange,
-              "'<<' takes a map, or a list of maps",
-              'give it an alias of a map, as in `<<: *defaults`',
-            )
-          for (const [name, { key: place, node }] of source.members ?? [])
-            if (!merged.has(name)) merged.set(name, { key: place, node: { ...node, by: keyRange } })
-        }
+      if (key === '<<' && pair.key.type === 'PLAIN') {
+        applyYamlMergeKey(merged, child.placed.items ?? [child.placed], keyRange, report)
         continue
       }
-      const before = own.get(key)
+      const before = members.get(key)
       if (before !== undefined) {
-        report(
-          'RB0109',
-          keyRange,
-          `key '${key}' stands here twice; first on line ${offsetToPosition(lines, before.key.start).line}`,
-          'keep one of the two',
-        )
+        const message = `key '${key}' stands here twice; first on line ${offsetToPosition(lines, before.key.start).line}`
+        report('RB0109', keyRange, message, 'keep one of the two')
         continue
       }
-      own.set(key, { key: keyRange, node: child.placed })
+      members.set(key, { key: keyRange, node: child.placed })
     }
-    for (const [name, member] of merged) if (!own.has(name)) own.set(name, member)
-    const value = {}
-    for (const [name, member] of own) {
-      Object.defineProperty(value, name, {
-        value: member.node.value,
-        enumerable: true,
-        writable: true,
-        configurable: true,
-      })
-    }
-    return { placed: { value, range, members: own }, size }
+    for (const [name, member] of merged) if (!members.has(name)) members.set(name, member)
+    const value = Object.fromEntries([...members].map(([name, member]) => [name, member.node.value]))
+    return { placed: { value, range, members }, size }
   }
 
   const { placed } = visit(document.contents, { start: 0, end: 0 }, 0)
   return budget.isSpent ? { problems } : { root: placed, problems }
+}
+
+function applyYamlMergeKey(
+  members: Members,
+  maps: readonly LocatedNode[],
+  mergeKey: Range,
+  report: Report,
+): void {
+  const help = 'give it an alias of a map, as in `<<: *defaults`'
+  for (const map of maps) {
+    if (map.members === undefined) report('RB0116', mergeKey, "'<<' takes a map, or a list of maps", help)
+    for (const [name, { key, node }] of map.members ?? [])
+      if (!members.has(name)) members.set(name, { key, node: { ...node, by: mergeKey } })
+  }
 }
 
 /** Converts a scalar node, and reports values that YAML would read differently than the author probably intends. */
@@ -182,49 +154,28 @@ function convertScalar(node: Node, range: Range, text: string, report: Report): 
   const written = text.slice(range.start, range.end)
   const isPlain = isScalar(node) && node.type === 'PLAIN'
   if (isPlain && /^[-+]?0\d+$/.test(written)) {
-    report(
-      'RB0114',
-      range,
-      `${written} is read as the number ${String(value)}`,
-      `quote it ('${written}') when the zero belongs to it; write ${String(value)} when it does not`,
-    )
+    const help = `quote it ('${written}') when the zero belongs to it; write ${String(value)} when it does not`
+    report('RB0114', range, `${written} is read as the number ${String(value)}`, help)
   }
   // Catch numbers that lose digits when parsed, such as the version 1.10 or the commit hash 12345e1.
   const isOther = String(value) !== written && !/^[-+]?0(?:[ox]|\d+$)/.test(written)
   if (isPlain && typeof value === 'number' && isOther) {
-    report(
-      'RB0114',
-      range,
-      `${written} is read as the number ${String(value)}`,
-      `quote it ('${written}') when each digit counts; write ${String(value)} when not`,
-    )
+    const help = `quote it ('${written}') when each digit counts; write ${String(value)} when not`
+    report('RB0114', range, `${written} is read as the number ${String(value)}`, help)
   }
   if (isPlain && /^(?:yes|no|on|off)$/i.test(written)) {
-    report(
-      'RB0115',
-      range,
-      `${written} is a text in YAML 1.2, not a truth value`,
-      `write true or false, or quote it ('${written}') when the text is meant`,
-    )
+    const help = `write true or false, or quote it ('${written}') when the text is meant`
+    report('RB0115', range, `${written} is a text in YAML 1.2, not a truth value`, help)
   }
   if (typeof value === 'string' && value.includes('\0')) {
-    report(
-      'RB0119',
-      range,
-      'this text holds a NUL character, which no command, path or name can carry',
-      `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`,
-    )
+    const help = `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`
+    report('RB0119', range, 'this text holds a NUL character, which no command, path or name can carry', help)
   }
   return leafNode(value, range)
 }
 
 function leafNode(value: unknown, range: Range): Converted {
   return { placed: { value, range }, size: 1 }
-}
-
-/** Returns a map key as a string. The parser yields null for an empty key. */
-function keyToString(value: unknown): string {
-  return typeof value === 'string' ? value : ''
 }
 
 function getNodeRange(node: Node | null | undefined, fallback: Range): Range {

@@ -14,13 +14,13 @@ export interface Diagnostic {
   readonly line: number
   /** Column number, starting at 1 and counted in UTF-16 code units. */
   readonly column: number
-  /** End column on the same line, exclusive. */
+  /** Column just after the highlighted text, on the same line. */
   readonly endColumn: number
   readonly message: string
   readonly help?: string
   /** The source line with secrets masked. Long lines are cut to the part around the column. */
   readonly excerpt: string
-  /** Column of the excerpt's first character. */
+  /** Column of the source line at which `excerpt` starts. */
   readonly excerptColumn: number
 }
 
@@ -104,14 +104,13 @@ export function diagnosticsToJson(diagnostics: readonly Diagnostic[]): object {
 }
 
 const excerptMax = 120
+const CHARS_BEFORE_COLUMN = 40
+const SECRET_KEY_LOOKBEHIND = 500
 
-/**
- * Cuts a long line to the part around the column. Masking starts 500 characters earlier, because the key of a secret
- * may precede the cut.
- */
+/** Shortens a long source line to the part around the error. Secrets are masked first, as the cut may remove their key. */
 function extractMaskedExcerpt(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
-  const start = line.length <= excerptMax ? 0 : Math.max(0, Math.min(column - 41, line.length - excerptMax))
-  const maskingStart = Math.max(0, start - 500)
+  const start = Math.max(0, Math.min(column - 1 - CHARS_BEFORE_COLUMN, line.length - excerptMax))
+  const maskingStart = Math.max(0, start - SECRET_KEY_LOOKBEHIND)
   const excerpt = maskSecrets(line.slice(maskingStart, start + excerptMax)).slice(start - maskingStart)
   return { excerpt, excerptColumn: start + 1 }
 }
@@ -128,7 +127,7 @@ const secretName =
   /(?:[A-Za-z]{0,40}[Pp]assword|passphrase|identity|secretKey|accessKey|accountKey|keyFile|key)["']?\s*:\s*/
     .source
 const noReference = /(?!env:|file:|files?\/|[&*]?[\w./-]*\.(?:pem|asc|gpg|key)\b)/.source
-/** Matches a secret in block-style YAML, where the value extends to the end of the line. */
+/** Matches a YAML line such as `password: value`, whose secret extends to the end of the line. */
 const secretLine = new RegExp(`^([\\s-]*${secretName})${noReference}([^\\s{}].*)`)
 const secretMember = new RegExp(
   `(${secretName})${noReference}("(?:[^"\\\\]|\\\\.)*"?|'[^']*'?|[^\\s,{}][^,}#]*)`,

@@ -42,10 +42,7 @@ const sections = [
   'steps',
 ]
 
-/**
- * Renders a generated playbook as YAML, with sections in the usual order and remarks as comments.
- * @param schema path of the JSON schema, for editors
- */
+/** Renders a generated playbook as YAML with its remarks as comments. `schema` is the JSON schema's path, for editors. */
 export function renderDraft({ playbook, remarks, head }: Draft, schema: string): string {
   const ordered = Object.fromEntries(
     sections.flatMap(name => {
@@ -128,13 +125,13 @@ function insertRemark(document: Document, remark: Remark): boolean {
   return false
 }
 
-const WIDTH = 100
+const MAX_COMMENT_WIDTH = 100
 
 function formatRemarkAsYamlComment({ text, todo, original }: Remark): string {
   const lines: string[] = []
   let line = todo ? '# TODO' : '#'
   for (const word of text.split(/\s+/)) {
-    if (line.length + 1 + word.length > WIDTH) {
+    if (line.length + 1 + word.length > MAX_COMMENT_WIDTH) {
       lines.push(line)
       line = todo ? '#   ' : '#'
     }

@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto'
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
+import type { ReportFinding } from './problem.ts'
 import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import type { StepSpec } from './steps.ts'
 
@@ -11,22 +10,14 @@ type FileKeys = NonNullable<Actions['file']>
 /** Maximum number of files in a copied folder. More would make the plan unreadable. */
 const MAX_FILES = 1000
 
-interface FolderContext {
-  readonly files: LocalFileAccess
-  readonly find: ReturnType<typeof createFindingFactory>
-  readonly findings: Finding[]
-}
-
-/**
- * Expands a folder copy into one step per file, subfolder and link, so that the plan shows which entries change.
- * @param step the step that copies the folder, without its action
- */
+/** Expands a folder copy into one step per file, subfolder and link, so that the plan shows which entries change. */
 export function expandFolderCopy(
   step: StepSpec,
   keys: FileKeys,
   tree: readonly TreeEntry[],
   path: Path,
-  { files, find, findings }: FolderContext,
+  files: LocalFileAccess,
+  report: ReportFinding,
 ): StepSpec {
   const { name, hosts, before, after, when, forEach, risk, retries } = step
   const { source = '', path: to, mode, prune, ...more } = keys
@@ -36,14 +27,14 @@ export function expandFolderCopy(
   )
   if (conflictingKey !== undefined) {
     const message = `'${source}' is a folder, which does not go with '${conflictingKey}'`
-    findings.push(find('RB0228', [...path, 'file', conflictingKey], message, `delete '${conflictingKey}'`))
+    report('RB0228', [...path, 'file', conflictingKey], message, `delete '${conflictingKey}'`)
   }
   if (tree.length === 0 || tree.length > MAX_FILES) {
     const message =
       tree.length === 0
         ? `folder '${source}' is empty`
         : `folder '${source}' has more than ${MAX_FILES} files`
-    findings.push(find('RB0228', here, message, "pack it, and name the archive with 'extract'"))
+    report('RB0228', here, message, "pack it, and name the archive with 'extract'")
   }
   const owners = {
     ...(more.owner !== undefined && { owner: more.owner }),
@@ -57,34 +48,28 @@ export function expandFolderCopy(
     ...(risk !== undefined && { risk }),
     ...(retries !== undefined && { retries }),
   }
-  const steps = tree.slice(0, MAX_FILES).map((one, i): StepSpec => {
-    const place = { path: `${to.replace(/\/+$/, '')}/${one.name}` }
-    const file: FileKeys =
-      one.kind === 'link'
-        ? { ...place, state: 'link', target: one.target ?? '' }
-        : one.kind === 'folder'
-          ? {
-              ...place,
-              ...owners,
-              state: 'directory',
-              ...(mode !== undefined && { mode: toDirectoryMode(mode) }),
-            }
-          : {
-              ...place,
-              ...owners,
-              source: `${source.replace(/\/+$/, '')}/${one.name}`,
-              mode: mode ?? (one.runs ? '0755' : '0644'),
-            }
-    return {
-      name: `${name} ${names[i] ?? ''}`,
-      ...inherited,
-      actions: resolveStepActions({ file }, path, files),
-    }
-  })
+  const toFileAction = ({ name: entryName, kind, target = '', runs }: TreeEntry): FileKeys => {
+    const destination = `${to.replace(/\/+$/, '')}/${entryName}`
+    if (kind === 'link') return { path: destination, state: 'link', target }
+    const common = { path: destination, ...owners }
+    if (kind === 'folder')
+      return {
+        ...common,
+        state: 'directory',
+        ...(mode !== undefined && { mode: addExecuteWhereReadable(mode) }),
+      }
+    const localFile = `${source.replace(/\/+$/, '')}/${entryName}`
+    return { ...common, source: localFile, mode: mode ?? (runs ? '0755' : '0644') }
+  }
+  const steps = tree.slice(0, MAX_FILES).map((entry, i): StepSpec => ({
+    name: `${name} ${names[i] ?? ''}`,
+    ...inherited,
+    actions: resolveStepActions({ file: toFileAction(entry) }, path, files),
+  }))
   const pruneStep: StepSpec = {
     name: `${name}: nothing else`,
     ...inherited,
-    actions: [{ kind: 'file', state: 'directory', path: to, keep: tree.map(one => one.name) }],
+    actions: [{ kind: 'file', state: 'directory', path: to, keep: tree.map(entry => entry.name) }],
   }
   return {
     name,
@@ -99,8 +84,9 @@ export function expandFolderCopy(
 }
 
 /** Adds the execute bit wherever the read bit is set, because folders need both. */
-function toDirectoryMode(mode: string): string {
-  return mode.replace(/[0-7]{3}$/, bits => bits.replaceAll(/[4-7]/g, bit => String(Number(bit) | 1)))
+function addExecuteWhereReadable(octalMode: string): string {
+  const addExecuteBit = (readableDigit: string): string => String(Number(readableDigit) | 1)
+  return octalMode.replace(/[0-7]{3}$/, permissions => permissions.replaceAll(/[4-7]/g, addExecuteBit))
 }
 
 /** Returns a label for each file name. Names that differ only in case or punctuation get a hash suffix. */

@@ -39,7 +39,6 @@ const MAPPINGS: readonly (KeyNames & { readonly at: RegExp })[] = [
   },
 ]
 
-/** Returns the naming rule for the keys of the mapping at this path, if there is one. */
 export function findKeyNamingRule(path: Path): KeyNames | undefined {
   return MAPPINGS.find(({ at }) => at.test(path.join('.')))
 }

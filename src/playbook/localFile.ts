@@ -1,9 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { toUtf8 } from '../plan/encoding.ts'
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
-import type { Path } from './placed.ts'
+import type { UnlocatedProblem } from './problem.ts'
 import type { LocalFile } from './topology.ts'
 
 export interface ReadLocal {
@@ -32,13 +30,11 @@ export interface TreeEntry {
 export type LocalFileKind = 'certificate' | 'license' | 'public key' | 'text'
 
 /** Reads a file, records its SHA-256 hash and validates its content. An unreadable file gets an empty hash. */
-export function pinFile(
+export function inspectLocalFile(
   file: string,
   kind: LocalFileKind,
-  path: Path,
   read: ReadLocal,
-  find: ReturnType<typeof createFindingFactory>,
-): { readonly pinned: LocalFile; readonly findings: readonly Finding[] } {
+): { readonly pinned: LocalFile; readonly problem: UnlocatedProblem | undefined } {
   const content = read(file)
   if (typeof content === 'string') {
     const why = {
@@ -47,19 +43,13 @@ export function pinFile(
       'of git': 'is inside .git, where CI jobs keep their checkout token',
       'too big': kind === 'text' ? 'is too big' : 'is bigger than 1 MiB',
     }[content]
+    const help = 'paths are relative to the playbook, not to where runbook is started'
     return {
       pinned: { file, sha256: '' },
-      findings: [
-        find(
-          'RB0204',
-          path,
-          `file '${file}' ${why}`,
-          'paths are relative to the playbook, not to where runbook is started',
-        ),
-      ],
+      problem: { code: 'RB0204', message: `file '${file}' ${why}`, help },
     }
   }
-  // A step copies a UTF-8 file byte for byte, with its byte order mark.
+  // Keep the byte order mark of UTF-8 text files, because steps copy such files to hosts unchanged.
   const bytes = kind === 'text' && isUtf8(content) ? Buffer.from(content) : toUtf8(content)
   const text = bytes.toString('latin1')
   const signed = kind === 'license' ? extractSignedLicense(text) : undefined
@@ -68,63 +58,46 @@ export function pinFile(
     sha256: createHash('sha256').update(bytes).digest('hex'),
     ...(signed !== undefined && { signed }),
   }
-  return { pinned, findings: validateFileContent(text, file, kind, path, find) }
+  return { pinned, problem: findContentProblem(text, file, kind) }
 }
 
-/**
- * Extracts the signed part of a licence: the `authorization` member of an older JSON licence, or the whole token of a
- * newer one.
- */
-function extractSignedLicense(text: string): string | undefined {
-  return /"authorization"\s*:\s*"(e[wy][^"]+)"/.exec(text)?.[1] ?? /^\s*(eyJ\S+)\s*$/.exec(text)?.[1]
+/** Older UCP licences are JSON with a signed `authorization` field. Newer ones consist of a single signed token. */
+function extractSignedLicense(licenseText: string): string | undefined {
+  const [, jsonAuthorization] = /"authorization"\s*:\s*"(e[wy][^"]+)"/.exec(licenseText) ?? []
+  const [, webToken] = /^\s*(eyJ\S+)\s*$/.exec(licenseText) ?? []
+  return jsonAuthorization ?? webToken
 }
 
-function validateFileContent(
-  text: string,
-  file: string,
-  kind: LocalFileKind,
-  path: Path,
-  find: ReturnType<typeof createFindingFactory>,
-): readonly Finding[] {
+function findContentProblem(text: string, file: string, kind: LocalFileKind): UnlocatedProblem | undefined {
+  const problem = (fault: string, help: string) => ({
+    code: 'RB0205',
+    message: `file '${file}' ${fault}`,
+    help,
+  })
+  const hasPrivateKey = /-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)
   if (kind === 'text') {
-    if (!/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)) return []
-    const message = `file '${file}' holds a private key, but files that a step copies are not treated as secrets`
-    return [find('RB0205', path, message, `write: content: \${{ secret("file:${file}") }}`)]
+    const fault = 'holds a private key, but files that a step copies are not treated as secrets'
+    return hasPrivateKey ? problem(fault, `write: content: \${{ secret("file:${file}") }}`) : undefined
   }
-  if (text.trim() === '') return [find('RB0205', path, `file '${file}' is empty`, `put the ${kind} in it`)]
-  if (kind === 'license') return []
-  if (/-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text)) {
-    return [
-      find(
-        'RB0205',
-        path,
-        `file '${file}' holds a private key, but is not treated as a secret when it is sent to hosts`,
-        kind === 'certificate'
-          ? "keep the key in a file of its own and name it under 'key'"
-          : 'export the public key',
-      ),
-    ]
-  }
-  if (kind === 'certificate' && !text.includes('-----BEGIN CERTIFICATE-----')) {
-    return [
-      find(
-        'RB0205',
-        path,
-        `file '${file}' is no certificate in PEM form`,
-        "it should have a line '-----BEGIN CERTIFICATE-----'; `openssl x509 -inform der` turns the binary form into it",
-      ),
-    ]
-  }
+  if (text.trim() === '') return problem('is empty', `put the ${kind} in it`)
+  if (kind === 'license') return undefined
+  if (hasPrivateKey)
+    return problem(
+      'holds a private key, but is not treated as a secret when it is sent to hosts',
+      kind === 'certificate'
+        ? "keep the key in a file of its own and name it under 'key'"
+        : 'export the public key',
+    )
+  if (kind !== 'certificate') return undefined
+  if (!text.includes('-----BEGIN CERTIFICATE-----'))
+    return problem(
+      'is no certificate in PEM form',
+      "it should have a line '-----BEGIN CERTIFICATE-----'; `openssl x509 -inform der` turns the binary form into it",
+    )
   // UCP and DTR return certificates with exactly one trailing newline, so any other file would always look changed.
-  if (kind === 'certificate' && text !== `${text.trim()}\n`) {
-    return [
-      find(
-        'RB0205',
-        path,
-        `file '${file}' has whitespace before or after the certificate`,
-        'remove the whitespace before the first line and after the last line, and end the file with exactly one newline',
-      ),
-    ]
-  }
-  return []
+  if (text === `${text.trim()}\n`) return undefined
+  return problem(
+    'has whitespace before or after the certificate',
+    'remove the whitespace before the first line and after the last line, and end the file with exactly one newline',
+  )
 }

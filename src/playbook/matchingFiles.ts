@@ -3,10 +3,7 @@ import type { ReadLocal } from './localFile.ts'
 /** Maximum number of files that one name pattern may match. */
 const MAX_FILES = 1000
 
-/**
- * Lists the local files that a name containing `${{ … }}` could refer to. Each expression acts as a wildcard within one
- * path segment, because its value is only known per host.
- */
+/** Lists the local files that a path such as `conf/${{ host.name }}.yml` may refer to, treating each expression as a wildcard. */
 export function findFilesMatchingPathTemplate(
   pathTemplate: string,
   { list }: Pick<ReadLocal, 'list'>,
@@ -18,7 +15,7 @@ export function findFilesMatchingPathTemplate(
     const pattern = new RegExp(`^${part.split('\0').map(escapeRegExp).join('[^/]+')}$`, 's')
     const isLast = i === parts.length - 1
     matches = matches.flatMap(folder => {
-      // Keep segments before the first wildcard unchecked, so that a missing file is later reported by name.
+      // Do not check that the path exists before its first wildcard, so that a missing file is later reported by name.
       if (!parts.slice(0, i + 1).some(segment => segment.includes('\0')))
         return [`${folder}${part}${isLast ? '' : '/'}`]
       const names = list?.(folder === '' ? '.' : folder) ?? []
@@ -28,21 +25,19 @@ export function findFilesMatchingPathTemplate(
   return matches.slice(0, MAX_FILES)
 }
 
-/**
- * Lists the files that a name with one expression refers to if the expression gives one of the playbook's own strings. Unlike a
- * wildcard, such a string may contain folders.
- */
+/** Finds files for a path with one `${{ … }}` expression, by trying each string of the playbook in place of the expression. */
 export function findFilesNamedByValues(
-  name: string,
+  pathTemplate: string,
   values: unknown,
-  { size }: Pick<ReadLocal, 'size'>,
+  { size: getFileSize }: Pick<ReadLocal, 'size'>,
 ): readonly string[] {
-  const [prefix = '', suffix, ...more] = name.split(/\$\{\{.*?\}\}/s)
-  if (suffix === undefined || more.length > 0) return []
-  const paths = listStrings(values).filter(
-    text => /^[\w.@+-]+(\/[\w.@+-]+)*$/.test(text) && !text.includes('..'),
-  )
-  return [...new Set(paths)].map(text => prefix + text + suffix).filter(file => size?.(file) !== undefined)
+  const [prefix = '', suffix, ...furtherParts] = pathTemplate.split(/\$\{\{.*?\}\}/s)
+  if (suffix === undefined || furtherParts.length > 0) return []
+  const isSafeRelativePath = (text: string): boolean =>
+    /^[\w.@+-]+(\/[\w.@+-]+)*$/.test(text) && !text.includes('..')
+  const substitutes = new Set(listStrings(values).filter(isSafeRelativePath))
+  const candidates = [...substitutes].map(substitute => prefix + substitute + suffix)
+  return candidates.filter(file => getFileSize?.(file) !== undefined)
 }
 
 function listStrings(value: unknown): readonly string[] {

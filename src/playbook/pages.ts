@@ -242,7 +242,6 @@ export const playbookPages: readonly RulePage[] = [
   },
 ]
 
-/** Returns the severity of a finding code. Throws if the code has no page, which is a programming error. */
 export function getSeverity(code: string): RulePage['severity'] {
   const page = playbookPages.find(candidate => candidate.code === code)
   if (page === undefined) throw new Error(`problem ${code} has no page`)

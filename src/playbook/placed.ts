@@ -16,19 +16,14 @@ export interface LocatedNode {
 
 export type Path = readonly (string | number)[]
 
-/** Returns the node at a path, or undefined if the file does not contain the path. */
 export function getNodeAt(root: LocatedNode, path: Path): LocatedNode | undefined {
   let node: LocatedNode | undefined = root
-  for (const segment of path) {
+  for (const segment of path)
     node = typeof segment === 'number' ? node?.items?.[segment] : node?.members?.get(segment)?.node
-  }
   return node
 }
 
-/**
- * Returns the source range to highlight for a path: the value of a scalar, or the key of a collection. Falls back to
- * the nearest ancestor if the path is not in the file.
- */
+/** Returns the text range to highlight for a key path. A path that is not in the file gets its nearest ancestor's range. */
 export function findSourceRange(root: LocatedNode, path: Path): Range {
   let node = root
   let range = getFirstKeyRange(root)
@@ -43,7 +38,6 @@ export function findSourceRange(root: LocatedNode, path: Path): Range {
   return range
 }
 
-/** Returns the source range of a key rather than of its value. */
 export function findKeyRange(root: LocatedNode, path: Path, key: string): Range {
   return getNodeAt(root, path)?.members?.get(key)?.key ?? findSourceRange(root, path)
 }
@@ -51,4 +45,8 @@ export function findKeyRange(root: LocatedNode, path: Path, key: string): Range 
 function getFirstKeyRange(node: LocatedNode): Range {
   const first = node.members?.values().next().value
   return first?.key ?? node.range
+}
+
+export function isRecord(value: unknown): value is { readonly [key: string]: unknown } {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -1,4 +1,4 @@
-import type { Range } from './placed.ts'
+import type { Path, Range } from './placed.ts'
 
 /** A problem in a playbook, located by character offsets instead of line and column. */
 export interface Problem {
@@ -7,3 +7,9 @@ export interface Problem {
   readonly help?: string
   readonly range: Range
 }
+
+/** Adds a finding about the playbook key at `path` to the results of loading a playbook. */
+export type ReportFinding = (code: string, path: Path, message: string, help?: string) => void
+
+/** An error or warning that does not have a position in a file yet. */
+export type UnlocatedProblem = Omit<Problem, 'range'>

@@ -28,8 +28,8 @@ import { findLineStarts } from './lines.ts'
 import type { ReadLocal, TreeEntry } from './localFile.ts'
 import { getSeverity } from './pages.ts'
 import { type LocatedNode, findSourceRange } from './placed.ts'
-import type { Problem } from './problem.ts'
-import { createFinding, resolvePlaybook } from './resolve.ts'
+import type { UnlocatedProblem } from './problem.ts'
+import { resolvePlaybook } from './resolve.ts'
 import { checkShape } from './shape.ts'
 import { type Source, Sources } from './sources.ts'
 import type { GitSource } from './stepLock.ts'
@@ -46,13 +46,13 @@ export interface LoadedPlaybook {
   readonly source: string
   /** All diagnostics, sorted by line. */
   readonly diagnostics: readonly Diagnostic[]
-  /** The diagnostics converted to findings for the plan. Present whenever `topology` is present. */
+  /** The playbook's warnings and notes, in the form that plans store. Absent if the playbook has errors. */
   readonly findings?: readonly Finding[]
   /** The resolved playbook. Present only if there are no errors. */
   readonly topology?: Topology
   /** Hash of the topology. Editing comments or reordering hosts does not change it. */
   readonly digest?: Digest
-  /** The repositories that `uses` names. Absent if the playbook has syntax or schema errors. */
+  /** Git repositories from which the playbook includes steps. Absent if the playbook has syntax or schema errors. */
   readonly gitSources?: readonly GitSource[]
   /** Converts findings made after loading into diagnostics with line numbers in this file. */
   readonly place: (findings: readonly Finding[]) => readonly Diagnostic[]
@@ -62,11 +62,7 @@ export interface LoadedPlaybook {
 
 type Rules = (topology: Topology) => readonly Finding[]
 
-/**
- * Loads a playbook and the local files it refers to. Problems are returned as diagnostics, not thrown.
- * @param rules product checks, which run even after errors so that all problems are reported together
- * @param given `--set` overrides in the form 'NAME=VALUE'
- */
+/** Loads and checks a playbook. Problems are returned as diagnostics, not thrown. `given` holds the `--set` overrides. */
 export function loadPlaybook(
   path: string,
   rules: Rules = () => [],
@@ -94,7 +90,7 @@ export function readPlaybook(
   rules: Rules = () => [],
   given: readonly string[] = [],
 ): LoadedPlaybook {
-  const at = { file, source, lines: findLineStarts(source) }
+  const origin = { file, source, lines: findLineStarts(source) }
   const { root, problems } = parseYaml(source)
   const shape = root === undefined ? { problems: [] } : checkShape(root, source)
   const schemaErrorOffsets = new Set(shape.problems.map(({ range }) => range.start))
@@ -104,27 +100,22 @@ export function readPlaybook(
     ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
   )
   const placed = [...fromText, ...shape.problems].map(problem =>
-    createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
+    createDiagnostic(origin, problem.range, { ...problem, severity: getSeverity(problem.code) }),
   )
-  const mainSource = { ...at, root: root ?? EMPTY_NODE }
+  const mainSource = { ...origin, root: root ?? EMPTY_NODE }
   if (shape.playbook === undefined) {
     const place = (findings: readonly Finding[]) =>
       sortDiagnostics(findings.map(finding => locateFinding(finding, mainSource)))
-    const loaded: LoadedPlaybook = {
-      file,
-      source,
-      diagnostics: sortDiagnostics(placed),
-      place,
-      under: () => loaded,
-    }
+    const diagnostics = sortDiagnostics(placed)
+    const loaded: LoadedPlaybook = { file, source, diagnostics, place, under: () => loaded }
     return loaded
   }
-  const sources = new Sources(file, read, createFinding, shape.playbook.bundle)
-  const { topology, findings, placeOf: elsewhere } = resolvePlaybook(shape.playbook, { read, sources, given })
+  const sources = new Sources(file, read, shape.playbook.bundle)
+  const { topology, findings, placeOf } = resolvePlaybook(shape.playbook, { read, sources, given })
   const place = (laterFindings: readonly Finding[]) =>
     sortDiagnostics(
       laterFindings.map(finding => {
-        const { path, source: other = mainSource } = elsewhere(finding.path) ??
+        const { path, source: other = mainSource } = placeOf(finding.path) ??
           sources.placeOf(finding.path) ?? { path: finding.path }
         return locateFinding({ ...finding, path }, other)
       }),
@@ -132,15 +123,15 @@ export function readPlaybook(
   const isReadable = !hasErrors(placed)
   let cachedDigest: Digest | undefined
   const under = (activeRules: Rules): LoadedPlaybook => {
-    const ofText = [...placed, ...sources.diagnostics]
-    const ofRules = [...findings, ...activeRules(topology)]
-    const diagnostics = sortDiagnostics([...ofText, ...place(ofRules)])
-    const good = hasErrors(diagnostics)
+    const syntaxDiagnostics = [...placed, ...sources.diagnostics]
+    const ruleFindings = [...findings, ...activeRules(topology)]
+    const diagnostics = sortDiagnostics([...syntaxDiagnostics, ...place(ruleFindings)])
+    const resolved = hasErrors(diagnostics)
       ? {}
       : {
           topology,
           digest: (cachedDigest ??= digest(topology)),
-          findings: [...ofText.map(toFinding), ...ofRules],
+          findings: [...syntaxDiagnostics.map(toFinding), ...ruleFindings],
         }
     return {
       file,
@@ -149,21 +140,16 @@ export function readPlaybook(
       place,
       under,
       ...(isReadable && { gitSources: sources.gitSources }),
-      ...good,
+      ...resolved,
     }
   }
   return under(rules)
 }
 
-/** Converts a syntax diagnostic to a finding. The line number goes into the message because there is no path. */
+/** Findings have a key path but no line number, so the line of a YAML syntax problem goes into the message. */
 function toFinding({ code, severity, message, help, file, line }: Diagnostic): Finding {
-  return {
-    code,
-    severity,
-    path: [],
-    message: `${basename(file)}:${line}: ${message}`,
-    ...(help !== undefined && { help }),
-  }
+  const messageWithLine = `${basename(file)}:${line}: ${message}`
+  return { code, severity, path: [], message: messageWithLine, ...(help !== undefined && { help }) }
 }
 
 function locateFinding(finding: Finding, source: Source): Diagnostic {
@@ -172,7 +158,6 @@ function locateFinding(finding: Finding, source: Source): Diagnostic {
 
 const EMPTY_NODE: LocatedNode = { value: null, range: { start: 0, end: 0 } }
 
-/** Creates a reader that resolves file names relative to the given directory. */
 export function createLocalReader(directory: string): ReadLocal {
   const resolvePath = (name: string): string => (isAbsolute(name) ? name : join(directory, name))
   const read = (name: string): ReturnType<ReadLocal> => {
@@ -208,34 +193,31 @@ function listFolder(folder: string): readonly string[] {
 /** Folder listing stops here, one entry above the limit of 1000, so that an oversized folder can be detected. */
 const MAX_ENTRIES = 1001
 
-/**
- * Lists a folder recursively, skipping `.git`. Returns undefined if any subfolder is unreadable, because a partial list
- * would make files look deleted.
- */
+/** Lists a folder recursively without `.git`. Fails as a whole on any error, since a partial list would look like deletions. */
 function listFolderTree(folder: string): readonly TreeEntry[] | undefined {
-  const found: TreeEntry[] = []
-  const visit = (below: string): void => {
-    const entries = readdirSync(join(folder, below), { withFileTypes: true })
+  const tree: TreeEntry[] = []
+  const visit = (subfolder: string): void => {
+    const entries = readdirSync(join(folder, subfolder), { withFileTypes: true })
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      if (entry.name === '.git' || found.length >= MAX_ENTRIES) continue
-      const name = below === '' ? entry.name : `${below}/${entry.name}`
+      if (entry.name === '.git' || tree.length >= MAX_ENTRIES) continue
+      const name = subfolder === '' ? entry.name : `${subfolder}/${entry.name}`
       const path = join(folder, name)
       if (entry.isDirectory()) {
-        found.push({ name, kind: 'folder' })
+        tree.push({ name, kind: 'folder' })
         visit(name)
-      } else if (entry.isSymbolicLink()) found.push({ name, kind: 'link', target: readlinkSync(path) })
-      else found.push({ name, kind: 'file', ...((statSync(path).mode & 0o100) !== 0 && { runs: true }) })
+      } else if (entry.isSymbolicLink()) tree.push({ name, kind: 'link', target: readlinkSync(path) })
+      else tree.push({ name, kind: 'file', ...((statSync(path).mode & 0o100) !== 0 && { runs: true }) })
     }
   }
   try {
     visit('')
-    return found
+    return tree
   } catch {
     return undefined
   }
 }
 
-/** True if the path resolves into a `.git` folder. An untrusted playbook could otherwise print CI tokens in its plan. */
+/** Playbooks may not read files under `.git`, where CI systems store access tokens that a plan could then print. */
 function isInsideGitFolder(path: string): boolean {
   try {
     return realpathSync(path).toLowerCase().split(sep).includes('.git')
@@ -269,20 +251,14 @@ function hashFile(path: string): { readonly sha256: string; readonly bytes: numb
   }
 }
 
-/** Returns the text of a file, or a problem that explains why the file cannot be read. */
 export function readText(
   path: string,
   example = 'name a playbook; `playbooks/minimal.yml` is an example',
-): string | Omit<Problem, 'range'> {
+): string | UnlocatedProblem {
   const content = readFileBytes(path, playbookBytesMax)
   if (!(content instanceof Uint8Array)) {
     const { why, detail } = content
-    if (why === 'missing')
-      return {
-        code: 'RB0101',
-        message: `there is no file '${path}'`,
-        help: example,
-      }
+    if (why === 'missing') return { code: 'RB0101', message: `there is no file '${path}'`, help: example }
     if (why === 'too big')
       return {
         code: 'RB0103',

@@ -1,17 +1,15 @@
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { HostName } from '../plan/step.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { Path } from './placed.ts'
+import type { ReportFinding } from './problem.ts'
 import type { Playbook } from './schema.gen.ts'
 
-type Find = ReturnType<typeof createFindingFactory>
-
 /** Roles that runbook assigns automatically. Custom roles cannot use these names. */
-export const builtInRoles = ['manager', 'worker', 'dtr', 'loadBalancer'] as const
+const BUILT_IN_ROLES = ['manager', 'worker', 'dtr', 'loadBalancer'] as const
 
-/** Lists every reference to a host in the playbook, with the path of the reference. */
-function listHostReferences(playbook: Playbook): readonly { readonly path: Path; readonly host: HostName }[] {
+type HostReference = { readonly path: Path; readonly host: HostName }
+
+function listHostReferences(playbook: Playbook): readonly HostReference[] {
   const { ucp, swarm, dtr, registry, loadBalancer: balancer, backup, facts = {} } = playbook
   const single = (host: string | undefined, ...path: Path) => (host === undefined ? [] : [{ path, host }])
   const list = (hosts: readonly string[] | undefined, ...path: Path) =>
@@ -35,30 +33,24 @@ function listHostReferences(playbook: Playbook): readonly { readonly path: Path;
 }
 
 /** Checks host references for unknown names, duplicates, conflicts, jump host cycles and unused hosts. */
-export function checkReferences(playbook: Playbook, createFinding: Find): readonly Finding[] {
+export function checkReferences(playbook: Playbook, report: ReportFinding): void {
   const references = listHostReferences(playbook)
-  const names = Object.keys(playbook.hosts)
-  const known = new Set(names)
-  const unknown = references
-    .filter(({ host }) => !known.has(host))
-    .map(({ host, path }) =>
-      createFinding('RB0201', path, `no host '${host}' under 'hosts'`, suggestName(host, names, 'hosts')),
-    )
-  return [
-    ...unknown,
-    ...findDuplicateHosts(playbook, createFinding),
-    ...findWorkerRoleConflicts(playbook, createFinding),
-    ...checkSwarmSection(playbook, createFinding),
-    ...findAbsentMembers(playbook, references, createFinding),
-    ...checkJumpHosts(playbook, createFinding),
-    ...reportReservedRoles(playbook, createFinding),
-    ...findUnusedHosts(playbook, references, createFinding),
-  ]
+  const hostNames = Object.keys(playbook.hosts)
+  for (const { host, path } of references)
+    if (!Object.hasOwn(playbook.hosts, host))
+      report('RB0201', path, `no host '${host}' under 'hosts'`, suggestName(host, hostNames, 'hosts'))
+  reportDuplicateHosts(playbook, report)
+  reportWorkerRoleConflicts(playbook, report)
+  reportSwarmSectionConflicts(playbook, report)
+  reportMembersListedAsAbsent(playbook, references, report)
+  reportInvalidJumpHosts(playbook, report)
+  reportReservedRoles(playbook, report)
+  reportUnusedHosts(playbook, references, report)
 }
 
-function findDuplicateHosts(playbook: Playbook, createFinding: Find): readonly Finding[] {
+function reportDuplicateHosts(playbook: Playbook, report: ReportFinding): void {
   const { ucp, swarm, registry, loadBalancer: balancer } = playbook
-  const lists: [Path, readonly string[]][] = [
+  const hostLists: [Path, readonly string[]][] = [
     [['ucp', 'managers'], ucp?.managers ?? []],
     [['ucp', 'workers'], ucp?.workers ?? []],
     [['swarm', 'managers'], swarm?.managers ?? []],
@@ -66,164 +58,96 @@ function findDuplicateHosts(playbook: Playbook, createFinding: Find): readonly F
     [['registry', 'hosts'], registry?.hosts ?? []],
     [['loadBalancer', 'hosts'], balancer === undefined || balancer.kind === 'external' ? [] : balancer.hosts],
   ]
-  return lists.flatMap(([path, hosts]) =>
-    hosts.flatMap((host, i) =>
-      hosts.indexOf(host) < i
-        ? [
-            createFinding(
-              'RB0206',
-              [...path, i],
-              `host '${host}' stands in this list twice`,
-              'delete one of the two',
-            ),
-          ]
-        : [],
-    ),
-  )
+  for (const [path, hosts] of hostLists)
+    for (const [i, host] of hosts.entries())
+      if (hosts.indexOf(host) < i)
+        report('RB0206', [...path, i], `host '${host}' stands in this list twice`, 'delete one of the two')
 }
 
-function findWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, createFinding: Find): readonly Finding[] {
-  const replicas = (dtr?.replicas ?? []).map(({ host }) => host)
+const MIN_HIGHLY_AVAILABLE_REPLICAS = 3
+
+function reportWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, report: ReportFinding): void {
+  const replicaHosts = (dtr?.replicas ?? []).map(({ host }) => host)
   const { managers = [], workers = [] } = ucp ?? swarm ?? {}
-  return workers.flatMap((host, i) => {
+  for (const [i, host] of workers.entries()) {
     const path = [ucp ? 'ucp' : 'swarm', 'workers', i]
     if (managers.includes(host)) {
-      return [
-        createFinding(
-          'RB0212',
-          path,
-          `'${host}' is a manager and cannot join as a worker too`,
-          'name it in one of the two lists',
-        ),
-      ]
+      const message = `'${host}' is a manager and cannot join as a worker too`
+      report('RB0212', path, message, 'name it in one of the two lists')
+    } else if (replicaHosts.length >= MIN_HIGHLY_AVAILABLE_REPLICAS && replicaHosts.includes(host)) {
+      const help = 'delete it here: hosts of replicas join as workers by themselves'
+      report('RB0317', path, `'${host}' carries a replica and applications`, help)
     }
-    if (replicas.length < 3 || !replicas.includes(host)) return []
-    return [
-      createFinding(
-        'RB0317',
-        path,
-        `'${host}' carries a replica and applications`,
-        'delete it here: hosts of replicas join as workers by themselves',
-      ),
-    ]
-  })
+  }
 }
 
-/** Reports a `swarm` section that conflicts with `ucp`, and `swarm.nodes` entries that are not swarm members. */
-function checkSwarmSection({ ucp, swarm }: Playbook, createFinding: Find): readonly Finding[] {
-  if (swarm === undefined) return []
+function reportSwarmSectionConflicts({ ucp, swarm }: Playbook, report: ReportFinding): void {
+  if (swarm === undefined) return
+  if (ucp !== undefined) {
+    const message = "'ucp' creates its own swarm, and a host can be in only one swarm"
+    report('RB0218', ['swarm'], message, "delete 'swarm'; without UCP: delete 'ucp'")
+  }
   const members = [...swarm.managers, ...(swarm.workers ?? [])]
-  return [
-    ...(ucp === undefined
-      ? []
-      : [
-          createFinding(
-            'RB0218',
-            ['swarm'],
-            "'ucp' creates its own swarm, and a host can be in only one swarm",
-            "delete 'swarm'; without UCP: delete 'ucp'",
-          ),
-        ]),
-    ...Object.keys(swarm.nodes ?? {})
-      .filter(host => !members.includes(host))
-      .map(host =>
-        createFinding(
-          'RB0217',
-          ['swarm', 'nodes', host],
-          `'${host}' is neither a manager nor a worker of this swarm`,
-          suggestName(host, members, 'swarm'),
-        ),
-      ),
-  ]
+  for (const host of Object.keys(swarm.nodes ?? {})) {
+    if (members.includes(host)) continue
+    const message = `'${host}' is neither a manager nor a worker of this swarm`
+    report('RB0217', ['swarm', 'nodes', host], message, suggestName(host, members, 'swarm'))
+  }
 }
 
-/** Reports nodes that are listed under `absent.nodes` and also as cluster members. */
-function findAbsentMembers(
+function reportMembersListedAsAbsent(
   playbook: Playbook,
-  named: ReturnType<typeof listHostReferences>,
-  createFinding: Find,
-): readonly Finding[] {
-  return (playbook.absent?.nodes ?? []).flatMap((node, i) => {
-    const wanted = named.find(
+  references: readonly HostReference[],
+  report: ReportFinding,
+): void {
+  for (const [i, node] of (playbook.absent?.nodes ?? []).entries()) {
+    const membership = references.find(
       ({ host, path }) => host === node && ['ucp', 'swarm', 'dtr'].includes(String(path[0])),
     )
-    const place =
-      wanted !== undefined
-        ? wanted.path.slice(0, 2).join('.')
-        : (['ucp', 'swarm'] as const)
-            .filter(section => playbook[section]?.keepNodes?.includes(node) === true)
-            .map(section => `${section}.keepNodes`)[0]
-    if (place === undefined) return []
-    return [
-      createFinding(
-        'RB0214',
-        ['absent', 'nodes', i],
-        `'${node}' is listed as absent, but also in ${place}`,
-        'delete it here or there',
-      ),
-    ]
-  })
+    const keepingSection = (['ucp', 'swarm'] as const).find(section =>
+      playbook[section]?.keepNodes?.includes(node),
+    )
+    const conflictingKey =
+      membership?.path.slice(0, 2).join('.') ?? (keepingSection && `${keepingSection}.keepNodes`)
+    if (conflictingKey === undefined) continue
+    const message = `'${node}' is listed as absent, but also in ${conflictingKey}`
+    report('RB0214', ['absent', 'nodes', i], message, 'delete it here or there')
+  }
 }
 
-function checkJumpHosts(playbook: Playbook, createFinding: Find): readonly Finding[] {
-  const { hosts } = playbook
-  return Object.entries(hosts).flatMap(([name, { jump }]) => {
-    if (jump === undefined) return []
+function reportInvalidJumpHosts({ hosts }: Playbook, report: ReportFinding): void {
+  for (const [name, { jump }] of Object.entries(hosts)) {
     const path = ['hosts', name, 'jump']
-    if (!Object.hasOwn(hosts, jump)) {
-      return [
-        createFinding(
-          'RB0202',
-          path,
-          `no host '${jump}' to connect through`,
-          suggestName(
-            jump,
-            Object.keys(hosts).filter(other => other !== name),
-            'hosts',
-          ),
-        ),
-      ]
+    if (jump !== undefined && !Object.hasOwn(hosts, jump)) {
+      const otherHosts = Object.keys(hosts).filter(other => other !== name)
+      report('RB0202', path, `no host '${jump}' to connect through`, suggestName(jump, otherHosts, 'hosts'))
     }
-    const chain = [name]
-    for (
-      let next: string | undefined = jump;
-      next !== undefined && Object.hasOwn(hosts, next);
-      next = hosts[next]?.jump
-    ) {
-      if (next === name) {
-        return [
-          createFinding(
-            'RB0203',
-            path,
-            `to reach '${name}' one would have to go through itself: ${[...chain, name].join(' → ')}`,
-            'let one of them be reached directly: delete its jump',
-          ),
-        ]
-      }
-      if (chain.includes(next)) break // this cycle is reported for the hosts that form it
-      chain.push(next)
-    }
-    return []
-  })
+    const cycle = findJumpCycle(name, hosts)
+    if (cycle === undefined) continue
+    const message = `to reach '${name}' one would have to go through itself: ${cycle.join(' → ')}`
+    report('RB0203', path, message, 'let one of them be reached directly: delete its jump')
+  }
 }
 
-function reportReservedRoles(playbook: Playbook, createFinding: Find): readonly Finding[] {
-  // `registry` is reserved only if that section exists, because older playbooks may use it as a custom role.
-  const builtIn: readonly string[] = [...builtInRoles, ...(playbook.registry ? ['registry'] : [])]
-  return Object.entries(playbook.hosts).flatMap(([name, { roles }]) =>
-    (roles ?? []).flatMap((role, i) =>
-      builtIn.includes(role)
-        ? [
-            createFinding(
-              'RB0213',
-              ['hosts', name, 'roles', i],
-              `'${role}' is a built-in role and cannot be assigned directly`,
-              suggestSectionForRole(role, name, playbook),
-            ),
-          ]
-        : [],
-    ),
-  )
+function findJumpCycle(startHost: HostName, hosts: Playbook['hosts']): readonly HostName[] | undefined {
+  const chain = [startHost]
+  let jumpHost = hosts[startHost]?.jump
+  while (jumpHost !== undefined && !chain.includes(jumpHost)) {
+    chain.push(jumpHost)
+    jumpHost = hosts[jumpHost]?.jump
+  }
+  return jumpHost === startHost ? [...chain, startHost] : undefined
+}
+
+function reportReservedRoles(playbook: Playbook, report: ReportFinding): void {
+  // The role name `registry` is reserved only in playbooks with a `registry` section: older ones use it as a custom role.
+  const reservedRoles: readonly string[] = [...BUILT_IN_ROLES, ...(playbook.registry ? ['registry'] : [])]
+  for (const [name, { roles }] of Object.entries(playbook.hosts))
+    for (const [i, role] of (roles ?? []).entries()) {
+      if (!reservedRoles.includes(role)) continue
+      const message = `'${role}' is a built-in role and cannot be assigned directly`
+      report('RB0213', ['hosts', name, 'roles', i], message, suggestSectionForRole(role, name, playbook))
+    }
 }
 
 function suggestSectionForRole(role: string, host: string, { swarm }: Playbook): string {
@@ -238,26 +162,20 @@ function suggestSectionForRole(role: string, host: string, { swarm }: Playbook):
   return `name '${host}' under '${sectionByRole[role] ?? ''}' instead`
 }
 
-function findUnusedHosts(
+function reportUnusedHosts(
   playbook: Playbook,
-  named: readonly { readonly host: HostName }[],
-  createFinding: Find,
-): readonly Finding[] {
+  references: readonly HostReference[],
+  report: ReportFinding,
+): void {
   const { ucp, swarm, dtr } = playbook
-  if (ucp === undefined && swarm === undefined && dtr === undefined) return [] // without a cluster, all hosts count as used
-  const used = new Set([
-    ...named.map(({ host }) => host),
+  if (ucp === undefined && swarm === undefined && dtr === undefined) return // without a cluster, all hosts count as used
+  const usedHosts = new Set([
+    ...references.map(({ host }) => host),
     ...Object.values(playbook.hosts).map(({ jump }) => jump),
     ...(playbook.steps ?? []).flatMap(step => step.hosts ?? []),
   ])
-  return Object.entries(playbook.hosts)
-    .filter(([name, { roles }]) => !used.has(name) && (roles ?? []).length === 0)
-    .map(([name]) =>
-      createFinding(
-        'RB0211',
-        ['hosts', name],
-        `nothing uses host '${name}'`,
-        `name it under '${swarm === undefined ? 'ucp' : 'swarm'}.workers', say what it is for in its 'roles', or delete it`,
-      ),
-    )
+  const help = `name it under '${swarm === undefined ? 'ucp' : 'swarm'}.workers', say what it is for in its 'roles', or delete it`
+  for (const [name, { roles }] of Object.entries(playbook.hosts))
+    if (!usedHosts.has(name) && (roles ?? []).length === 0)
+      report('RB0211', ['hosts', name], `nothing uses host '${name}'`, help)
 }

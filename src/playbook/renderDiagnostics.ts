@@ -2,16 +2,7 @@ import { createColors } from 'picocolors'
 import { escapeForDisplay } from '../plan/visible.ts'
 import { type Diagnostic, MAX_DIAGNOSTICS_SHOWN } from './diagnostic.ts'
 
-/**
- * One diagnostic with its line of the source and a caret:
- *
- *     error[RB0122]: unknown key 'adress' in 'hosts.m1'
- *       ┌─ dtr-ha.yml:4:9
- *      4│   m1: { adress: 198.51.100.11 }
- *       │         ^^^^^^
- *       = help: did you mean 'address'?
- *       = docs: runbook explain RB0122
- */
+/** Renders a diagnostic in the style of a compiler error: message, file position, underlined source line, and help. */
 export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): string {
   const { bold, cyan, red, yellow } = createColors(isColoured)
   const paint = { error: red, warning: yellow, note: cyan }[diagnostic.severity]
@@ -54,12 +45,12 @@ export function formatDiagnosticCounts(diagnostics: readonly Diagnostic[]): stri
 /** Selects the diagnostics to show, preferring errors when there are too many. Keeps the original order. */
 function selectMostSevere(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
   if (diagnostics.length <= MAX_DIAGNOSTICS_SHOWN) return diagnostics
-  const kept = new Set(
+  const mostSevere = new Set(
     (['error', 'warning', 'note'] as const)
       .flatMap(severity => diagnostics.filter(diagnostic => diagnostic.severity === severity))
       .slice(0, MAX_DIAGNOSTICS_SHOWN),
   )
-  return diagnostics.filter(diagnostic => kept.has(diagnostic))
+  return diagnostics.filter(diagnostic => mostSevere.has(diagnostic))
 }
 
 /** Returns the excerpt with invisible characters escaped, and the position and length of the caret. */

@@ -1,10 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { HostName } from '../plan/step.ts'
 
-/**
- * Returns each replica's id: the one in the playbook, or 12 hex digits hashed from the playbook and host names. Derived
- * ids are unique and deterministic.
- */
+/** Returns each DTR replica's id. Unless the playbook sets one, it is a hash of the playbook name and the host name. */
 export function assignReplicaIds(
   playbook: string,
   replicas: readonly { readonly host: HostName; readonly id?: string }[],

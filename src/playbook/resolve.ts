@@ -1,10 +1,11 @@
 import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Host, HostName, Json } from '../plan/step.ts'
-import { type LocalFileKind, pinFile, type ReadLocal } from './localFile.ts'
+import { type LocalFileKind, type ReadLocal, inspectLocalFile } from './localFile.ts'
 import { withoutNfsNegativeCache } from './nfsOptions.ts'
 import { playbookPages } from './pages.ts'
 import type { Path } from './placed.ts'
+import type { ReportFinding } from './problem.ts'
 import { checkReferences } from './references.ts'
 import { toBucketAddress, resolveBackup } from './resolveBackup.ts'
 import { resolveBundle } from './resolveBundle.ts'
@@ -19,7 +20,7 @@ import type { FactSpec } from './steps.ts'
 import type { LocalFile, SshSpec, Topology } from './topology.ts'
 import { resolveValues, type Values } from './values.ts'
 
-export const createFinding = createFindingFactory(playbookPages)
+const createFinding = createFindingFactory(playbookPages)
 
 /** Inputs other than the playbook itself that are needed to resolve it. */
 export interface ResolveContext {
@@ -32,14 +33,11 @@ export interface ResolveContext {
 /** Empty context for an in-memory playbook that refers to no files. */
 export const EMPTY_RESOLVE_CONTEXT: ResolveContext = {
   read: () => 'missing',
-  sources: new Sources('', () => 'missing', createFinding),
+  sources: new Sources('', () => 'missing'),
   given: [],
 }
 
-/**
- * Turns a playbook into a topology by applying defaults, resolving roles and hashing local files. If the findings
- * contain errors, the topology is only good for further validation.
- */
+/** Resolves a playbook: applies defaults, expands roles and hashes local files. Do not plan with it if there are errors. */
 export function resolvePlaybook(
   playbook: Playbook,
   { read, sources, given }: ResolveContext,
@@ -48,36 +46,32 @@ export function resolvePlaybook(
   readonly findings: readonly Finding[]
   readonly placeOf: Values['placeOf']
 } {
-  const findings: Finding[] = [...checkReferences(playbook, createFinding)]
+  const findings: Finding[] = []
+  const report: ReportFinding = (...details) => void findings.push(createFinding(...details))
+  checkReferences(playbook, report)
   const pin = (file: string, kind: LocalFileKind, path: Path): LocalFile => {
-    const { pinned, findings: found } = pinFile(file, kind, path, read, createFinding)
-    findings.push(...found)
+    const { pinned, problem } = inspectLocalFile(file, kind, read)
+    if (problem !== undefined) report(problem.code, path, problem.message, problem.help)
     return pinned
   }
   const ssh = playbook.ssh ?? {}
   const loadBalancer =
     playbook.loadBalancer === undefined ? undefined : resolveBalancer(playbook.loadBalancer, playbook.hosts)
   const roles = resolveRoles(playbook)
-  const ucp = resolveUcp(playbook, roles, loadBalancer, pin, findings)
+  const ucp = resolveUcp(playbook, roles, loadBalancer, pin, report)
   const swarm = resolveSwarm(playbook, roles)
-  const dtr = resolveDtr(playbook, loadBalancer, pin, findings)
+  const dtr = resolveDtr(playbook, loadBalancer, pin, report)
   const registry = resolveRegistry(playbook, loadBalancer, pin)
-  const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, createFinding, findings)
+  const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, report)
   const { steps, absent, facts, bundleStore } = playbook
-  const { vars, hostVars, placeOf } = resolveValues(playbook, {
-    roles,
-    sources,
-    given,
-    find: createFinding,
-    findings,
-  })
+  const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, report })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
   const topology: Topology = {
     name: playbook.name,
     hosts: Object.fromEntries(
       Object.keys(playbook.hosts)
         .sort()
-        .map(name => [name, resolveHost(name, playbook, ssh, roles, findings)]),
+        .map(name => [name, resolveHost(name, playbook, ssh, roles, report)]),
     ),
     roles,
     ssh: resolveSsh(playbook, ssh),
@@ -86,27 +80,23 @@ export function resolvePlaybook(
     ...(swarm !== undefined && { swarm }),
     ...(dtr !== undefined && { dtr }),
     ...(registry !== undefined && { registry }),
-    // Leave DTR's mount options unchanged, because changing them would reconfigure every replica.
+    // Only the open-source registry gets the extra NFS mount option. For DTR, a new option would reconfigure every replica.
     storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {
       bundle: resolveBundle(playbook.bundle, read, bundleStore && toBucketAddress(bundleStore)),
     }),
     ...(playbook.backup !== undefined && { backup: resolveBackup(playbook.backup) }),
-    ...(absent !== undefined && {
-      absent: { replicas: absent.replicas ?? [], nodes: absent.nodes ?? [] },
-    }),
+    ...(absent !== undefined && { absent: { replicas: absent.replicas ?? [], nodes: absent.nodes ?? [] } }),
     ...(playbook.accept !== undefined && { accepts: playbook.accept }),
-    ...(playbook.support !== undefined && {
-      support: resolveSupport(playbook.support, createFinding, findings),
-    }),
+    ...(playbook.support !== undefined && { support: resolveSupport(playbook.support, report) }),
     ...(vars !== undefined && { vars }),
     ...(hostVars !== undefined && { hostVars }),
     ...(facts !== undefined && {
       facts: Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, resolveFact(fact)])),
     }),
     ...(steps !== undefined && {
-      steps: resolveSteps(playbook, roles, { read, sources, given }, pinText, createFinding, findings),
+      steps: resolveSteps(playbook, roles, { read, sources, given }, pinText, report),
     }),
   }
   return { topology, findings, placeOf }
@@ -127,7 +117,7 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
   const managers = unique(cluster?.managers ?? [])
   const roles: { [role: string]: HostName[] } = {
     manager: managers,
-    // Exclude managers, so that a replica on a manager (an error reported elsewhere) does not join twice.
+    // Hosts of DTR replicas join as workers, unless they are already managers (an error that is reported elsewhere).
     worker:
       cluster === undefined
         ? []
@@ -147,7 +137,7 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
 }
 
 function resolveSsh(playbook: Playbook, ssh: SshDefaults): SshSpec {
-  const open = Object.entries(playbook.hosts)
+  const unsetKeysByHost = Object.entries(playbook.hosts)
     .map(([name, host]) => {
       const settings = { ...ssh, ...host }
       return [name, (['user', 'port'] as const).filter(key => settings[key] === undefined)] as const
@@ -160,7 +150,7 @@ function resolveSsh(playbook: Playbook, ssh: SshDefaults): SshSpec {
     ...(ssh.hostKeys !== undefined && { hostKeys: ssh.hostKeys }),
     connectTimeoutSeconds: ssh.connectTimeoutSeconds ?? 15,
     ...(ssh.passphrase !== undefined && { passphrase: { secret: ssh.passphrase } }),
-    ...(open.length > 0 && { open: Object.fromEntries(open) }),
+    ...(unsetKeysByHost.length > 0 && { open: Object.fromEntries(unsetKeysByHost) }),
   }
 }
 
@@ -169,7 +159,7 @@ function resolveHost(
   playbook: Playbook,
   ssh: SshDefaults,
   roles: Roles,
-  findings: Finding[],
+  report: ReportFinding,
 ): Host {
   const host = playbook.hosts[name] ?? { address: '' }
   const password = host.password ?? ssh.password
@@ -178,15 +168,10 @@ function resolveHost(
   const sudoPassword = host.sudoPassword ?? host.password ?? ssh.sudoPassword ?? ssh.password
   if (mode === 'password' && sudoPassword === undefined) {
     const path = host.sudo === undefined ? ['ssh', 'sudo'] : ['hosts', name, 'sudo']
-    findings.push(
-      createFinding(
-        'RB0208',
-        path,
-        `sudo asks for a password on '${name}', and the playbook names none`,
-        "add 'sudoPassword: env:NAME' to 'ssh' or to the host",
-      ),
-    )
+    const message = `sudo asks for a password on '${name}', and the playbook names none`
+    report('RB0208', path, message, "add 'sudoPassword: env:NAME' to 'ssh' or to the host")
   }
+  const sudoLogin = mode === 'nopasswd' || sudoPassword === undefined ? 'nopasswd' : { secret: sudoPassword }
   return {
     name,
     address: host.address,
@@ -197,11 +182,6 @@ function resolveHost(
     ...(host.jump !== undefined && { jump: host.jump }),
     ...(identityFile !== undefined && { identityFile }),
     ...(password !== undefined && { password: { secret: password } }),
-    sudo:
-      mode === 'none'
-        ? 'no'
-        : mode === 'nopasswd' || sudoPassword === undefined
-          ? 'nopasswd'
-          : { secret: sudoPassword },
+    sudo: mode === 'none' ? 'no' : sudoLogin,
   }
 }

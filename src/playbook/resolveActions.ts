@@ -11,7 +11,7 @@ export interface LocalFileAccess {
   readonly text: (file: string, path: Path) => { readonly pinned: LocalFile; readonly text: string }
   /** Hashes a local file of any size, text or binary. */
   readonly copy: (file: string, path: Path) => LocalFile
-  /** Lists the files that a name with expressions could refer to, as paths that can be passed to `text` and `copy`. */
+  /** Lists the local files that a path containing `${{ … }}` expressions may refer to. */
   readonly like: (name: string, path: Path) => readonly string[]
   /** The folder of the step file with a trailing slash, or '' in the playbook itself. */
   readonly folder: string
@@ -21,7 +21,7 @@ export interface LocalFileAccess {
   readonly lineEnds: (file: string, path: Path, isForLinux: (text: string) => boolean) => void
 }
 
-/** Step actions written as maps, excluding those given as a single `${{ … }}` expression. */
+/** A step's actions (`file`, `command`, …) without those that are given as one `${{ … }}` expression. */
 export type Actions = { readonly [Key in keyof OwnStep]: Exclude<OwnStep[Key], string> }
 
 type ActionResolvers = {
@@ -32,10 +32,7 @@ type ActionResolvers = {
   ) => Omit<Extract<ActionSpec, { kind: Kind }>, 'kind'>
 }
 
-/**
- * For each kind of action, a function that applies its defaults and records the hashes of the local files that it
- * names.
- */
+/** For each kind of step action, a function that fills in its defaults and hashes the local files that it uses. */
 const RESOLVERS: ActionResolvers = {
   command: keys => ({ timeoutSeconds: 600, ...keys }),
   file({ source, prune: _, ...rest }, path, { copy, like, lineEnds, folder }) {
@@ -45,7 +42,7 @@ const RESOLVERS: ActionResolvers = {
         ? { name: folder + source, files: like(source, at).map(file => copy(file, at)) }
         : undefined
     const pinned = source === undefined || sourceOf !== undefined ? undefined : copy(source, at)
-    // Check line ends only in executables. Other files may be meant for Windows clients.
+    // Warn about Windows line endings only in executables. Other files may be meant for Windows clients.
     const isExecutable = (text: string): boolean =>
       text.startsWith('#!') || /[1357]/.test(rest.mode?.slice(-3) ?? '')
     if (source !== undefined && pinned !== undefined) lineEnds(source, at, isExecutable)
@@ -90,7 +87,6 @@ const RESOLVERS: ActionResolvers = {
   pause: keys => ({ always: false, ...keys }),
 }
 
-/** Returns the actions that a step has, with their defaults applied. */
 export function resolveStepActions(
   step: Partial<Actions>,
   path: Path,
@@ -98,9 +94,7 @@ export function resolveStepActions(
 ): readonly ActionSpec[] {
   return ACTION_KINDS.flatMap(kind => {
     const settings = step[kind]
-    // The compiler cannot see that the keys and the resolver belong to the same kind.
-    return settings === undefined
-      ? []
-      : ({ ...RESOLVERS[kind](settings as never, [...path, kind], files), kind } as ActionSpec)
+    if (settings === undefined) return []
+    return { ...RESOLVERS[kind](settings as never, [...path, kind], files), kind } as ActionSpec
   })
 }

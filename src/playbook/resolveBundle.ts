@@ -1,6 +1,7 @@
 import { decodeText } from '../plan/encoding.ts'
 import type { StoreAddress } from '../plan/step.ts'
 import type { ReadLocal } from './localFile.ts'
+import { isRecord } from './placed.ts'
 import type { BundledArchive, BundledFile, BundledPackage, BundleSpec } from './topology.ts'
 
 /** File name of the manifest inside an offline bundle folder. */
@@ -13,10 +14,7 @@ export interface BundleList {
   readonly packages: readonly Omit<BundledPackage, 'wrong'>[]
 }
 
-/**
- * Reads an offline bundle's manifest and checks the file sizes. Problems are recorded instead of reported, because they
- * only matter when a step needs the file. Missing files may be in the bundle store.
- */
+/** Reads an offline bundle's manifest. Missing or truncated files are only marked, as they matter only if a step needs them. */
 export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddress): BundleSpec {
   const name = `${folder.replace(/\/+$/, '')}/${BUNDLE_LIST}`
   const location = { folder, ...(store && { store }) }
@@ -29,23 +27,17 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
     }
   const list = parseBundleList(decodeText(content))
   if (list === undefined) return { ...emptyBundle, unusable: `${name} is no list of \`runbook bundle\`` }
-  const checkSize = <One extends BundledFile>(entry: One): One => {
+  const checkSize = <Entry extends BundledFile>(entry: Entry): Entry => {
     const file = `${folder.replace(/\/+$/, '')}/${entry.file}`
     const bytes = read.size?.(file)
-    const wrong =
-      bytes === undefined
-        ? store
-          ? undefined
-          : 'is not there'
-        : bytes === entry.bytes
-          ? undefined
-          : `has ${String(bytes)} bytes, and ${String(entry.bytes)} are listed`
-    return { ...entry, file, ...(wrong !== undefined && { wrong }) }
+    const located = { ...entry, file }
+    if (bytes === undefined) return store ? located : { ...located, wrong: 'is not there' }
+    if (bytes === entry.bytes) return located
+    return { ...located, wrong: `has ${bytes} bytes, and ${entry.bytes} are listed` }
   }
   return { ...location, archives: list.archives.map(checkSize), packages: list.packages.map(checkSize) }
 }
 
-/** Parses a bundle manifest. Returns undefined if the text is not a valid manifest. */
 export function parseBundleList(text: string): BundleList | undefined {
   let list: unknown
   try {
@@ -63,12 +55,8 @@ export function parseBundleList(text: string): BundleList | undefined {
   return isValid ? { format: 'runbook.bundle/1', archives, packages } : undefined
 }
 
-function isRecord(value: unknown): value is { readonly [key: string]: unknown } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
-
 /** True for a valid manifest entry whose path stays inside the bundle folder. */
-function isBundledFile(entry: unknown): entry is BundledFile {
+function isBundledFile(entry: unknown): entry is BundledFile & { readonly [key: string]: unknown } {
   if (!isRecord(entry)) return false
   const { file, sha256, bytes } = entry
   return (
@@ -81,8 +69,8 @@ function isBundledFile(entry: unknown): entry is BundledFile {
 }
 
 function isArchive(entry: unknown): entry is BundledArchive {
-  if (!isRecord(entry) || !isBundledFile(entry)) return false
-  const { product, version, image, unpackedBytes } = entry as { readonly [key: string]: unknown }
+  if (!isBundledFile(entry)) return false
+  const { product, version, image, unpackedBytes } = entry
   return (
     (product === 'ucp' || product === 'dtr') &&
     typeof version === 'string' &&
@@ -92,9 +80,5 @@ function isArchive(entry: unknown): entry is BundledArchive {
 }
 
 function isPackage(entry: unknown): entry is BundledPackage {
-  return (
-    isRecord(entry) &&
-    isBundledFile(entry) &&
-    typeof (entry as { readonly [key: string]: unknown })['engine'] === 'string'
-  )
+  return isBundledFile(entry) && typeof entry['engine'] === 'string'
 }

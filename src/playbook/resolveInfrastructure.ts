@@ -1,15 +1,10 @@
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
+import type { ReportFinding } from './problem.ts'
 import type { DtrFrontendSpec, LoadBalancerSection, Playbook, StorageSection } from './schema.gen.ts'
 import type { Frontend, LoadBalancerSpec, StorageSpec } from './topology.ts'
 import { resolveVirtualAddress } from './virtualAddress.ts'
 
 /** Applies defaults to the storage section. Reports S3 credentials of which only one key is given. */
-export function resolveStorage(
-  section: StorageSection,
-  createFinding: ReturnType<typeof createFindingFactory>,
-  findings: Finding[],
-): StorageSpec {
+export function resolveStorage(section: StorageSection, report: ReportFinding): StorageSpec {
   switch (section.kind) {
     case 'local':
     case 'path':
@@ -19,14 +14,8 @@ export function resolveStorage(
       const { accessKey, secretKey } = section
       if ((accessKey === undefined) !== (secretKey === undefined)) {
         const [has, lacks] = accessKey === undefined ? ['secretKey', 'accessKey'] : ['accessKey', 'secretKey']
-        findings.push(
-          createFinding(
-            'RB0505',
-            ['storage', has],
-            `'${has}' without '${lacks}'`,
-            `add '${lacks}', or delete both to use the instance's role`,
-          ),
-        )
+        const help = `add '${lacks}', or delete both to use the instance's role`
+        report('RB0505', ['storage', has], `'${has}' without '${lacks}'`, help)
       }
       return {
         kind: 's3',
@@ -59,24 +48,17 @@ export function resolveBalancer(section: LoadBalancerSection, hosts: Playbook['h
     section.kind === 'external' || section.address === undefined
       ? undefined
       : resolveVirtualAddress(section.address, section.hosts, hosts)
-  // '*' binds IPv4 only, so an IPv6 address needs '::'.
+  // The wildcard address `*` listens on IPv4 only, so a load balancer with an IPv6 virtual address must bind to `::`.
   const wildcardBind = address?.ip.includes(':') ? '::' : '*'
   const frontends = {
     ...(section.ucp !== undefined && { ucp: resolveFrontend(section.ucp, wildcardBind) }),
     ...(section.dtr !== undefined && { dtr: resolveFrontend(section.dtr, wildcardBind) }),
     ...(section.registry !== undefined && { registry: resolveFrontend(section.registry, wildcardBind) }),
   }
-  if (section.kind !== 'external') {
+  if (section.kind !== 'external')
     return { kind: section.kind, hosts: section.hosts, ...(address && { address }), ...frontends }
-  }
-  return {
-    kind: 'external',
-    host: section.host,
-    add: section.add,
-    remove: section.remove,
-    list: section.list,
-    ...frontends,
-  }
+  const { host, add, remove, list } = section
+  return { kind: 'external', host, add, remove, list, ...frontends }
 }
 
 function resolveFrontend(frontend: DtrFrontendSpec, defaultBind: string): Frontend {

@@ -1,11 +1,9 @@
-import { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
 import { isPublicRepository, getPublicRepository } from './images.ts'
 import type { LocalFileKind } from './localFile.ts'
-import { playbookPages } from './pages.ts'
 import type { Path } from './placed.ts'
+import type { ReportFinding } from './problem.ts'
 import { assignReplicaIds } from './replicaIds.ts'
 import type { Certificates, Playbook } from './schema.gen.ts'
 import type {
@@ -17,19 +15,18 @@ import type {
   SwarmSpec,
   UcpSpec,
 } from './topology.ts'
-
-const createFinding = createFindingFactory(playbookPages)
+import { formatBaseUrl } from './urls.ts'
 
 /** Host names by role: 'manager', 'worker', 'dtr', 'loadBalancer' and custom roles. */
 export type Roles = { readonly [role: string]: readonly HostName[] }
 /** Hashes a local file. An unreadable file is reported as a finding. */
-export type Pin = (file: string, kind: LocalFileKind, path: Path) => LocalFile
+export type HashLocalFile = (file: string, kind: LocalFileKind, path: Path) => LocalFile
 
 /** Resolves the Docker Engine version and its hosts: the cluster members, or all hosts if there is no cluster. */
 export function resolveDocker(
   { hosts, ucp, swarm, dtr, registry, docker }: Playbook,
   roles: Roles,
-  pinFile: Pin,
+  hashLocalFile: HashLocalFile,
 ): DockerSpec {
   const members = unique([...(roles['manager'] ?? []), ...(roles['worker'] ?? []), ...(roles['dtr'] ?? [])])
   if (docker === undefined) return { version: '', hosts: [] }
@@ -49,7 +46,7 @@ export function resolveDocker(
         packages: install.packages,
         ...(install.source !== undefined && { source: install.source }),
         ...(install.key !== undefined && {
-          key: pinFile(install.key, 'public key', ['docker', 'install', 'key']),
+          key: hashLocalFile(install.key, 'public key', ['docker', 'install', 'key']),
         }),
       },
     }),
@@ -59,16 +56,15 @@ export function resolveDocker(
   }
 }
 
-/** Resolves the `ucp` section, including the names that UCP's certificate must cover. */
 export function resolveUcp(
   { hosts, ucp }: Playbook,
   roles: Roles,
   balancer: LoadBalancerSpec | undefined,
-  pinFile: Pin,
-  findings: Finding[],
+  hashLocalFile: HashLocalFile,
+  report: ReportFinding,
 ): UcpSpec | undefined {
   if (ucp === undefined) return undefined
-  const repository = resolveRepository('ucp', ucp, findings)
+  const repository = resolveRepository('ucp', ucp, report)
   const managers = roles['manager'] ?? []
   return {
     version: ucp.version,
@@ -89,9 +85,9 @@ export function resolveUcp(
     ...(ucp.config !== undefined && { config: ucp.config }),
     ...(ucp.upgrade !== undefined && { upgrade: ucp.upgrade }),
     podCidr: ucp.podCidr ?? '192.168.0.0/16',
-    ...(ucp.license !== undefined && { license: pinFile(ucp.license, 'license', ['ucp', 'license']) }),
+    ...(ucp.license !== undefined && { license: hashLocalFile(ucp.license, 'license', ['ucp', 'license']) }),
     ...(ucp.certificates !== undefined && {
-      certificates: resolveCertificates(ucp.certificates, ['ucp', 'certificates'], pinFile),
+      certificates: resolveCertificates(ucp.certificates, ['ucp', 'certificates'], hashLocalFile),
     }),
     extraFlags: ucp.extraFlags ?? [],
   }
@@ -108,28 +104,22 @@ export function resolveSwarm({ swarm }: Playbook, roles: Roles): SwarmSpec | und
   }
 }
 
-/** Resolves the `dtr` section, including the replica ids and the external URL. */
 export function resolveDtr(
   { name, dtr, hosts }: Playbook,
   balancer: LoadBalancerSpec | undefined,
-  pinFile: Pin,
-  findings: Finding[],
+  hashLocalFile: HashLocalFile,
+  report: ReportFinding,
 ): DtrSpec | undefined {
   if (dtr === undefined) return undefined
-  const repository = resolveRepository('dtr', dtr, findings)
+  const repository = resolveRepository('dtr', dtr, report)
   const ids = assignReplicaIds(name, dtr.replicas)
-  dtr.replicas.forEach(({ id, host }, i) => {
-    const before = dtr.replicas.findIndex(other => other.id === id)
-    if (id !== undefined && before < i)
-      findings.push(
-        createFinding(
-          'RB0207',
-          ['dtr', 'replicas', i, 'id'],
-          `replica id ${id} of '${host}' is that of '${dtr.replicas[before]?.host ?? ''}' too`,
-          'give each replica its own, or none: ids are then derived',
-        ),
-      )
-  })
+  for (const [i, { id, host }] of dtr.replicas.entries()) {
+    const earlier = dtr.replicas.slice(0, i).find(other => other.id === id)
+    if (id === undefined || earlier === undefined) continue
+    const message = `replica id ${id} of '${host}' is that of '${earlier.host}' too`
+    const help = 'give each replica its own, or none: ids are then derived'
+    report('RB0207', ['dtr', 'replicas', i, 'id'], message, help)
+  }
   const replicas = dtr.replicas.map(replica => ({
     host: replica.host,
     id: replica.id ?? ids.get(replica.host) ?? '',
@@ -142,28 +132,20 @@ export function resolveDtr(
       ? [hosts[first?.host ?? '']?.address ?? '', first?.httpsPort ?? 443]
       : [balancer.dtr.name, balancer.dtr.port]
   if (dtr.externalUrl === undefined && balancer?.dtr === undefined) {
-    const several = replicas.length > 1
-    findings.push(
-      createFinding(
-        several ? 'RB0607' : 'RB0608',
-        ['dtr'],
-        several
-          ? 'DTR has several replicas, but the playbook does not say under which name clients reach them'
-          : `no 'externalUrl': the certificate will be for ${clientName}`,
-        "add 'externalUrl: https://NAME', or a 'loadBalancer' with a 'dtr' name",
-      ),
-    )
+    const help = "add 'externalUrl: https://NAME', or a 'loadBalancer' with a 'dtr' name"
+    const noSharedName =
+      'DTR has several replicas, but the playbook does not say under which name clients reach them'
+    if (replicas.length > 1) report('RB0607', ['dtr'], noSharedName, help)
+    else report('RB0608', ['dtr'], `no 'externalUrl': the certificate will be for ${clientName}`, help)
   }
   return {
     version: dtr.version,
     repository,
     image: `${repository}/dtr:${dtr.version}`,
     replicas,
-    externalUrl:
-      dtr.externalUrl?.replace(/\/$/, '') ??
-      `https://${clientName.includes(':') ? `[${clientName}]` : clientName}${clientPort === 443 ? '' : `:${clientPort}`}`,
+    externalUrl: dtr.externalUrl?.replace(/\/$/, '') ?? formatBaseUrl('https', clientName, clientPort),
     ...(dtr.certificates !== undefined && {
-      certificates: resolveCertificates(dtr.certificates, ['dtr', 'certificates'], pinFile),
+      certificates: resolveCertificates(dtr.certificates, ['dtr', 'certificates'], hashLocalFile),
     }),
     extraFlags: dtr.extraFlags ?? [],
   }
@@ -172,33 +154,30 @@ export function resolveDtr(
 function resolveRepository(
   product: 'ucp' | 'dtr',
   section: { readonly version: string; readonly repository?: string },
-  findings: Finding[],
+  report: ReportFinding,
 ): string {
   const { version, repository } = section
   const expected = getPublicRepository(product, version)
   if (repository === undefined) return expected
   if (isPublicRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
-    findings.push(
-      createFinding(
-        'RB0404',
-        [product, 'repository'],
-        `'${repository}' does not hold ${product}:${version}`,
-        `${product} ${version} is in '${expected}'; delete 'repository' to go by the rule`,
-      ),
-    )
+    const help = `${product} ${version} is in '${expected}'; delete 'repository' to go by the rule`
+    report('RB0404', [product, 'repository'], `'${repository}' does not hold ${product}:${version}`, help)
   }
   return repository
 }
 
-export function resolveCertificates(certificates: Certificates, path: Path, pinFile: Pin): CertificateSpec {
+export function resolveCertificates(
+  certificates: Certificates,
+  path: Path,
+  hashLocalFile: HashLocalFile,
+): CertificateSpec {
   return {
-    ca: pinFile(certificates.ca, 'certificate', [...path, 'ca']),
-    cert: pinFile(certificates.cert, 'certificate', [...path, 'cert']),
+    ca: hashLocalFile(certificates.ca, 'certificate', [...path, 'ca']),
+    cert: hashLocalFile(certificates.cert, 'certificate', [...path, 'cert']),
     key: { secret: certificates.key },
   }
 }
 
-/** Removes duplicates, keeping the first occurrence of each item. */
 export function unique<T>(items: readonly T[]): T[] {
   return [...new Set(items)]
 }

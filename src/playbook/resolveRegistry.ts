@@ -1,31 +1,28 @@
-import type { Pin } from './resolveProducts.ts'
-import { resolveCertificates, unique } from './resolveProducts.ts'
+import { type HashLocalFile, resolveCertificates, unique } from './resolveProducts.ts'
 import type { MirroredRegistry, Playbook, TokenServer } from './schema.gen.ts'
 import type { LoadBalancerSpec, RegistrySpec, TokenServerSpec } from './topology.ts'
+import { formatBaseUrl } from './urls.ts'
 
-/** Resolves the `registry` section, including the external URL. */
 export function resolveRegistry(
   { registry, hosts }: Playbook,
   balancer: LoadBalancerSpec | undefined,
-  pinFile: Pin,
+  hashLocalFile: HashLocalFile,
 ): RegistrySpec | undefined {
   if (registry === undefined) return undefined
   const { certificates, users, tokenServer, mirrorOf, image, redirect, foreignLayers, port = 5000 } = registry
   const [first = ''] = registry.hosts
-  const front = balancer?.registry ?? { name: hosts[first]?.address ?? first, port }
+  const endpoint = balancer?.registry ?? { name: hosts[first]?.address ?? first, port }
   const scheme = certificates === undefined ? 'http' : 'https'
-  const isDefaultPort = front.port === (certificates === undefined ? 80 : 443)
   return {
     hosts: unique(registry.hosts),
     version: registry.version,
     secret: { secret: registry.secret },
     port,
     externalUrl:
-      registry.externalUrl?.replace(/\/$/, '') ??
-      `${scheme}://${front.name.includes(':') ? `[${front.name}]` : front.name}${isDefaultPort ? '' : `:${front.port}`}`,
+      registry.externalUrl?.replace(/\/$/, '') ?? formatBaseUrl(scheme, endpoint.name, endpoint.port),
     ...(registry.externalUrl !== undefined && { isUrlStated: true }),
     ...(certificates !== undefined && {
-      certificates: resolveCertificates(certificates, ['registry', 'certificates'], pinFile),
+      certificates: resolveCertificates(certificates, ['registry', 'certificates'], hashLocalFile),
     }),
     ...(users !== undefined && {
       users: Object.fromEntries(
@@ -34,7 +31,7 @@ export function resolveRegistry(
           .map(name => [name, { secret: users[name] ?? '' }]),
       ),
     }),
-    ...(tokenServer !== undefined && { tokenServer: resolveTokenServer(tokenServer, pinFile) }),
+    ...(tokenServer !== undefined && { tokenServer: resolveTokenServer(tokenServer, hashLocalFile) }),
     uid: registry.uid ?? 5000,
     ...(mirrorOf !== undefined && { mirrorOf: resolveMirror(mirrorOf) }),
     ...(image !== undefined && { image }),
@@ -45,15 +42,15 @@ export function resolveRegistry(
 
 function resolveTokenServer(
   { rootCertBundle, jwks, username, password, ...settings }: TokenServer,
-  pinFile: Pin,
+  hashLocalFile: HashLocalFile,
 ): TokenServerSpec {
   const path = ['registry', 'tokenServer']
   return {
     ...settings,
     ...(rootCertBundle !== undefined && {
-      rootCertBundle: pinFile(rootCertBundle, 'certificate', [...path, 'rootCertBundle']),
+      rootCertBundle: hashLocalFile(rootCertBundle, 'certificate', [...path, 'rootCertBundle']),
     }),
-    ...(jwks !== undefined && { jwks: pinFile(jwks, 'public key', [...path, 'jwks']) }),
+    ...(jwks !== undefined && { jwks: hashLocalFile(jwks, 'public key', [...path, 'jwks']) }),
     account: { username, password: { secret: password } },
   }
 }

@@ -1,14 +1,13 @@
 import { isUtf8 } from 'node:buffer'
 import { toUtf8 } from '../plan/encoding.ts'
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { HostName } from '../plan/step.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import { helpForAnsibleKey } from './ansibleWords.ts'
 import { expandFolderCopy } from './folderSteps.ts'
 import { findFilesNamedByValues } from './matchingFiles.ts'
-import { pinFile } from './localFile.ts'
+import { inspectLocalFile } from './localFile.ts'
 import type { Path } from './placed.ts'
+import type { ReportFinding } from './problem.ts'
 import type { OwnStep, Playbook } from './schema.gen.ts'
 import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import { playbookSchema } from './schemaAt.ts'
@@ -20,14 +19,11 @@ import type { LocalFile } from './topology.ts'
 import { resolveFilesRelativeTo, stepNameFromFile, loadStepFile } from './usedFile.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
 
-type Find = ReturnType<typeof createFindingFactory>
-
 interface StepContext extends LocalFileAccess {
   readonly sources: Sources
-  readonly hosts: Playbook['hosts']
+  readonly hostNames: readonly HostName[]
   readonly roles: { readonly [role: string]: readonly HostName[] }
-  readonly find: Find
-  readonly findings: Finding[]
+  readonly report: ReportFinding
 }
 
 /** Resolves the hosts and local files of the user-defined steps. */
@@ -36,8 +32,7 @@ export function resolveSteps(
   roles: StepContext['roles'],
   { read, sources, given }: ResolveContext,
   pin: (file: string, path: Path) => LocalFile,
-  find: Find,
-  findings: Finding[],
+  report: ReportFinding,
 ): readonly StepSpec[] {
   const { steps = [], hosts } = playbook
   const text = (file: string, path: Path): { pinned: LocalFile; text: string } => {
@@ -47,14 +42,7 @@ export function resolveSteps(
     try {
       return { pinned, text: new TextDecoder('utf-8', { fatal: true }).decode(toUtf8(content)) }
     } catch {
-      findings.push(
-        find(
-          'RB0205',
-          path,
-          `file '${file}' is no text in UTF-8`,
-          'only texts can be put on hosts by a step',
-        ),
-      )
+      report('RB0205', path, `file '${file}' is no text in UTF-8`, 'only texts can be put on hosts by a step')
       return { pinned, text: '' }
     }
   }
@@ -70,31 +58,29 @@ export function resolveSteps(
     const source = Buffer.from(content).toString()
     if (!source.includes('\r\n') || !isForLinux(source)) return
     const message = `'${file}' has Windows line ends, and goes to the hosts as it is`
-    findings.push(find('RB0219', path, message, 'save it with LF line ends'))
+    report('RB0219', path, message, 'save it with LF line ends')
   }
-  const like: StepContext['like'] = (name, path) => {
+  const like: StepContext['like'] = name => {
     const values = [
       playbook,
       sources.listContents(),
       given.map(assignment => assignment.replace(/^.*?=/, '')),
     ]
-    // Silently skip files that are unusable here.
-    // A playbook string may name a file for another purpose, such as a private key.
+    // Skip files that a step may not copy, such as private keys. The playbook may name them for another purpose.
     const named = findFilesNamedByValues(name, values, read).filter(
-      file => read(file) === 'too big' || pinFile(file, 'text', path, read, find).findings.length === 0,
+      file => read(file) === 'too big' || inspectLocalFile(file, 'text', read).problem === undefined,
     )
-    // If the whole name is one expression, a wildcard would match every file beside the playbook, including saved
-    // plans. Prefer the named files.
+    // A path that is just `${{ … }}` would match every file in the folder, so prefer the files that the playbook names.
     const matching = /^\$\{\{[^/]*\}\}$/.test(name) && named.length > 0 ? [] : sources.listExisting(name)
     return [...new Set([...matching, ...named])]
   }
   const tree: StepContext['tree'] = folder => (folder.includes('${{') ? undefined : read.tree?.(folder))
+  const hostNames = Object.keys(hosts).sort()
   const context: StepContext = {
     sources,
-    hosts,
+    hostNames,
     roles,
-    find,
-    findings,
+    report,
     text,
     copy,
     like,
@@ -102,8 +88,7 @@ export function resolveSteps(
     tree,
     folder: '',
   }
-  const names = Object.keys(hosts).sort()
-  return steps.map((step, i) => resolveStep(step, ['steps', i], { hosts: names, within: [] }, context))
+  return steps.map((step, i) => resolveStep(step, ['steps', i], { hosts: hostNames, within: [] }, context))
 }
 
 /** Settings that a step inherits from its enclosing group. */
@@ -122,7 +107,6 @@ function resolveStep(
   const { when, risk, onChange, atOnce, mayFail, drain, retries, uses } = step
   // Treat a misspelt `forEach` as present, to avoid a second error about an undefined `item`.
   const forEach = step.forEach ?? (Object.keys(step).some(isMisspeltForEach) ? [] : undefined)
-  // A missing name is reported by the check below.
   const name = step.name ?? (uses === undefined ? path.join(' ') : stepNameFromFile(uses))
   const used = uses === undefined ? undefined : loadStepFile(step, path, inherited.within, context)
   const steps = uses === undefined ? step.steps : (used?.steps ?? [])
@@ -131,23 +115,15 @@ function resolveStep(
   rejectOrderingInsideGroup(step, path, inherited, context)
   const { before, after } = inherited.group === undefined ? step : inherited
   const wanted =
-    step.hosts === undefined
-      ? inherited.hosts
-      : expandHostsAndRoles(step.hosts, [...path, 'hosts'], Object.keys(context.hosts).sort(), context)
+    step.hosts === undefined ? inherited.hosts : expandHostsAndRoles(step.hosts, [...path, 'hosts'], context)
   const groupHosts = new Set(inherited.hosts)
   const hosts = wanted.filter(host => groupHosts.has(host))
-  const here = {
-    ...(before !== undefined && { before }),
-    ...(after !== undefined && { after }),
-    hosts,
-  }
+  const here = { ...(before !== undefined && { before }), ...(after !== undefined && { after }), hosts }
   const { written, whole } = splitLiteralAndExpressionActions(step)
   for (const { kind, keys } of whole)
     if (!/^\$\{\{[^]*\}\}$/.test(keys)) {
       const message = `'${formatKeyPath([...path, kind])}' should be a map, but is a text`
-      context.findings.push(
-        context.find('RB0121', [...path, kind], message, 'write its keys out, or ${{ }} that gives a map'),
-      )
+      context.report('RB0121', [...path, kind], message, 'write its keys out, or ${{ }} that gives a map')
     }
   const files = resolveFilesRelativeTo(inherited.within.at(-1), context)
   const folder = written.file?.source === undefined ? undefined : files.tree(written.file.source)
@@ -155,17 +131,14 @@ function resolveStep(
     name,
     ...here,
     ...(when !== undefined && { when }),
-    ...(forEach !== undefined && { forEach: forEach }),
+    ...(forEach !== undefined && { forEach }),
     ...(risk !== undefined && { risk }),
     ...(onChange !== undefined && { onChange }),
     ...(retries !== undefined && retries > 0 && { retries }),
   }
-  if (
-    folder !== undefined &&
-    written.file !== undefined &&
-    Object.keys(written).filter(isActionKey).length === 1
-  )
-    return expandFolderCopy({ ...base, actions: [] }, written.file, folder, path, { ...context, files })
+  const hasSingleAction = Object.keys(written).filter(isActionKey).length === 1
+  if (folder !== undefined && written.file !== undefined && hasSingleAction)
+    return expandFolderCopy({ ...base, actions: [] }, written.file, folder, path, files, context.report)
   return {
     ...base,
     actions: resolveStepActions(written, path, files),
@@ -184,15 +157,7 @@ function resolveStep(
       drain:
         typeof drain === 'boolean'
           ? drain
-          : {
-              ...drain,
-              on: expandHostsAndRoles(
-                drain.on,
-                [...path, 'drain', 'on'],
-                Object.keys(context.hosts).sort(),
-                context,
-              ),
-            },
+          : { ...drain, on: expandHostsAndRoles(drain.on, [...path, 'drain', 'on'], context) },
     }),
   }
 }
@@ -202,11 +167,11 @@ function isMisspeltForEach(key: string): boolean {
 }
 
 /** Reports a step without a name. A misspelt `name` key is already reported as an unknown key. */
-function reportMissingStepName(step: OwnStep, path: Path, { find, findings }: StepContext): void {
+function reportMissingStepName(step: OwnStep, path: Path, { report }: StepContext): void {
   if (step.name !== undefined || step.uses !== undefined) return
   if (Object.keys(step).some(key => findClosestMatch(key, ['name']) !== undefined)) return
   const help = "add a 'name' that describes the step; it is shown in plans"
-  findings.push(find('RB0123', path, `'${formatKeyPath(path)}' has no 'name'`, help))
+  report('RB0123', path, `'${formatKeyPath(path)}' has no 'name'`, help)
 }
 
 /** Reports `before` or `after` on a step inside a group, since only the whole group can be positioned. */
@@ -214,13 +179,13 @@ function rejectOrderingInsideGroup(
   step: OwnStep,
   path: Path,
   { group }: InheritedSettings,
-  { find, findings }: StepContext,
+  { report }: StepContext,
 ): void {
   if (group === undefined) return
   for (const key of ['before', 'after'] as const)
     if (step[key] !== undefined) {
       const message = `'${key}' must be set on the group, not on a step inside it`
-      findings.push(find('RB0224', [...path, key], message, `write it on '${group}'`))
+      report('RB0224', [...path, key], message, `write it on '${group}'`)
     }
 }
 
@@ -228,7 +193,6 @@ function isActionKey(key: string): boolean {
   return playbookSchema.$defs['step']?.properties?.[key]?.$ref !== undefined
 }
 
-/** Separates actions written as maps from actions given as a single `${{ … }}` expression. */
 function splitLiteralAndExpressionActions(step: OwnStep): {
   readonly written: Partial<Actions>
   readonly whole: readonly WholeAction[]
@@ -245,16 +209,15 @@ function splitLiteralAndExpressionActions(step: OwnStep): {
 function expandHostsAndRoles(
   hostsAndRoles: readonly string[],
   path: Path,
-  hostNames: readonly HostName[],
-  { roles, find, findings }: StepContext,
+  { hostNames, roles, report }: StepContext,
 ): readonly HostName[] {
   const hosts = hostsAndRoles.flatMap((name, i) => {
     if (hostNames.includes(name)) return [name]
     const roleHosts = Object.hasOwn(roles, name) ? roles[name] : undefined
     if (roleHosts !== undefined) return roleHosts
-    const known = [...hostNames, ...Object.keys(roles)]
-    const help = suggestName(name, known, 'hosts and roles')
-    findings.push(find('RB0201', [...path, i], `no host and no role is called '${name}'`, help))
+    const validNames = [...hostNames, ...Object.keys(roles)]
+    const help = suggestName(name, validNames, 'hosts and roles')
+    report('RB0201', [...path, i], `no host and no role is called '${name}'`, help)
     return []
   })
   return [...new Set(hosts)]

@@ -1,6 +1,5 @@
 import { suggestName } from '../plan/nearest.ts'
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
+import type { ReportFinding } from './problem.ts'
 import type { SupportOverride, SupportedProduct } from './topology.ts'
 
 /** Maps both the Docker and the Mirantis name of each product to its playbook section. */
@@ -16,29 +15,25 @@ const products: { readonly [name: string]: SupportedProduct } = {
 /** Parses end-of-support entries such as 'MSR 2.9: 2027-03-24'. Names are case-insensitive and '2.9.x' means 2.9. */
 export function resolveSupport(
   dates: { readonly [line: string]: string },
-  find: ReturnType<typeof createFindingFactory>,
-  findings: Finding[],
+  report: ReportFinding,
 ): readonly SupportOverride[] {
   return Object.entries(dates).flatMap(([key, ends]) => {
     const path = ['support', key]
     const [, name = '', line] = /^([a-z]+) +(\d+(?:\.\d+)?)(?:\.x)?$/i.exec(key.trim()) ?? []
     const product = Object.hasOwn(products, name.toLowerCase()) ? products[name.toLowerCase()] : undefined
     if (product === undefined || line === undefined) {
+      const productNames = Object.keys(products).map(productName => productName.toUpperCase())
       const help =
         line === undefined
           ? "write product and line, as in 'MSR 2.9'"
-          : suggestName(
-              name.toUpperCase(),
-              Object.keys(products).map(one => one.toUpperCase()),
-              'products',
-            )
-      findings.push(find('RB0125', path, `'${key}' is no line of a product`, help))
+          : suggestName(name.toUpperCase(), productNames, 'products')
+      report('RB0125', path, `'${key}' is no line of a product`, help)
       return []
     }
     // Detect impossible dates such as February 30, which JavaScript rolls over into the next month.
     const ms = Date.parse(`${ends}T00:00:00Z`)
     if (!Number.isNaN(ms) && !new Date(ms).toISOString().startsWith(ends))
-      findings.push(find('RB0125', path, `there is no day ${ends}`, "write it as in '2027-03-24'"))
+      report('RB0125', path, `there is no day ${ends}`, "write it as in '2027-03-24'")
     return [{ product, line, ends }]
   })
 }

@@ -33,10 +33,7 @@ export function resolveSchemaRef(
   return name === undefined ? node : rootSchema.$defs[name]
 }
 
-/**
- * Returns the sub-schema for a path in the data, choosing `oneOf` variants by `kind`. Ajv's `schemaPath` cannot be used
- * because it is wrong after a discriminator.
- */
+/** Returns the sub-schema for a key path. The validator's own `schemaPath` is wrong inside `oneOf`, so it is not used. */
 export function findSchemaAt(
   path: Path,
   data: unknown,
@@ -59,7 +56,6 @@ export function findSchemaAt(
   return node
 }
 
-/** Lists the allowed values of `kind` for a section with several variants. */
 export function listSectionKinds(section: SchemaNode | undefined): readonly string[] {
   return (section?.oneOf ?? []).flatMap(variant =>
     listAllowedValues(resolveSchemaRef(variant)?.properties?.['kind']),
@@ -80,8 +76,8 @@ function listAllowedValues(node: SchemaNode | undefined): readonly string[] {
   return (node?.enum ?? (node?.const === undefined ? [] : [node.const])).map(String)
 }
 
-function getChild(value: unknown, step: string | number): unknown {
+function getChild(value: unknown, key: string | number): unknown {
   return typeof value === 'object' && value !== null
-    ? (value as { [key: string | number]: unknown })[step]
+    ? (value as Record<string | number, unknown>)[key]
     : undefined
 }

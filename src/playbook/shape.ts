@@ -1,3 +1,4 @@
+import { getOrCompute } from '../plan/cached.ts'
 import { helpForAnsibleBlock, helpForAnsibleKey, suggestStateForAnsibleWord } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { findKeyNamingRule } from './keyNames.ts'
@@ -9,6 +10,7 @@ import {
   type LocatedNode,
   findSourceRange,
   type Range,
+  isRecord,
 } from './placed.ts'
 import type { Problem } from './problem.ts'
 import { listSectionKinds, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
@@ -23,7 +25,7 @@ export interface Shape {
   readonly problems: readonly Problem[]
 }
 
-/** Schema keywords whose violation still leaves the value with the expected type. */
+/** JSON Schema rules that a value can break while still having the right type, so that later checks can use the value. */
 const TYPE_PRESERVING_KEYWORDS = new Set([
   'additionalProperties',
   'pattern',
@@ -37,7 +39,6 @@ const TYPE_PRESERVING_KEYWORDS = new Set([
 ])
 const secretPattern = '^(env:'
 
-/** Maximum number of schema problems to report for one file. */
 const problemsMax = 1000
 
 /** Validates a playbook against its JSON schema and converts the errors into readable problems. */
@@ -47,21 +48,17 @@ export function checkShape(root: LocatedNode, source: string): Shape {
   const emptyErrors = lacksAnyProductOrSteps(root.value) ? [MISSING_DOCKER_ERROR] : []
   const schemaErrors = validate(root.value) ? [] : (validate.errors ?? [])
   const errors = [...emptyErrors, ...schemaErrors, ...findInvalidUrls(root, schemaErrors)]
-  const { problems, isTyped } = describeSchemaErrors(errors, root, source, playbookKind)
+  const { problems, isTyped } = describeSchemaErrors(errors, root, source)
   return {
     problems,
     ...(isTyped && errors.every(isNonFatalSchemaError) && { playbook: root.value as Playbook }),
   }
 }
 
-/**
- * True if the product rules can still run despite this schema error, so that more problems are reported in one pass.
- * Errors in `name` and `steps` qualify because rules only quote the name and steps are validated again later.
- */
+/** True if the remaining playbook checks can still run despite this schema error, so that one pass reports more problems. */
 function isNonFatalSchemaError({ keyword, instancePath }: SchemaProblem): boolean {
-  return (
-    keyword === 'additionalProperties' || keyword === 'uniqueItems' || /^\/(name$|steps\/)/.test(instancePath)
-  )
+  const isInNameOrSteps = /^\/(name$|steps\/)/.test(instancePath)
+  return keyword === 'additionalProperties' || keyword === 'uniqueItems' || isInNameOrSteps
 }
 
 /** Top-level keys that identify a file as something other than a playbook. */
@@ -79,14 +76,14 @@ const otherFiles = [
 ]
 
 function detectOtherFileType(root: LocatedNode): Problem | undefined {
-  const has = (key: string): boolean => getNodeAt(root, [key]) !== undefined
-  const other = has('runbook') ? undefined : otherFiles.find(({ key }) => has(key))
-  if (other === undefined) return undefined
+  const hasTopLevelKey = (key: string): boolean => getNodeAt(root, [key]) !== undefined
+  const fileType = hasTopLevelKey('runbook') ? undefined : otherFiles.find(({ key }) => hasTopLevelKey(key))
+  if (fileType === undefined) return undefined
   return {
     code: 'RB0122',
-    message: `this file is not a playbook: it has the key '${other.key}', so it appears to be ${other.is}`,
-    help: other.help,
-    range: findKeyRange(root, [], other.key),
+    message: `this file is not a playbook: it has the key '${fileType.key}', so it appears to be ${fileType.is}`,
+    help: fileType.help,
+    range: findKeyRange(root, [], fileType.key),
   }
 }
 
@@ -95,7 +92,7 @@ export function describeSchemaErrors(
   errors: readonly SchemaProblem[],
   root: LocatedNode,
   source: string,
-  fileKind: FileKind,
+  fileKind: FileKind = playbookKind,
 ): { readonly problems: readonly Problem[]; readonly isTyped: boolean } {
   return {
     problems: dropRedundantErrors(errors)
@@ -112,6 +109,9 @@ export interface FileKind {
 }
 const playbookKind: FileKind = { schema: playbookSchema, name: 'playbook' }
 
+/** Wrapper in which a part of a playbook, such as one step, can be validated against the playbook's schema. */
+export const MINIMAL_PLAYBOOK = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } } }
+
 const MISSING_DOCKER_ERROR: SchemaProblem = {
   instancePath: '',
   schemaPath: '#/required',
@@ -119,44 +119,34 @@ const MISSING_DOCKER_ERROR: SchemaProblem = {
   params: { missingProperty: 'docker' },
 }
 
-/** True if the playbook has neither a product section nor any steps. */
-function lacksAnyProductOrSteps(value: unknown): boolean {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !['docker', 'steps', 'ucp', 'dtr', 'registry'].some(key => key in value)
-  )
+function lacksAnyProductOrSteps(playbook: unknown): boolean {
+  return isRecord(playbook) && !['docker', 'steps', 'ucp', 'dtr', 'registry'].some(key => key in playbook)
 }
 
-/**
- * Drops redundant Ajv errors, so that one mistake yields one message. For example, a misspelt key is not also reported
- * as missing.
- */
+/** Keeps one schema error per mistake. For example, a misspelt key is not also reported as a missing key. */
 function dropRedundantErrors(errors: readonly SchemaProblem[]): readonly SchemaProblem[] {
-  const unknownBy = new Map<string, string[]>()
-  const tagless = new Set<string>()
-  const mistyped = new Set<string>()
+  const unknownKeysByPath = new Map<string, string[]>()
+  const pathsWithoutKind = new Set<string>()
+  const mistypedPaths = new Set<string>()
   for (const error of errors) {
-    if (error.keyword === 'additionalProperties') {
-      const keys = unknownBy.get(error.instancePath) ?? []
-      keys.push(String(error.params['additionalProperty']))
-      unknownBy.set(error.instancePath, keys)
-    }
+    if (error.keyword === 'additionalProperties')
+      getOrCompute(unknownKeysByPath, error.instancePath, () => []).push(
+        String(error.params['additionalProperty']),
+      )
     if (error.keyword === 'required' && error.params['missingProperty'] === 'kind')
-      tagless.add(error.instancePath)
-    if (error.keyword === 'type') mistyped.add(error.instancePath)
+      pathsWithoutKind.add(error.instancePath)
+    if (error.keyword === 'type') mistypedPaths.add(error.instancePath)
   }
-  const dependent = errors.find(one => one.keyword === 'dependentRequired')
+  const dependent = errors.find(candidate => candidate.keyword === 'dependentRequired')
   return errors.filter(error => {
     if (error.keyword === 'propertyNames') return false
-    if (error.keyword !== 'type' && mistyped.has(error.instancePath)) return false
-    if (error.keyword === 'discriminator') return !tagless.has(error.instancePath)
+    if (error.keyword !== 'type' && mistypedPaths.has(error.instancePath)) return false
+    if (error.keyword === 'discriminator') return !pathsWithoutKind.has(error.instancePath)
     if (error.keyword === 'dependentRequired') {
       if (dependent !== error) return false
     } else if (error.keyword !== 'required') return true
     const missing = String(error.params['missingProperty'])
-    return !(unknownBy.get(error.instancePath) ?? []).some(
+    return !(unknownKeysByPath.get(error.instancePath) ?? []).some(
       key => findClosestMatch(key, [missing]) !== undefined,
     )
   })
@@ -168,17 +158,8 @@ function describeSchemaError(
   source: string,
   fileKind: FileKind,
 ): Problem {
-  const path = parseJsonPointer(error.instancePath, root)
-  const schema = findSchemaAt(path, root.value, fileKind.schema)
-  const subject = path.length === 0 ? `the ${fileKind.name}` : `'${formatKeyPath(path)}'`
-  const value = getNodeAt(root, path)?.value
-  const range = findSourceRange(root, path)
-  const written = source.slice(range.start, range.end)
-  const example = schema?.examples?.[0]
-  const exampleHint =
-    example === undefined
-      ? ''
-      : `, as in ${typeof example === 'string' ? `'${example}'` : JSON.stringify(example)}`
+  const invalidValue = locateInvalidValue(error, root, source, fileKind)
+  const { path, schema, subject, value, range, written, exampleHint } = invalidValue
   switch (error.keyword) {
     case 'additionalProperties': {
       const key = String(error.params['additionalProperty'])
@@ -210,7 +191,7 @@ function describeSchemaError(
         code: 'RB0121',
         message: `${subject} should be ${describeSchemaType(wanted)}, but is ${describeValueType(value)}`,
         help: helpForAnsibleBlock(path, value) ?? suggestFixForWrongType(wanted, value, written, exampleHint),
-        range: shortenCollectionRange(range, value),
+        range: shortenHighlightOfLongCollection(range, value),
       }
     }
     case 'discriminator':
@@ -236,16 +217,7 @@ function describeSchemaError(
         range,
       }
     default:
-      return describeConstraintError(error, {
-        root,
-        path,
-        schema,
-        subject,
-        value,
-        range,
-        written,
-        exampleHint,
-      })
+      return describeConstraintError(error, invalidValue)
   }
 }
 
@@ -259,6 +231,24 @@ interface InvalidValue {
   readonly range: Range
   readonly written: string
   readonly exampleHint: string
+}
+
+function locateInvalidValue(
+  error: SchemaProblem,
+  root: LocatedNode,
+  source: string,
+  fileKind: FileKind,
+): InvalidValue {
+  const path = parseJsonPointer(error.instancePath, root)
+  const schema = findSchemaAt(path, root.value, fileKind.schema)
+  const subject = path.length === 0 ? `the ${fileKind.name}` : `'${formatKeyPath(path)}'`
+  const value = getNodeAt(root, path)?.value
+  const range = findSourceRange(root, path)
+  const written = source.slice(range.start, range.end)
+  const example = schema?.examples?.[0]
+  const exampleText = typeof example === 'string' ? `'${example}'` : JSON.stringify(example)
+  const exampleHint = example === undefined ? '' : `, as in ${exampleText}`
+  return { root, path, schema, subject, value, range, written, exampleHint }
 }
 
 /** Describes a value that has the right type but violates a pattern, length, range or size constraint. */
@@ -303,15 +293,13 @@ function describeConstraintError(
         help: `it must be ${String(error.params['comparison'])} ${String(error.params['limit'])}`,
         range,
       }
-    case 'uniqueItems': {
-      const again = Number(error.params['i'])
+    case 'uniqueItems':
       return {
         code: 'RB0127',
         message: `${subject} says the same twice`,
         help: 'the list has the same entry twice: delete one of them',
-        range: findSourceRange(root, [...path, again]),
+        range: findSourceRange(root, [...path, Number(error.params['i'])]),
       }
-    }
     case 'maxProperties':
       return {
         code: 'RB0127',
@@ -356,10 +344,12 @@ function suggestFixForUnknownKey(
   return suggestName(key, Object.keys(properties), 'keys here')
 }
 
-function shortenCollectionRange(range: Range, value: unknown): Range {
-  return typeof value === 'object' && value !== null && range.end - range.start > 80
-    ? { start: range.start, end: range.start + 1 }
-    : range
+const MAX_HIGHLIGHT_LENGTH = 80
+
+function shortenHighlightOfLongCollection(range: Range, value: unknown): Range {
+  const isCollection = typeof value === 'object' && value !== null
+  const isTooLong = range.end - range.start > MAX_HIGHLIGHT_LENGTH
+  return isCollection && isTooLong ? { start: range.start, end: range.start + 1 } : range
 }
 
 function firstSentence(text: string): string {

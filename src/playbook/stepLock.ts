@@ -1,12 +1,8 @@
-/**
- * Reads step files that come from git repositories.
- * `runbook.lock` records each commit, and the files are stored beside the playbook.
- * This module never fetches.
- */
 import { posix } from 'node:path'
 import { digest } from '../plan/canonical.ts'
 import { decodeText } from '../plan/encoding.ts'
 import type { ReadLocal } from './localFile.ts'
+import type { UnlocatedProblem } from './problem.ts'
 
 export const LOCK_FILE = 'runbook.lock'
 /** The folder beside the playbook that holds the files of each pinned commit. */
@@ -17,7 +13,7 @@ export const MAX_CHECKOUT_ENTRIES = 1000
 
 const LOCK_FORMAT = 'runbook.lock/1'
 
-/** A repository, and a tag, branch or commit of it. */
+/** A git repository with shared steps, and the tag, branch or commit to use. */
 export interface GitSource {
   readonly git: string
   readonly version: string
@@ -56,30 +52,21 @@ export function formatLock(pins: readonly Pin[]): string {
   return `${JSON.stringify({ format: LOCK_FORMAT, steps }, null, 2)}\n`
 }
 
-/** Returns undefined if the folder is missing. */
-export function digestCheckout(folder: string, { tree, sum }: ReadLocal): string | undefined {
-  const entries = tree?.(folder)?.filter(({ kind }) => kind !== 'folder')
-  return (
-    entries &&
-    digest(
-      entries.map(({ name, runs = false, target }) => [
-        name,
-        runs,
-        target ?? null,
-        target === undefined ? (sum?.(`${folder}/${name}`)?.sha256 ?? '') : null,
-      ]),
-    )
-  )
+export function digestCheckout(folder: string, { tree, sum: hashFile }: ReadLocal): string | undefined {
+  const filesAndLinks = tree?.(folder)?.filter(({ kind }) => kind !== 'folder')
+  const fingerprints = filesAndLinks?.map(({ name, runs: isExecutable = false, target: linkTarget }) => {
+    const contentHash = linkTarget === undefined ? (hashFile?.(`${folder}/${name}`)?.sha256 ?? '') : null
+    return [name, isExecutable, linkTarget ?? null, contentHash]
+  })
+  return fingerprints && digest(fingerprints)
 }
 
-export interface PinProblem {
-  readonly code: string
-  readonly message: string
-  readonly help: string
-}
-
-/** Returns the folder with the verified files of a source, relative to the playbook. @param bundle the offline bundle's folder */
-export function locateCheckout(source: GitSource, read: ReadLocal, bundle: string): string | PinProblem {
+/** Finds the folder that holds a git source's pinned commit, beside the playbook or in the bundle, and verifies its checksum. */
+export function locateCheckout(
+  source: GitSource,
+  read: ReadLocal,
+  bundle: string,
+): string | UnlocatedProblem {
   const pins = readPins(read)
   const name = `${source.version} of ${source.git}`
   if (pins === undefined)
@@ -96,9 +83,8 @@ export function locateCheckout(source: GitSource, read: ReadLocal, bundle: strin
       help: "to download these steps and pin their commit, run this in the playbook's folder: runbook update",
     }
   const help = "fetch the pinned commit, in the playbook's folder: runbook update --locked"
-  for (const folder of [CHECKOUTS_FOLDER, posix.join(bundle, BUNDLED_CHECKOUTS_FOLDER)].map(
-    parent => `${parent}/${pin.commit}`,
-  )) {
+  for (const parent of [CHECKOUTS_FOLDER, posix.join(bundle, BUNDLED_CHECKOUTS_FOLDER)]) {
+    const folder = `${parent}/${pin.commit}`
     const sha256 = digestCheckout(folder, read)
     if (sha256 === pin.sha256) return folder
     if (sha256 !== undefined)

@@ -10,10 +10,9 @@ export type PlainValue = string | number | boolean | readonly (string | number |
 /** A user-defined step with its hosts and files resolved. Expressions and `when` are not yet evaluated. */
 export interface StepSpec {
   readonly name: string
-  /** Product or step kind that this step precedes. Without `before` or `after`, the step runs last. */
+  /** Runs this step before the named product or built-in step. Without `before` or `after`, the step runs last. */
   readonly before?: string
   readonly after?: string
-  /** Target hosts in playbook order, without duplicates. */
   readonly hosts: readonly HostName[]
   /** Condition in the Common Expression Language (CEL). */
   readonly when?: string
@@ -22,11 +21,10 @@ export interface StepSpec {
   readonly risk?: Risk
   /** Names of earlier steps. This step runs only if one of them changed something. */
   readonly onChange?: readonly string[]
-  /** Load balancer to drain each host from while the group runs. `true` means the playbook's `loadBalancer`. */
+  /** Takes each host out of a load balancer while the group's steps run on it. `true` uses the playbook's own balancer. */
   readonly drain?: DrainSpec | boolean
   /** Number or percentage of the group's hosts that may fail before the run stops. */
   readonly mayFail?: number | string
-  /** Number of retries after a failure. */
   readonly retries?: number
   /** The step's actions. A valid step has exactly one, and a group has none. */
   readonly actions: readonly ActionSpec[]
@@ -42,7 +40,7 @@ export interface StepSpec {
     readonly vars: { readonly [name: string]: Json }
     readonly with: { readonly [name: string]: Json }
   }
-  /** Batch size: the number or percentage of hosts that finish the group before the next hosts start. */
+  /** Batch size of a rolling change: how many hosts (a number or a percentage) run the group's steps at a time. */
   readonly atOnce?: number | string
 }
 
@@ -92,7 +90,7 @@ export interface CommandLine {
 
 /** A read-only command whose output is available to expressions. */
 export interface FactSpec extends CommandLine {
-  /** Host that runs the command on behalf of all hosts. By default each host runs it. */
+  /** If set, only this host runs the fact's command, and all hosts share the result. */
   readonly host?: HostName
   /** Fallback value used if the command fails. */
   readonly default?: Json
@@ -124,7 +122,7 @@ export interface CommandSpec extends CommandLine {
 }
 
 interface Validated {
-  /** Command that validates the new content, available at `${{ file }}`. */
+  /** Command that checks the new file before it is installed. `${{ file }}` is the path of the temporary copy. */
   readonly validate?: CommandLine
 }
 
@@ -138,7 +136,6 @@ interface FileAttributes {
 export interface FileSpec extends FileAttributes, Validated {
   readonly kind: 'file'
   readonly state: 'file' | 'directory' | 'link' | 'absent'
-  /** Target of the symbolic link. */
   readonly target?: Interpolated
   readonly content?: Interpolated
   readonly source?: LocalFile
@@ -146,7 +143,7 @@ export interface FileSpec extends FileAttributes, Validated {
   readonly extract?: Interpolated
   /** Entries to keep in the folder. All others are deleted. */
   readonly keep?: readonly string[]
-  /** A source name containing expressions, and the local files it could refer to. */
+  /** Set if the `source` path contains expressions: that path, and the local files that it may refer to. */
   readonly sourceOf?: { readonly name: Interpolated; readonly files: readonly LocalFile[] }
 }
 
@@ -158,7 +155,7 @@ export interface Template {
 
 export interface TemplateSpec extends Template, FileAttributes, Validated {
   readonly kind: 'template'
-  /** Set if the name of `source` contains expressions: the templates that the name could refer to. */
+  /** Set if the `source` path contains expressions: the template files that it may refer to. */
   readonly candidates?: readonly Template[]
   readonly variables: { readonly [name: string]: PlainValue }
 }
@@ -168,19 +165,17 @@ export interface EditSpec extends FileAttributes, Validated {}
 
 interface PlacedText extends EditSpec {
   readonly section?: Interpolated
-  /** Patterns for positioning: new text is inserted next to the last match. */
+  /** Regular expression. New text is inserted after the last line that matches. */
   readonly insertAfter?: Interpolated
   readonly insertBefore?: Interpolated
   /** Position of new text if no pattern matches. Defaults to the end. */
   readonly insertAt?: 'start' | 'end'
   readonly state: 'present' | 'absent'
-  /** Whether to create the file if it is missing. */
   readonly create: boolean
 }
 
 export interface LineSpec extends PlacedText {
   readonly kind: 'line'
-  /** One or more lines of text. */
   readonly line?: Interpolated
   /** Pattern for existing lines that the new line replaces. */
   readonly match?: Interpolated
@@ -190,7 +185,7 @@ export interface LineSpec extends PlacedText {
 export interface BlockSpec extends PlacedText {
   readonly kind: 'block'
   readonly content?: Interpolated
-  /** The line around the block, in which `{mark}` stands for `markerBegin` or `markerEnd`. */
+  /** Template for the comment lines that enclose the managed block. `{mark}` becomes `markerBegin` or `markerEnd`. */
   readonly marker?: Interpolated
   readonly markerBegin: Interpolated
   readonly markerEnd: Interpolated
@@ -200,7 +195,7 @@ export interface ReplaceSpec extends EditSpec {
   readonly kind: 'replace'
   readonly match: Interpolated
   readonly with: Interpolated
-  /** Patterns that limit the replacement to a part of the file. */
+  /** Regular expressions that limit the replacement to the text after one match and before another. */
   readonly after?: Interpolated
   readonly before?: Interpolated
 }
@@ -292,7 +287,6 @@ export interface ServiceSpec {
   readonly name: Interpolated
   /** Desired state. 'restarted' and 'reloaded' imply that the service is running. */
   readonly state: 'running' | 'stopped' | 'restarted' | 'reloaded'
-  /** Whether the service starts at boot. */
   readonly enabled: boolean
 }
 
@@ -358,6 +352,6 @@ export interface WaitForSpec {
 export interface PauseSpec {
   readonly kind: 'pause'
   readonly message: Interpolated
-  /** True to prompt in every run. Otherwise the answer is stored on the first host until the message changes. */
+  /** True to ask for confirmation in every run. Otherwise the user is asked again only when the message changes. */
   readonly always: boolean
 }

@@ -12,17 +12,12 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
   const { errors } = document
   const [first] = errors
   if (first === undefined) return []
-  const several = errors.find(error => error.code === 'MULTIPLE_DOCS')
-  if (several !== undefined) {
-    const start = several.pos[0]
-    return [
-      {
-        code: 'RB0107',
-        message: 'a second YAML document begins here',
-        help: "a playbook must be a single YAML document: delete the '---' or split the file",
-        range: { start, end: start + 3 },
-      },
-    ]
+  const secondDocument = errors.find(error => error.code === 'MULTIPLE_DOCS')
+  if (secondDocument !== undefined) {
+    const start = secondDocument.pos[0]
+    const message = 'a second YAML document begins here'
+    const help = "a playbook must be a single YAML document: delete the '---' or split the file"
+    return [{ code: 'RB0107', message, help, range: { start, end: start + '---'.length } }]
   }
   const deep = findTooDeepNode(document)
   if (deep !== undefined || errors.some(error => error.code === 'RESOURCE_EXHAUSTION')) {
@@ -30,12 +25,12 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
   }
   // One mistake often causes follow-up errors, so report only the first error of each line.
   const openings = errors.some(isUnclosed) ? findOpeningDelimiters(document, text) : []
-  const seen = new Set<number>()
+  const reportedLines = new Set<number>()
   return errors.slice(0, shownMax).flatMap(error => {
     const range = locateYamlError(error, openings, text)
     const { line } = offsetToPosition(lines, range.start)
-    if (seen.has(line)) return []
-    seen.add(line)
+    if (reportedLines.has(line)) return []
+    reportedLines.add(line)
     if (error.code === 'NON_STRING_KEY')
       return [findUnquotedBraces(text, range) ?? createInvalidKeyProblem(range)]
     const bare = findUnquotedExpression(text, range)
@@ -66,12 +61,16 @@ export function createInvalidKeyProblem(range: Range): Problem {
   }
 }
 
-/** Finds an unquoted `${…}` inside a YAML flow collection, where the parser mistakes its brace for a map. */
+/** Finds an unquoted `${…}` inside YAML brackets, where the parser mistakes its brace for the start of a map. */
 function findUnquotedExpression(text: string, { start }: Range): string | undefined {
   const lineStart = text.lastIndexOf('\n', start - 1) + 1
-  const before = /[^\s,[{]*\$$/.exec(text.slice(lineStart, start))?.[0]
-  const after = /^(?:\{\{[^}\n]*\}\}|\{[^{}\n]*\})[^\s,\]}]*/.exec(text.slice(start, start + 200))?.[0]
-  return before === undefined || after === undefined ? undefined : before + after
+  const textThroughDollar = /[^\s,[{]*\$$/.exec(text.slice(lineStart, start))?.[0]
+  const bracesAndSuffix = /^(?:\{\{[^}\n]*\}\}|\{[^{}\n]*\})[^\s,\]}]*/.exec(
+    text.slice(start, start + 200),
+  )?.[0]
+  return textThroughDollar === undefined || bracesAndSuffix === undefined
+    ? undefined
+    : textThroughDollar + bracesAndSuffix
 }
 
 /** Reports an unquoted Ansible-style `{{ … }}`, which YAML parses as a map used as a key. */

@@ -1,6 +1,8 @@
 import type { Host, HostName, Json, StoreAddress } from '../plan/step.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
 
+type SecretReference = { readonly secret: string }
+
 /** The resolved playbook: defaults applied, references checked and roles expanded. */
 export interface Topology {
   readonly name: string
@@ -23,13 +25,12 @@ export interface Topology {
   readonly playbook?: LocalFile
   /** Set by `--prune`: removes members that are no longer in the playbook instead of only reporting them. */
   readonly prune?: true
-  /** Set when `status` must not write anything. The registry is then tested with a pull but no push. */
+  /** True if `runbook status` must not write anything. The registry is then tested with a pull only, without a push. */
   readonly withoutPush?: true
   /** Set by `--may-fail`: number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
-  /** Hosts and steps selected with `--only`. */
   readonly only?: SelectedScope
-  /** Findings that the playbook explicitly accepts, each with a reason. */
+  /** Warnings and errors that the playbook's `accept` section waives, each with a reason. */
   readonly accepts?: readonly Acceptance[]
   /** End-of-support dates that override the built-in ones. */
   readonly support?: readonly SupportOverride[]
@@ -70,7 +71,7 @@ export interface BundledFile {
   readonly file: string
   readonly sha256: string
   readonly bytes: number
-  /** Problem found without reading the file, such as 'is not there'. The hash is verified later, before upload. */
+  /** Why the bundled file is unusable: it is missing or has the wrong size. Its hash is checked later, before upload. */
   readonly wrong?: string
 }
 
@@ -100,10 +101,10 @@ export interface BackupSpec {
   /** Host of the DTR replica to back up. Defaults to the first replica in the playbook. */
   readonly replicaHost?: HostName
   /** Passphrase that UCP uses to encrypt its backup archive. */
-  readonly passphrase?: { readonly secret: string }
+  readonly passphrase?: SecretReference
   /** Folder on the hosts that holds archives until they are moved to the backup store. */
   readonly spool: string
-  /** How image data is backed up. If absent, a registry's backup set counts as incomplete. */
+  /** How the registry's image layers are backed up. Without this, a backup of the registry counts as incomplete. */
   readonly images?:
     | { readonly kind: 'copy' }
     | {
@@ -116,7 +117,7 @@ export interface BackupSpec {
 }
 
 export interface AbsentSpec {
-  /** Ids of registry replicas. */
+  /** Ids of DTR replicas. */
   readonly replicas: readonly string[]
   /** Names of swarm nodes. */
   readonly nodes: readonly string[]
@@ -147,10 +148,10 @@ export interface SshSpec {
   readonly hostKeys?: 'strict' | 'accept-new'
   readonly connectTimeoutSeconds: number
   /** Passphrase for encrypted private keys. */
-  readonly passphrase?: { readonly secret: string }
+  readonly passphrase?: SecretReference
   /** Host key fingerprints recorded at plan time, such as 'ssh-ed25519 SHA256:…'. Hosts must still present these keys. */
   readonly pins?: { readonly [host: HostName]: string }
-  /** Settings that the playbook leaves unset for each host, so that `Host` only holds a default for them. */
+  /** For each host, the SSH settings that the playbook does not set, so that ~/.ssh/config may supply them. */
   readonly open?: { readonly [host: HostName]: readonly ('user' | 'port')[] }
 }
 
@@ -166,7 +167,7 @@ export interface LocalFile {
 }
 
 export interface DockerSpec {
-  /** Docker Engine version, matched as a prefix of whole components. Empty if the playbook needs no Docker. */
+  /** Docker Engine version or version prefix, such as '20.10'. Empty if the playbook needs no Docker. */
   readonly version: string
   /** Hosts that must have Docker Engine installed. */
   readonly hosts: readonly HostName[]
@@ -179,7 +180,7 @@ export interface DockerSpec {
     readonly source?: string
     readonly key?: LocalFile
   }
-  /** Intermediate engine versions, oldest first, for upgrades in which no single engine supports every UCP version. */
+  /** Docker Engine versions to install on the way, oldest first, when an upgrade passes through several UCP versions. */
   readonly through?: readonly IntermediateEngine[]
 }
 
@@ -189,19 +190,16 @@ export interface IntermediateEngine {
   readonly packages: readonly string[]
 }
 
-/**
- * TLS certificate files in PEM format. The private key is a secret and reaches hosts only through the environment or
- * stdin.
- */
+/** TLS certificate files in PEM format. The private key is a secret, so only a reference to it is stored. */
 export interface CertificateSpec {
   readonly ca: LocalFile
   readonly cert: LocalFile
-  readonly key: { readonly secret: string }
+  readonly key: SecretReference
 }
 
 export interface UcpSpec {
   readonly version: string
-  /** Image repository, the part before '/ucp:VERSION': 'docker', 'mirantis' or a private prefix. */
+  /** Repository of the UCP images: 'docker', 'mirantis' or a private registry prefix. */
   readonly repository: string
   /** Full name of the bootstrapper image, such as 'docker/ucp:3.2.6'. */
   readonly image: string
@@ -212,9 +210,9 @@ export interface UcpSpec {
   /** Hostnames of nodes to keep in the cluster even though the playbook does not list them. */
   readonly keepNodes?: readonly string[]
   readonly adminUsername: string
-  readonly adminPassword: { readonly secret: string }
+  readonly adminPassword: SecretReference
   /** Key for unlocking the swarm when all managers are locked. */
-  readonly unlockKey?: { readonly secret: string }
+  readonly unlockKey?: SecretReference
   /** Subject alternative names for the server certificate, covering the load balancer and every manager. */
   readonly sans: readonly string[]
   readonly controllerPort: number
@@ -240,7 +238,7 @@ export interface SwarmSpec {
   /** Hostnames of nodes to keep in the cluster even though the playbook does not list them. */
   readonly keepNodes?: readonly string[]
   /** Key for unlocking the swarm when all managers are locked. */
-  readonly unlockKey?: { readonly secret: string }
+  readonly unlockKey?: SecretReference
   /** Network interface that each node advertises to the others. Defaults to the host's address. */
   readonly advertiseAddr?: string
   /** Network interface for traffic between containers. */
@@ -286,7 +284,7 @@ export interface RegistrySpec {
   /** Version prefix: '2.8' matches any 2.8.x. */
   readonly version: string
   /** Shared secret that signs upload state, so that any instance can continue an upload. */
-  readonly secret: { readonly secret: string }
+  readonly secret: SecretReference
   readonly port: number
   /** URL that clients use, in the form http(s)://host[:port]. */
   readonly externalUrl: string
@@ -295,7 +293,7 @@ export interface RegistrySpec {
   /** TLS certificates. If absent, the registry serves plain HTTP. */
   readonly certificates?: CertificateSpec
   /** Passwords by user name. Without users or a token server, anyone can pull and push. */
-  readonly users?: { readonly [name: string]: { readonly secret: string } }
+  readonly users?: { readonly [name: string]: SecretReference }
   readonly tokenServer?: TokenServerSpec
   /** User id of the registry process. Must be the same on all hosts, because shared storage uses numeric owners. */
   readonly uid: number
@@ -303,14 +301,14 @@ export interface RegistrySpec {
   readonly image?: string
   /** Whether clients download layers directly from the object store. By default only Amazon S3 does this. */
   readonly redirect?: boolean
-  /** Allowed URL prefixes for layers hosted outside the registry. Defaults to Microsoft's URLs. */
+  /** URL prefixes allowed for image layers stored outside the registry, such as Windows base layers. Defaults to Microsoft's. */
   readonly foreignLayers?: readonly string[]
   /** Upstream registry to mirror as a pull-through cache. A mirror rejects pushes. */
   readonly mirrorOf?: {
     readonly url: string
     /** Image (repository[:tag]) that is pulled through each instance to test it after a restart. */
     readonly testImage?: string
-    readonly login?: { readonly username: string; readonly password: { readonly secret: string } }
+    readonly login?: { readonly username: string; readonly password: SecretReference }
   }
 }
 
@@ -322,7 +320,7 @@ export interface TokenServerSpec {
   readonly rootCertBundle?: LocalFile
   readonly jwks?: LocalFile
   /** Account that runbook uses for health checks of the registry instances. */
-  readonly account: { readonly username: string; readonly password: { readonly secret: string } }
+  readonly account: { readonly username: string; readonly password: SecretReference }
 }
 
 export type StorageSpec =
@@ -336,8 +334,8 @@ export type StorageSpec =
       readonly endpoint?: string
       readonly rootDirectory: string
       /** S3 access key. If both keys are absent, the instance's IAM role is used. */
-      readonly accessKey?: { readonly secret: string }
-      readonly secretKey?: { readonly secret: string }
+      readonly accessKey?: SecretReference
+      readonly secretKey?: SecretReference
       readonly secure: boolean
       readonly skipVerify: boolean
       readonly v4auth: boolean
@@ -345,21 +343,21 @@ export type StorageSpec =
   | {
       readonly kind: 'azure'
       readonly accountName: string
-      readonly accountKey: { readonly secret: string }
+      readonly accountKey: SecretReference
       readonly container: string
       readonly realm: string
     }
   | {
       readonly kind: 'gcs'
       readonly bucket: string
-      readonly keyFile: { readonly secret: string }
+      readonly keyFile: SecretReference
       readonly rootDirectory: string
     }
   | {
       readonly kind: 'swift'
       readonly authUrl: string
       readonly username: string
-      readonly password: { readonly secret: string }
+      readonly password: SecretReference
       readonly container: string
       /** OpenStack project. Version 3 of the identity API needs both project and domain. */
       readonly tenant?: string
@@ -374,7 +372,7 @@ export interface Frontend {
   /** Host name or address that clients use. */
   readonly name: string
   readonly port: number
-  /** Backends ('address:port' by name) that receive the traffic instead of the product's own hosts. */
+  /** Servers ('address:port', by name) to which the load balancer forwards instead of to the product's own hosts. */
   readonly servedBy?: { readonly [name: string]: string }
 }
 

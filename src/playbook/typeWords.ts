@@ -1,4 +1,3 @@
-/** Returns the help text for a value of the wrong type. */
 export function suggestFixForWrongType(
   expectedType: string,
   value: unknown,
@@ -35,7 +34,6 @@ export function describeSchemaType(type: string): string {
     .join(' or ')
 }
 
-/** Describes the type of a value for an error message. */
 export function describeValueType(value: unknown): string {
   if (value === null || value === undefined) return 'empty'
   if (Array.isArray(value)) return 'a list'

@@ -21,9 +21,15 @@ export function findInvalidUrls(
     const value = getNodeAt(root, key.split('/'))?.value
     const instancePath = `/${key}`
     if (typeof value !== 'string' || knownErrors.some(error => error.instancePath === instancePath)) return []
-    const url = URL_KEYS.includes(key) ? value : `https://${value.includes(':') ? `[${value}]` : value}`
+    const url = URL_KEYS.includes(key) ? value : formatBaseUrl('https', value)
     return URL.canParse(url)
       ? []
       : [{ instancePath, schemaPath: '#/pattern', keyword: 'pattern', params: {} }]
   })
+}
+
+export function formatBaseUrl(scheme: 'http' | 'https', host: string, port?: number): string {
+  const isIpv6 = host.includes(':')
+  const isDefaultPort = port === undefined || port === (scheme === 'https' ? 443 : 80)
+  return `${scheme}://${isIpv6 ? `[${host}]` : host}${isDefaultPort ? '' : `:${port}`}`
 }

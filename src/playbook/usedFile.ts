@@ -1,18 +1,15 @@
 import { basename, dirname, join } from 'node:path'
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
 import { suggestName } from '../plan/nearest.ts'
 import { createDiagnostic } from './diagnostic.ts'
 import { getSeverity } from './pages.ts'
 import { findKeyRange, type Path } from './placed.ts'
 import type { LocalFileAccess } from './resolveActions.ts'
-import { playbookSchema } from './schemaAt.ts'
 import type { OwnStep } from './schema.gen.ts'
-import { describeSchemaErrors } from './shape.ts'
+import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
 import type { Source, Sources } from './sources.ts'
 import validate from './validate.gen.js'
 import type { NamedValues } from '../plan/valuesByFile.ts'
-import { loadSectionLayers, mergeLayers, type VariableSection } from './varsFiles.ts'
+import { loadSectionLayers, mergeLayers, type VariableSection, type LoadContext } from './varsFiles.ts'
 
 /** A step file that a playbook includes with `uses`. */
 export interface UsedFile {
@@ -23,60 +20,45 @@ export interface UsedFile {
   readonly steps: readonly OwnStep[]
 }
 
-interface IncludeContext {
-  readonly sources: Sources
-  readonly find: ReturnType<typeof createFindingFactory>
-  readonly findings: Finding[]
-}
-
-const MINIMAL_PLAYBOOK = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } } }
-
 /** Derives a step name from a file path: 'lib/node-exporter.steps.yml' becomes 'node-exporter'. */
 export function stepNameFromFile(uses: NonNullable<OwnStep['uses']>): string {
   return basename(typeof uses === 'string' ? uses : uses.path).replace(/(\.steps)?\.(ya?ml|json)$/, '')
 }
 
-/**
- * Loads the step file named by `uses`. Reports the problem and returns undefined if the file is unusable.
- * @param within chain of files that include this step, outermost first
- */
+/** Loads the step file named by `uses`, or reports why it cannot. `within` lists the including files, to detect cycles. */
 export function loadStepFile(
   { uses = '', with: given = {} }: OwnStep,
   path: Path,
   within: readonly string[],
-  { sources, find, findings }: IncludeContext,
+  { sources, report }: LoadContext,
 ): UsedFile | undefined {
-  // The schema check reports an invalid URL or version, which must never reach git.
+  // Never pass an invalid URL or version to git. The playbook's schema check has already reported it.
   if (typeof uses !== 'string' && !validate({ ...MINIMAL_PLAYBOOK, steps: [{ uses }] })) return undefined
   const here = [...path, 'uses']
-  const folder =
-    typeof uses === 'string' ? dirname(within.at(-1) ?? '') : sources.locate(uses, here, findings)
+  const folder = typeof uses === 'string' ? dirname(within.at(-1) ?? '') : sources.locate(uses, here, report)
   if (folder === undefined) return undefined
   const file = join(folder, typeof uses === 'string' ? uses : uses.path)
-  if (!sources.mayName(`${folder}/`, file, here, findings)) return undefined
+  if (!sources.checkStaysInRepository(`${folder}/`, file, here, report)) return undefined
   if (within.includes(file)) {
     const cycle = [...within.slice(within.indexOf(file)), file]
-    const message = cycle
-      .slice(1)
-      .reduce((all, next, i) => `${all}${i === 0 ? ' uses ' : ', which uses '}${next}`, cycle[0])
-    findings.push(find('RB0225', here, message ?? '', 'let one of them do without the other'))
+    const message = `${file} uses ${cycle.slice(1).join(', which uses ')}`
+    report('RB0225', here, message, 'let one of them do without the other')
     return undefined
   }
-  const source = sources.open(file, here, findings)
+  const source = sources.open(file, here, report)
   if (source === undefined) return undefined
   sources.mount(path, source)
   const content = validateStepFile(file, source, sources)
   if (content === undefined) return undefined
   const { steps } = content
-  const vars = mergeLayers(loadSectionLayers(content, path, { sources, find, findings }, dirname(file)))
+  const vars = mergeLayers(loadSectionLayers(content, path, { sources, report }, dirname(file)))
   for (const name of Object.keys(given))
     if (!Object.hasOwn(vars, name)) {
       const help = suggestName(name, Object.keys(vars), 'its vars')
-      findings.push(find('RB0226', [...path, 'with', name], `${file} has no '${name}'`, help))
+      report('RB0226', [...path, 'with', name], `${file} has no '${name}'`, help)
     }
   const missing = Object.keys(vars).filter(name => vars[name] === null && !Object.hasOwn(given, name))
-  for (const name of missing)
-    findings.push(find('RB0226', here, `${file} needs '${name}'`, "add it under 'with'"))
+  for (const name of missing) report('RB0226', here, `${file} needs '${name}'`, "add it under 'with'")
   // Fill missing parameters with empty strings to avoid follow-up errors.
   return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps }
 }
@@ -111,8 +93,7 @@ function validateStepFile(
   const { vars = {}, varsFiles = [], steps } = value
   const wrapper = { ...MINIMAL_PLAYBOOK, vars, varsFiles, steps }
   if (validate(wrapper)) return { vars, varsFiles, steps }
-  const fileKind = { schema: playbookSchema, name: 'playbook' }
-  const { problems, isTyped } = describeSchemaErrors(validate.errors ?? [], root, source.source, fileKind)
+  const { problems, isTyped } = describeSchemaErrors(validate.errors ?? [], root, source.source)
   for (const { code, message, help, range } of problems) report(code, message, help ?? '', range)
   return isTyped ? { vars, varsFiles, steps } : undefined
 }
@@ -120,12 +101,12 @@ function validateStepFile(
 /** Returns file accessors that resolve names relative to the including step file. */
 export function resolveFilesRelativeTo(
   within: string | undefined,
-  { text, copy, like, lineEnds, tree, sources, findings }: LocalFileAccess & IncludeContext,
+  { text, copy, like, lineEnds, tree, sources, report }: LocalFileAccess & LoadContext,
 ): LocalFileAccess {
   const folder = dirname(within ?? '')
   if (folder === '.') return { text, copy, like, lineEnds, tree, folder: '' }
   const resolve = (file: string, path: Path): string => {
-    sources.mayName(`${folder}/`, join(folder, file), path, findings)
+    sources.checkStaysInRepository(`${folder}/`, join(folder, file), path, report)
     return join(folder, file)
   }
   return {

@@ -1,17 +1,18 @@
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { HostName, Json } from '../plan/step.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { Path } from './placed.ts'
 import type { Playbook } from './schema.gen.ts'
-import type { Sources } from './sources.ts'
 import { type NamedValues, overlayValues, withFallbacks } from '../plan/valuesByFile.ts'
-import { type Layer, loadSectionLayers, mergeLayers, type VariableSection } from './varsFiles.ts'
+import {
+  type Layer,
+  loadSectionLayers,
+  mergeLayers,
+  type VariableSection,
+  type LoadContext,
+} from './varsFiles.ts'
 import { parseYaml } from './yaml.ts'
 
-type Find = ReturnType<typeof createFindingFactory>
-
-/** All variable layers by scope. Each list starts with the highest precedence. */
+/** Variable definitions for all hosts, per role and per host. Each list starts with the highest precedence. */
 interface Layers {
   readonly common: readonly Layer[]
   readonly roles: { readonly [role: string]: readonly Layer[] }
@@ -27,27 +28,25 @@ export interface Values {
   readonly placeOf: (path: Path) => Pick<Layer, 'path' | 'source'> | undefined
 }
 
-interface VariableContext {
+interface VariableContext extends LoadContext {
   readonly roles: { readonly [role: string]: readonly HostName[] }
-  readonly sources: Sources
-  /** `--set` overrides in the form 'NAME=VALUE'. */
+  /** Variable overrides from the `--set` flag, in the form 'NAME=VALUE'. */
   readonly given: readonly string[]
-  readonly find: Find
-  readonly findings: Finding[]
 }
 
-/**
- * Resolves variables in order of precedence: `--set`, host, role, playbook. At each level, `vars` overrides
- * `varsFiles`.
- */
+/** Resolves variables in order of precedence: `--set`, host, role, playbook. At each level, `vars` beats `varsFiles`. */
 export function resolveValues(playbook: Playbook, context: VariableContext): Values {
   const { roles } = context
-  const layersOf = (section: VariableSection, path: Path): readonly Layer[] =>
-    loadSectionLayers(section, path, context)
+  const loadLayersByName = (key: 'roles' | 'hosts'): Layers['roles'] => {
+    const entries = Object.entries<VariableSection>(playbook[key] ?? {}).map(
+      ([name, section]) => [name, loadSectionLayers(section, [key, name], context)] as const,
+    )
+    return Object.fromEntries(entries.filter(([, sectionLayers]) => sectionLayers.length > 0))
+  }
   const layers: Layers = {
-    common: layersOf(playbook, []),
-    roles: mapValuesDroppingEmpty(playbook.roles ?? {}, (role, name) => layersOf(role, ['roles', name])),
-    hosts: mapValuesDroppingEmpty(playbook.hosts, (host, name) => layersOf(host, ['hosts', name])),
+    common: loadSectionLayers(playbook, [], context),
+    roles: loadLayersByName('roles'),
+    hosts: loadLayersByName('hosts'),
   }
   for (const name of Object.keys(playbook.roles ?? {})) checkRoleHasHosts(name, playbook, context)
   const overrides = parseSetFlagOverrides(layers, context)
@@ -78,27 +77,11 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
   }
 }
 
-function mapValuesDroppingEmpty<Value, Made>(
-  record: { readonly [name: string]: Value },
-  transform: (value: Value, name: string) => Made,
-): { readonly [name: string]: Made } {
-  return Object.fromEntries(
-    Object.entries(record).flatMap(([name, value]) => {
-      const result = transform(value, name)
-      return Array.isArray(result) && result.length === 0 ? [] : [[name, result]]
-    }),
-  )
-}
-
-function checkRoleHasHosts(
-  name: string,
-  { hosts }: Playbook,
-  { roles, find, findings }: VariableContext,
-): void {
+function checkRoleHasHosts(name: string, { hosts }: Playbook, { roles, report }: VariableContext): void {
   if ((roles[name] ?? []).length > 0) return
-  const known = Object.keys(roles).filter(role => (roles[role] ?? []).length > 0)
-  const help = suggestName(name, known, `roles of the ${Object.keys(hosts).length} hosts`)
-  findings.push(find('RB0220', ['roles', name], `no host has the role '${name}'`, help))
+  const rolesWithHosts = Object.keys(roles).filter(role => (roles[role] ?? []).length > 0)
+  const help = suggestName(name, rolesWithHosts, `roles of the ${Object.keys(hosts).length} hosts`)
+  report('RB0220', ['roles', name], `no host has the role '${name}'`, help)
 }
 
 /** Reports variables that two roles of the same host set to different values. */
@@ -106,7 +89,7 @@ function checkRoleConflicts(
   host: HostName,
   overriding: NamedValues,
   ofRoles: readonly { readonly role: string; readonly values: NamedValues }[],
-  { find, findings }: VariableContext,
+  { report }: VariableContext,
 ): void {
   const first = new Map<string, { readonly role: string; readonly value: Json }>()
   for (const { role, values } of ofRoles)
@@ -117,7 +100,7 @@ function checkRoleConflicts(
         const both = `${formatShortValue(before.value)} and ${formatShortValue(value)}`
         const message = `${host} is in ${before.role} and ${role}, and both set '${name}' (${both})`
         const help = `set it on ${host}: hosts: { ${host}: { vars: { ${name}: … } } }`
-        findings.push(find('RB0221', ['roles', role, 'vars', name], message, help))
+        report('RB0221', ['roles', role, 'vars', name], message, help)
       }
     }
 }
@@ -132,7 +115,7 @@ function checkMissingValues(
   vars: NamedValues,
   hostVars: NonNullable<Values['hostVars']>,
   { hosts }: Playbook,
-  { find, findings }: VariableContext,
+  { report }: VariableContext,
 ): readonly string[] {
   const names = Object.keys(hosts)
   const missing = Object.keys(vars).filter(
@@ -140,18 +123,16 @@ function checkMissingValues(
   )
   for (const name of missing) {
     const help = `write it here, or give it with --set ${name}=VALUE`
-    findings.push(find('RB0222', ['vars', name], `'${name}' has no value`, help))
+    report('RB0222', ['vars', name], `'${name}' has no value`, help)
   }
   for (const [host, own] of Object.entries(hostVars))
     for (const [name, value] of Object.entries(own))
       if (value === null)
-        findings.push(
-          find('RB0222', ['hosts', host, 'vars', name], `'${name}' has no value on ${host}`, 'write it here'),
-        )
+        report('RB0222', ['hosts', host, 'vars', name], `'${name}' has no value on ${host}`, 'write it here')
   return missing
 }
 
-function parseSetFlagOverrides(layers: Layers, { given, find, findings }: VariableContext): NamedValues {
+function parseSetFlagOverrides(layers: Layers, { given, report }: VariableContext): NamedValues {
   const allLayers = [layers.common, ...Object.values(layers.roles), ...Object.values(layers.hosts)].flat()
   const values: { [name: string]: Json } = {}
   for (const assignment of given) {
@@ -161,9 +142,9 @@ function parseSetFlagOverrides(layers: Layers, { given, find, findings }: Variab
       Object.hasOwn(layer.values, name) ? [layer.values[name]] : [],
     )
     if (existing.length === 0) {
-      const known = [...new Set(allLayers.flatMap(layer => Object.keys(layer.values)))]
-      const help = `${suggestName(name, known, 'vars')}${known.length === 0 ? ': write it under vars first' : ''}`
-      findings.push(find('RB0223', ['vars'], `--set ${name}: no value has that name`, help))
+      const variableNames = [...new Set(allLayers.flatMap(layer => Object.keys(layer.values)))]
+      const help = `${suggestName(name, variableNames, 'vars')}${variableNames.length === 0 ? ': write it under vars first' : ''}`
+      report('RB0223', ['vars'], `--set ${name}: no value has that name`, help)
     }
     // If the variable is a string in the playbook, keep the override as a string, so that 1.10 does not become 1.1.
     values[name] = existing.some(value => typeof value === 'string') ? text : parseOverrideValue(text)
@@ -182,25 +163,17 @@ function locateVariable(
   roles: VariableContext['roles'],
   path: Path,
 ): Pick<Layer, 'path' | 'source'> | undefined {
-  const at = path.indexOf('vars')
-  const [name, ...rest] = path.slice(at + 1)
+  const varsIndex = path.indexOf('vars')
+  const [name, ...rest] = path.slice(varsIndex + 1)
   const [scope, key = ''] = path
-  if (at < 0 || name === undefined) return undefined
-  const candidates =
-    at === 0
-      ? layers.common
-      : scope === 'roles'
-        ? (layers.roles[key] ?? [])
-        : scope === 'hosts'
-          ? [
-              ...(layers.hosts[key] ?? []),
-              ...Object.keys(layers.roles).flatMap(role =>
-                roles[role]?.includes(String(key)) ? (layers.roles[role] ?? []) : [],
-              ),
-            ]
-          : []
-  const layer = candidates.find(({ values }) => Object.hasOwn(values, name))
-  if (layer === undefined) return undefined
-  const whole = [...layer.path, name, ...rest]
-  return { path: whole, ...(layer.source && { source: layer.source }) }
+  if (varsIndex < 0 || name === undefined) return undefined
+  const listCandidateLayers = (): readonly Layer[] => {
+    if (varsIndex === 0) return layers.common
+    if (scope === 'roles') return layers.roles[key] ?? []
+    if (scope !== 'hosts') return []
+    const hostRoles = Object.keys(layers.roles).filter(role => roles[role]?.includes(String(key)))
+    return [...(layers.hosts[key] ?? []), ...hostRoles.flatMap(role => layers.roles[role] ?? [])]
+  }
+  const layer = listCandidateLayers().find(({ values }) => Object.hasOwn(values, name))
+  return layer && { path: [...layer.path, name, ...rest], ...(layer.source && { source: layer.source }) }
 }

@@ -1,6 +1,5 @@
-import type { createFindingFactory } from '../plan/finder.ts'
-import type { Finding } from '../plan/finding.ts'
 import type { Path } from './placed.ts'
+import type { ReportFinding } from './problem.ts'
 import type { Source, Sources } from './sources.ts'
 import { type NamedValues, overlayValues, wrapFileChoice } from '../plan/valuesByFile.ts'
 
@@ -18,63 +17,71 @@ export interface VariableSection {
   readonly varsFiles?: readonly (string | readonly string[])[]
 }
 
-interface LoadContext {
+export interface LoadContext {
   readonly sources: Sources
-  readonly find: ReturnType<typeof createFindingFactory>
-  readonly findings: Finding[]
+  readonly report: ReportFinding
 }
 
-/** Returns a section's layers, highest precedence first. @param folder folder that the file names are relative to */
+/** Loads the `vars` and `varsFiles` of a playbook, role or host, highest precedence first. */
 export function loadSectionLayers(
   { vars, varsFiles = [] }: VariableSection,
   path: Path,
   context: LoadContext,
   folder = '.',
 ): readonly Layer[] {
+  const { sources, report } = context
   const files = varsFiles.flatMap((entry, i) => {
     const here = [...path, 'varsFiles', i]
     const names = [entry].flat().map(name => (folder === '.' ? name : `${folder}/${name}`))
-    if (!names.every(name => context.sources.mayName(`${folder}/`, name, here, context.findings))) return []
+    if (!names.every(name => sources.checkStaysInRepository(`${folder}/`, name, here, report))) return []
     const [only = ''] = names
     return typeof entry === 'string' && !only.includes('${{')
-      ? loadFile(only, here, context)
-      : loadChoice(names, here, context)
+      ? loadVariableFile(only, here, context)
+      : loadPerHostVariableFiles(names, here, context)
   })
   const own = vars === undefined ? [] : [{ values: vars as NamedValues, path: [...path, 'vars'] }]
   return [...own, ...files.reverse()]
 }
 
-/** Merges layers so that earlier ones win. */
+/** Merges sets of variables. On a name clash, the earlier set wins. */
 export function mergeLayers(layers: readonly Layer[]): NamedValues {
   return layers.reduceRight((lower, { values }) => overlayValues(lower, values), {})
 }
 
-function loadFile(file: string, path: Path, { sources, find, findings }: LoadContext): readonly Layer[] {
-  const source = sources.open(file, path, findings)
+function loadVariableFile(file: string, path: Path, { sources, report }: LoadContext): readonly Layer[] {
+  const source = sources.open(file, path, report)
   if (source === undefined) return []
   if (source.root.members !== undefined)
     return [{ values: source.root.value as NamedValues, path: [], source }]
-  findings.push(
-    find('RB0205', path, `'${file}' has no names with values, as in 'port: 80'`, 'give each value a name'),
-  )
+  report('RB0205', path, `'${file}' has no names with values, as in 'port: 80'`, 'give each value a name')
   return []
 }
 
 /** Loads every variable file that the names could refer to. Which file applies is decided later, per host. */
-function loadChoice(names: readonly string[], path: Path, context: LoadContext): readonly Layer[] {
-  const { sources, find, findings } = context
-  const candidates = [...new Set(names.flatMap(name => sources.listExisting(name)))]
+function loadPerHostVariableFiles(
+  pathTemplates: readonly string[],
+  path: Path,
+  context: LoadContext,
+): readonly Layer[] {
+  const { sources, report } = context
+  const candidates = [...new Set(pathTemplates.flatMap(name => sources.listExisting(name)))]
   if (candidates.length === 0) {
-    const message = `no file matches ${names.map(name => `'${name}'`).join(' or ')}`
-    findings.push(find('RB0204', path, message, 'paths are relative to the file that names them'))
+    const message = `no file matches ${pathTemplates.map(name => `'${name}'`).join(' or ')}`
+    report('RB0204', path, message, 'paths are relative to the file that names them')
   }
-  const loaded = candidates.map(file => ({ file, values: mergeLayers(loadFile(file, path, context)) }))
-  const variables = new Set(loaded.flatMap(({ values }) => Object.keys(values)))
-  const choices = [...variables].map(name => {
-    const files = Object.fromEntries(
-      loaded.map(({ file, values }) => [file, Object.hasOwn(values, name) ? (values[name] ?? null) : null]),
+  const loadedFiles = candidates.map(file => ({
+    file,
+    values: mergeLayers(loadVariableFile(file, path, context)),
+  }))
+  const variables = new Set(loadedFiles.flatMap(({ values }) => Object.keys(values)))
+  const valueChoices = [...variables].map(name => {
+    const valueByFile = Object.fromEntries(
+      loadedFiles.map(({ file, values }) => [
+        file,
+        Object.hasOwn(values, name) ? (values[name] ?? null) : null,
+      ]),
     )
-    return [name, wrapFileChoice({ names, files })] as const
+    return [name, wrapFileChoice({ names: pathTemplates, files: valueByFile })] as const
   })
-  return [{ values: Object.fromEntries(choices), path }]
+  return [{ values: Object.fromEntries(valueChoices), path }]
 }

@@ -9,10 +9,10 @@ export function resolveVirtualAddress(
   hosts: { readonly [name: string]: { readonly address: string } },
 ): AddressSpec {
   const settings = typeof address === 'string' ? { ip: address } : address
-  const [ip = '', bits] = settings.ip.split('/')
+  const [ip = '', prefixLength] = settings.ip.split('/')
   return {
     ip: normalizeIp(ip),
-    ...(bits !== undefined && { bits: Number(bits) }),
+    ...(prefixLength !== undefined && { bits: Number(prefixLength) }),
     ...(settings.interface !== undefined && { interface: settings.interface }),
     routerId: settings.routerId ?? deriveRouterId(ip),
     members: balancers.map(host => ({ host, address: hosts[host]?.address ?? host })),

@@ -1,15 +1,13 @@
 import type { Json } from '../plan/step.ts'
 import type { Path, LocatedNode } from './placed.ts'
 import { resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
-import { playbookSchema } from './schemaAt.ts'
-import { describeSchemaErrors } from './shape.ts'
+import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
 import type { ActionSpec, WholeAction } from './steps.ts'
 import validate from './validate.gen.js'
 
 /** A validation error in an action that was computed from an expression. */
 export interface ActionError {
   readonly code: string
-  /** Path of the error within the action's map. */
   readonly path: Path
   readonly message: string
   readonly help: string | undefined
@@ -19,17 +17,11 @@ const nowhere = { start: 0, end: 0 }
 
 /** Validates an action computed from an expression against the playbook schema, and applies its defaults. */
 export function parseComputedAction(kind: WholeAction['kind'], keys: Json): ActionSpec | ActionError {
-  const value = {
-    runbook: 1,
-    name: 'x',
-    hosts: { x: { address: 'x' } },
-    steps: [{ name: 'x', [kind]: keys }],
-  }
+  const value = { ...MINIMAL_PLAYBOOK, steps: [{ name: 'x', [kind]: keys }] }
   if (!validate(value)) {
     const [error] = validate.errors ?? []
-    const fileKind = { schema: playbookSchema, name: 'playbook' }
     const [problem] =
-      error === undefined ? [] : describeSchemaErrors([error], toLocatedNode(value), '', fileKind).problems
+      error === undefined ? [] : describeSchemaErrors([error], toLocatedNode(value), '').problems
     if (error === undefined || problem === undefined)
       throw new Error('the schema refuses, and does not say why')
     const key = error.params['additionalProperty']
@@ -38,22 +30,14 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
       .slice(4)
       .map(word => (/^\d+$/.test(word) ? Number(word) : word))
     const message = problem.message.replace(`steps[0].${kind}`, kind)
-    return {
-      code: problem.code,
-      path: typeof key === 'string' ? [...path, key] : path,
-      message,
-      help: problem.help,
-    }
+    const { code, help } = problem
+    return { code, path: typeof key === 'string' ? [...path, key] : path, message, help }
   }
   let failure: ActionError | undefined
   const refuse = <Result>(result: Result): Result => {
     const message = `the path of a local file must be written in the step itself, not in a variable`
-    failure = {
-      code: 'RB0903',
-      path: ['source'],
-      message,
-      help: `write the path of the source file directly in the step, as in ${kind}: { source: … }`,
-    }
+    const help = `write the path of the source file directly in the step, as in ${kind}: { source: … }`
+    failure = { code: 'RB0903', path: ['source'], message, help }
     return result
   }
   const noFile = { file: '', sha256: '' }
@@ -66,9 +50,7 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
     lineEnds: () => undefined,
   }
   const [action] = resolveStepActions({ [kind]: keys }, [], noFiles)
-  if (failure !== undefined || action === undefined)
-    return failure ?? { code: 'RB0901', path: [], message: '', help: '' }
-  return action
+  return failure ?? action ?? { code: 'RB0901', path: [], message: '', help: '' }
 }
 
 function toLocatedNode(value: unknown): LocatedNode {

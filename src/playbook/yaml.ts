@@ -5,18 +5,12 @@ import type { Problem } from './problem.ts'
 import { findSyntaxProblems, createTooDeepProblem } from './syntax.ts'
 import { type Parsed, convertYamlDocument } from './convertYaml.ts'
 
-/**
- * Parses one YAML 1.2 document into values with source ranges, in linear time and without throwing. Rejects duplicate
- * keys, unknown tags, cycles, alias bombs, directives, extra documents and numbers with leading zeros.
- */
+export const EMPTY_FILE_CODE = 'RB0105'
+
+/** Parses a playbook's YAML 1.2 into values with source positions. Malformed input gives problems, never an exception. */
 export function parseYaml(text: string): Parsed {
-  if (text.trim() === '')
-    return {
-      problems: [
-        { code: 'RB0105', message: 'the file is empty', range: { start: 0, end: 0 }, help: emptyHelp },
-      ],
-    }
-  const problem = reportYamlDirective(text) ?? reportLoneCarriageReturn(text)
+  if (text.trim() === '') return { problems: [createEmptyFileProblem('the file is empty')] }
+  const problem = findYamlDirectiveProblem(text) ?? findLoneCarriageReturnProblem(text)
   if (problem !== undefined) return { problems: [problem] }
   const document = tryParseDocument(text)
   if (document === undefined) return { problems: [createTooDeepProblem({ start: 0, end: 1 })] }
@@ -24,34 +18,23 @@ export function parseYaml(text: string): Parsed {
   const syntax = findSyntaxProblems(document, text, lines)
   if (syntax.length > 0) return { problems: syntax }
   if (document.contents === null)
-    return {
-      problems: [
-        {
-          code: 'RB0105',
-          message: 'the file is empty except for comments',
-          range: { start: 0, end: 0 },
-          help: emptyHelp,
-        },
-      ],
-    }
+    return { problems: [createEmptyFileProblem('the file is empty except for comments')] }
   return convertYamlDocument(document, text, lines)
 }
 
 /** Problem codes that only apply to playbooks: custom tags, lossy numbers and unquoted yes/no. */
 const PLAYBOOK_ONLY_CODES = new Set(['RB0110', 'RB0114', 'RB0115'])
 
-/**
- * Parses YAML written for another tool. Applies the size and depth limits of a playbook, but not its stricter style
- * rules.
- */
+/** Parses YAML written for another tool, with a playbook's size and depth limits but without its style rules. */
 export function parseForeignYaml(
   text: string,
 ): { readonly root?: LocatedNode } | { readonly line: number; readonly message: string } {
   // Turn a leading directive into a comment of the same length, so that offsets stay valid.
-  const { root, problems } = parseYaml(text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#'))
+  const withoutDirective = text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#')
+  const { root, problems } = parseYaml(withoutDirective)
   const problem = problems.find(({ code }) => !PLAYBOOK_ONLY_CODES.has(code))
   if (problem === undefined) return root === undefined ? {} : { root }
-  if (problem.code === 'RB0105') return {}
+  if (problem.code === EMPTY_FILE_CODE) return {}
   return { line: offsetToPosition(findLineStarts(text), problem.range.start).line, message: problem.message }
 }
 
@@ -70,27 +53,27 @@ function tryParseDocument(text: string): ReturnType<typeof parseDocument> | unde
   }
 }
 
-const emptyHelp = "start with 'runbook: 1'; `playbooks/minimal.yml` is a whole example"
+function createEmptyFileProblem(message: string): Problem {
+  const help = "start with 'runbook: 1'; `playbooks/minimal.yml` is a whole example"
+  return { code: EMPTY_FILE_CODE, message, range: { start: 0, end: 0 }, help }
+}
 
-function reportYamlDirective(text: string): Problem | undefined {
-  const match = /^(?:\uFEFF)?(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text)
-  if (match?.[1] === undefined) return undefined
-  const start = match[0].length - match[1].length
+function findYamlDirectiveProblem(text: string): Problem | undefined {
+  const [throughDirective = '', directive] =
+    /^(?:\uFEFF)?(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text) ?? []
+  if (directive === undefined) return undefined
   return {
     code: 'RB0108',
-    message: `the YAML directive '${match[1].trim()}' is not allowed: a playbook is always read as YAML 1.2`,
-    help: /^%YAML\s+1\.1/.test(match[1])
+    message: `the YAML directive '${directive.trim()}' is not allowed: a playbook is always read as YAML 1.2`,
+    help: /^%YAML\s+1\.1/.test(directive)
       ? "delete the line; in YAML 1.1 'no', '0644' and '12:30' mean other things than they seem to"
       : 'delete the line',
-    range: { start, end: match[0].length },
+    range: { start: throughDirective.length - directive.length, end: throughDirective.length },
   }
 }
 
-/**
- * Reports a carriage return without a line feed. Other tools treat it as a line break but this parser does not, so the
- * text after it could be hidden in a comment.
- */
-function reportLoneCarriageReturn(text: string): Problem | undefined {
+/** Other tools treat a lone carriage return as a line break and this parser does not, so it could hide text in a comment. */
+function findLoneCarriageReturnProblem(text: string): Problem | undefined {
   const start = text.search(/\r(?!\n)/)
   if (start < 0) return undefined
   return {
