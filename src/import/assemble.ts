@@ -1,6 +1,5 @@
 import type { Remark } from '../playbook/draft.ts'
-import type { HostSpec, Playbook } from '../playbook/schema.gen.ts'
-import type { ImportReportEntry } from './outcome.ts'
+import type { HostSpec, Playbook, StorageSection } from '../playbook/schema.gen.ts'
 
 export interface LaunchpadImportOptions {
   readonly env: (name: string) => string | undefined
@@ -8,7 +7,7 @@ export interface LaunchpadImportOptions {
   readonly head: readonly string[]
 }
 
-export interface ImportedHost {
+interface ImportedHost {
   /** Generated host name. Hosts without a name are omitted from the playbook. */
   name?: string
   address?: string
@@ -20,11 +19,7 @@ export interface ImportedHost {
   bastion?: { address?: string; user?: string; port?: number; keyPath?: string }
 }
 
-interface Certificates {
-  ca?: string
-  cert?: string
-  key?: string
-}
+type Certificates = { ca?: string; cert?: string; key?: string }
 
 /** Settings collected from a Launchpad file, from which the playbook is built at the end. */
 export interface LaunchpadState {
@@ -59,11 +54,10 @@ export interface LaunchpadState {
     readonly flags: string[]
   }
   readonly remarks: Remark[]
-  readonly said: ImportReportEntry[]
   readonly around: LaunchpadImportOptions
 }
 
-/** Launchpad files contain no host names, so placeholders are generated. The user must replace them (see RB0803). */
+/** Launchpad files have no host names, so the importer makes up names such as m1 and w1, which the user must replace. */
 const hostNamePrefixes: { readonly [role: string]: string } = {
   manager: 'm',
   worker: 'w',
@@ -145,20 +139,21 @@ export function assemblePlaybook(assembly: LaunchpadState): Playbook {
         ...keepCompleteCertificates(dtr.certificates),
         ...(dtr.flags.length > 0 && { extraFlags: dtr.flags }),
       },
-      storage:
-        dtr.nfsUrl !== undefined
-          ? { kind: 'nfs', url: dtr.nfsUrl, ...(dtr.nfsOptions !== undefined && { options: dtr.nfsOptions }) }
-          : dtr.path !== undefined && dtr.path.startsWith('/')
-            ? { kind: 'path', path: dtr.path }
-            : { kind: 'local' },
+      storage: convertDtrStorage(dtr),
     }),
   }
 }
 
-function keepCompleteCertificates(given: Certificates | undefined): {
-  certificates?: { ca: string; cert: string; key: string }
+function convertDtrStorage({ nfsUrl, nfsOptions, path }: LaunchpadState['dtr']): StorageSection {
+  if (nfsUrl !== undefined)
+    return { kind: 'nfs', url: nfsUrl, ...(nfsOptions !== undefined && { options: nfsOptions }) }
+  return path?.startsWith('/') ? { kind: 'path', path } : { kind: 'local' }
+}
+
+function keepCompleteCertificates(certificates: Certificates | undefined): {
+  certificates?: Required<Certificates>
 } {
-  const { ca, cert, key } = given ?? {}
+  const { ca, cert, key } = certificates ?? {}
   return ca === undefined || cert === undefined || key === undefined
     ? {}
     : { certificates: { ca, cert, key } }
@@ -205,17 +200,11 @@ function assignHostNames({ hosts }: LaunchpadState): {
   return { hosts: specs, named }
 }
 
-function toHostSpec({
-  address,
-  user,
-  port,
-  identityFile,
-}: Pick<ImportedHost, 'address' | 'user' | 'port' | 'identityFile'>): HostSpec {
+function toHostSpec({ address, user, port, identityFile }: ImportedHost): HostSpec {
   return {
     // An empty address fails validation until the user fills it in. A made-up address would be accepted.
     address: address ?? '',
-    ...(user !== undefined && user !== 'root' && { user }),
-    ...(user !== undefined && user !== 'root' && { sudo: 'nopasswd' as const }),
+    ...(user !== undefined && user !== 'root' && { user, sudo: 'nopasswd' as const }),
     ...(port !== undefined && port !== 22 && { port }),
     ...(identityFile !== undefined && { identityFile }),
   }

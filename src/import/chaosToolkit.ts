@@ -1,5 +1,6 @@
+import { getOrCompute } from '../plan/cached.ts'
 import type { DrillFile } from '../playbook/drill.gen.ts'
-import { type Leaf, flattenYaml } from './leaves.ts'
+import { type Leaf, flattenYaml, type ParseError } from './leaves.ts'
 import {
   reportCopied,
   reportChanged,
@@ -9,10 +10,9 @@ import {
 } from './outcome.ts'
 import { containsSecret, redactSecrets } from './secrets.ts'
 
-/** The converted drill with a line-by-line report, or a parse error. */
 export type ImportedExperiment =
   | { readonly drill: DrillFile; readonly said: readonly ImportReportEntry[] }
-  | { readonly line: number; readonly message: string }
+  | ParseError
 
 type Phase = DrillFile['phases'][number]
 
@@ -30,34 +30,26 @@ const skipReasons: { readonly [key: string]: string } = {
   tags: '`controls:` of the drill names what its report supports evidence for',
 }
 
-/**
- * Converts a Chaos Toolkit experiment to a drill. Actions and probes become manual phases, because runbook could not
- * undo them. The report suggests a similar built-in fault where there is one.
- * @param paths the playbook that the drill tests, and the experiment's file name
- */
+/** Converts a Chaos Toolkit experiment to a drill. Its actions and probes become manual phases, since runbook cannot undo them. */
 export function importExperiment(
   text: string,
   paths: { readonly cluster: string; readonly file: string },
 ): ImportedExperiment {
-  const leaves = flattenYaml(text, pattern => OPAQUE_SECTIONS.test(pattern))
-  if (!Array.isArray(leaves)) return leaves as { readonly line: number; readonly message: string }
-  const all = leaves as readonly Leaf[]
+  const leaves = flattenYaml(text, OPAQUE_SECTIONS)
+  if (!Array.isArray(leaves)) return leaves
   const getTopLevelText = (key: string): string | undefined => {
-    const value = all.find(leaf => leaf.pattern === key)?.value
+    const value = leaves.find(leaf => leaf.pattern === key)?.value
     return typeof value === 'string' && value !== '' ? redactSecrets(value) : undefined
   }
   const title = getTopLevelText('title')
-  if (title === undefined || !all.some(leaf => leaf.path[0] === 'method'))
+  if (title === undefined || !leaves.some(leaf => leaf.path[0] === 'method'))
     return { line: 1, message: 'this is not a Chaos Toolkit experiment: it needs a title and a method' }
-  const configuration = all.find(leaf => leaf.pattern === 'configuration')?.value
+  const configuration = leaves.find(leaf => leaf.pattern === 'configuration')?.value
   const convertSection = (section: string): readonly Phase[] => {
     const activities = new Map<unknown, Leaf[]>()
-    for (const leaf of all) {
-      const [first, index] = leaf.path
-      if (first !== section) continue
-      const known = activities.get(index)
-      if (known === undefined) activities.set(index, [leaf])
-      else known.push(leaf)
+    for (const leaf of leaves) {
+      const [leafSection, index] = leaf.path
+      if (leafSection === section) getOrCompute(activities, index, () => []).push(leaf)
     }
     return [...activities.values()].map((activity, i) =>
       convertActivity(activity, section, i, paths.file, configuration),
@@ -77,7 +69,7 @@ export function importExperiment(
       guards: { require: ['quorums-full', 'canaries-good'] },
       phases: [...convertSection('method'), ...convertSection('rollbacks'), { verify: {} }],
     },
-    said: all.map(leaf => ({
+    said: leaves.map(leaf => ({
       line: leaf.line,
       at: leaf.path.join('.'),
       ...describeLeafOutcome(leaf, configuration),
@@ -113,13 +105,13 @@ function convertActivity(
 
 /** Accepts a number of seconds, or a reference such as `${wait}` to the experiment's configuration. */
 function resolvePauseSeconds(value: unknown, configuration: unknown): number | undefined {
-  const [, name] = typeof value === 'string' ? (/^\$\{(\w+)\}$/.exec(value) ?? []) : []
-  const given =
-    name === undefined
+  const [, variableName] = typeof value === 'string' ? (/^\$\{(\w+)\}$/.exec(value) ?? []) : []
+  const resolvedValue =
+    variableName === undefined
       ? value
-      : (configuration as { readonly [name: string]: unknown } | null | undefined)?.[name]
+      : (configuration as Record<string, unknown> | null | undefined)?.[variableName]
   const seconds =
-    typeof given === 'number' || (typeof given === 'string' && given !== '') ? Number(given) : NaN
+    typeof resolvedValue === 'number' || typeof resolvedValue === 'string' ? Number(resolvedValue) : NaN
   return seconds > 0 && seconds < Infinity ? seconds : undefined
 }
 

@@ -7,11 +7,11 @@ export interface Flag {
   /** Normalised name: '-san' becomes '--san'. Empty for a stray word that belongs to no flag. */
   readonly name: string
   readonly value: string | undefined
-  /** The list entries that the flag came from. Its name and value may be separate entries. */
+  /** The YAML list entries that the flag came from: two if its name and value are separate entries. */
   readonly leaves: readonly Leaf[]
 }
 
-/** Launchpad joins the list with spaces and passes it to a shell, so one entry may hold several flags or part of one. */
+/** Parses Launchpad's `installFlags`. Launchpad joins the entries with spaces, so one entry may hold several flags. */
 export function parseInstallFlags(list: readonly Leaf[]): readonly Flag[] {
   const words = list.flatMap(leaf =>
     splitShellWords(
@@ -45,10 +45,7 @@ type TomlScalar = boolean | number | string
 const STATEMENT =
   /^[ \t]*(?:(\[[^\n]*)|([\w.-]+|"[^"\n]*"|'[^'\n]*')[ \t]*=[ \t]*("""[^]*?(?:"""|$(?![^]))|'''[^]*?(?:'''|$(?![^]))|\[(?:"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|#[^\n]*|[^\]"'#])*\]|[^\n]*)[^\n]*)$/gm
 
-/**
- * Extracts boolean, number and string settings by section. Other settings are listed in `left` by name only, because
- * their values may be passwords.
- */
+/** Extracts the scalar settings of a TOML file. Skipped settings are listed by name only, as their values may be passwords. */
 export function parseTomlSettings(text: string): {
   readonly settings: { readonly [section: string]: { readonly [key: string]: TomlScalar } }
   readonly left: readonly string[]
@@ -73,8 +70,10 @@ export function parseTomlSettings(text: string): {
 }
 
 function parseTomlScalar(text: string): TomlScalar | undefined {
-  const [, word, double, single] = /^(?:([\w+-]+)|"([^"\\]*)"|'([^'"\\]*)')[ \t]*(?:#.*)?$/.exec(text) ?? []
-  if (word === 'true' || word === 'false') return word === 'true'
-  if (word !== undefined) return /^[+-]?\d+(_\d+)*$/.test(word) ? Number(word.replaceAll('_', '')) : undefined
-  return double ?? single
+  const [, unquoted, doubleQuoted, singleQuoted] =
+    /^(?:([\w+-]+)|"([^"\\]*)"|'([^'"\\]*)')[ \t]*(?:#.*)?$/.exec(text) ?? []
+  if (unquoted === 'true' || unquoted === 'false') return unquoted === 'true'
+  if (unquoted !== undefined)
+    return /^[+-]?\d+(_\d+)*$/.test(unquoted) ? Number(unquoted.replaceAll('_', '')) : undefined
+  return doubleQuoted ?? singleQuoted
 }

@@ -1,4 +1,5 @@
-import type { LaunchpadState, ImportedHost } from './assemble.ts'
+import { getOrCompute } from '../plan/cached.ts'
+import type { LaunchpadState } from './assemble.ts'
 import { reportCopied, reportChanged, reportDropped, type Outcome } from './outcome.ts'
 import type { Leaf } from './leaves.ts'
 
@@ -9,8 +10,7 @@ export function convertHostSetting(
 ): Outcome | undefined {
   const index = path[2]
   if (!pattern.startsWith('spec.hosts.*.') || typeof index !== 'number') return undefined
-  const host: ImportedHost = assembly.hosts.get(index) ?? {}
-  assembly.hosts.set(index, host)
+  const host = getOrCompute(assembly.hosts, index, () => ({}))
   const text = String(value)
   switch (pattern.slice('spec.hosts.*.'.length)) {
     case 'address':

@@ -1,6 +1,6 @@
-import type { Draft, Remark } from '../playbook/draft.ts'
+import type { Draft } from '../playbook/draft.ts'
 import type { Playbook } from '../playbook/schema.gen.ts'
-import { type Leaf, flattenYaml } from './leaves.ts'
+import { type Leaf, flattenYaml, type ParseError } from './leaves.ts'
 import { assemblePlaybook, type LaunchpadState, type LaunchpadImportOptions } from './assemble.ts'
 import { convertHostSetting } from './hostSettings.ts'
 import {
@@ -13,10 +13,7 @@ import {
 import { convertInstallFlags, convertProductSetting, SECRET_NOT_COPIED } from './productSettings.ts'
 import { containsSecret } from './secrets.ts'
 
-/** The converted playbook with a line-by-line report, or a parse error. */
-export type ImportResult =
-  | { readonly draft: Draft; readonly said: readonly ImportReportEntry[] }
-  | { readonly line: number; readonly message: string }
+export type ImportResult = { readonly draft: Draft; readonly said: readonly ImportReportEntry[] } | ParseError
 
 const SUPPORTED_API_VERSION = /^launchpad\.mirantis\.com\/(?:mke\/)?v1\.([1-6])$/
 
@@ -26,10 +23,9 @@ const OPAQUE_SECTIONS =
 
 /** Converts a Mirantis Launchpad file (v1.1 to v1.6, kinds mke and mke+msr). Secrets are never copied or printed. */
 export function importLaunchpad(text: string, options: LaunchpadImportOptions): ImportResult {
-  const leaves = flattenYaml(text, pattern => OPAQUE_SECTIONS.test(pattern))
-  if (!Array.isArray(leaves)) return leaves as { readonly line: number; readonly message: string }
-  const all = leaves as readonly Leaf[]
-  const format = all.find(leaf => leaf.pattern === 'apiVersion')
+  const leaves = flattenYaml(text, OPAQUE_SECTIONS)
+  if (!Array.isArray(leaves)) return leaves
+  const format = leaves.find(leaf => leaf.pattern === 'apiVersion')
   if (format === undefined || !SUPPORTED_API_VERSION.test(String(format.value)))
     return {
       line: format?.line ?? 1,
@@ -43,21 +39,19 @@ export function importLaunchpad(text: string, options: LaunchpadImportOptions): 
     ucp: { flags: [], sans: [] },
     dtr: { flags: [] },
     remarks: [],
-    said: [],
     around: options,
   }
-  const filled = all.map(leaf => ({ ...leaf, value: expandEnvVariables(leaf, assembly) }))
+  const filled = leaves.map(leaf => ({ ...leaf, value: expandEnvVariables(leaf, options) }))
   const flags = convertInstallFlags(filled, assembly)
-  for (const leaf of filled) {
+  const entries = filled.flatMap(leaf => {
     const at = leaf.path.join('.')
     const outcomes = flags.get(at) ?? [convertSetting(leaf, assembly)]
-    assembly.said.push(...outcomes.map(outcome => ({ line: leaf.line, at, ...outcome })))
-  }
-  const playbook: Playbook = assemblePlaybook(assembly)
-  const remarks: readonly Remark[] = assembly.remarks
+    return outcomes.map(outcome => ({ line: leaf.line, at, ...outcome }))
+  })
+  const playbook = assemblePlaybook(assembly)
   return {
-    draft: { playbook, remarks, head: options.head },
-    said: assembly.said.map(entry => reconcileWithPlaybook(entry, playbook, assembly)),
+    draft: { playbook, remarks: assembly.remarks, head: options.head },
+    said: entries.map(entry => reconcileWithPlaybook(entry, playbook, assembly)),
   }
 }
 
@@ -85,7 +79,6 @@ function reconcileWithPlaybook(
 
 function convertSetting(leaf: Leaf, assembly: LaunchpadState): Outcome {
   if (leaf.value === null || leaf.value === '') return reportDropped('it is empty')
-  // These keys have their own handling of secrets.
   const hasOwnSecretHandling = /\.(configData|keyData|adminPassword)$/.test(leaf.pattern)
   if (!hasOwnSecretHandling && typeof leaf.value === 'string' && containsSecret(leaf.value))
     return reportDropped(SECRET_NOT_COPIED)
@@ -121,17 +114,24 @@ function convertTopLevelSetting({ pattern, value }: Leaf, assembly: LaunchpadSta
 }
 
 /** Expands `$NAME`, `${NAME}`, `${NAME:-default}` and `$$` like Launchpad. An unset variable is left as written. */
-function expandEnvVariables({ value, path }: Leaf, assembly: LaunchpadState): unknown {
+function expandEnvVariables({ value, path }: Leaf, options: LaunchpadImportOptions): unknown {
   // Never expand secrets, so that their values are not read from the environment.
   if (typeof value !== 'string' || /password|secret|keyData/i.test(path.join('.'))) return value
   return value.replaceAll(
     /\$\$|\$\{([A-Za-z_]\w*)(?:(:?)([-=+])([^}]*))?\}|\$([A-Za-z_]\w*)/g,
-    (whole, braced?: string, colon?: string, operator?: string, fallback?: string, bare?: string) => {
-      if (whole === '$$') return '$'
-      const envValue = assembly.around.env(braced ?? bare ?? '')
+    (
+      reference,
+      bracedName?: string,
+      colon?: string,
+      operator?: string,
+      fallback?: string,
+      bareName?: string,
+    ) => {
+      if (reference === '$$') return '$'
+      const envValue = options.env(bracedName ?? bareName ?? '')
       const isSet = envValue !== undefined && (colon !== ':' || envValue !== '')
       if (operator === '+') return isSet ? (fallback ?? '') : ''
-      return isSet ? envValue : operator === undefined ? whole : (fallback ?? '')
+      return isSet ? envValue : operator === undefined ? reference : (fallback ?? '')
     },
   )
 }

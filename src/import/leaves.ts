@@ -7,9 +7,8 @@ export interface Leaf {
   readonly path: readonly (string | number)[]
   /** The path with '*' for list indexes, such as 'spec.hosts.*.role'. */
   readonly pattern: string
-  /** Starts at 1. For a value that comes from a YAML alias, the line of the alias. */
+  /** Line number, starting at 1. A value copied by a YAML alias gets the line of the alias. */
   readonly line: number
-  /** A scalar, or an entire section that is not split further. */
   readonly value: unknown
 }
 
@@ -18,11 +17,8 @@ export interface ParseError {
   readonly message: string
 }
 
-/** Returns true for sections that must be kept as one value. */
-export type IsOpaqueSection = (pattern: string) => boolean
-
 /** Lists every value of a YAML document with its line, in file order. */
-export function flattenYaml(text: string, isOpaque: IsOpaqueSection): readonly Leaf[] | ParseError {
+export function flattenYaml(text: string, opaqueSections: RegExp): Leaf[] | ParseError {
   const parsed = parseForeignYaml(text)
   if ('message' in parsed) return parsed
   const lines = findLineStarts(text)
@@ -31,7 +27,7 @@ export function flattenYaml(text: string, isOpaque: IsOpaqueSection): readonly L
   const visit = (node: LocatedNode, path: Leaf['path'], keyLine: number, parentAliasLine?: number): void => {
     const aliasLine = parentAliasLine ?? (node.by && lineAt(node.by.start))
     const pattern = path.map(part => (typeof part === 'number' ? '*' : part)).join('.')
-    if (isOpaque(pattern) || (node.members === undefined && node.items === undefined)) {
+    if (opaqueSections.test(pattern) || (node.members === undefined && node.items === undefined)) {
       leaves.push({ path, pattern, line: aliasLine ?? keyLine, value: preserveNumberText(node, text) })
       return
     }
@@ -47,6 +43,6 @@ export function flattenYaml(text: string, isOpaque: IsOpaqueSection): readonly L
 /** Keeps `version: 20.10` as '20.10' instead of the number 20.1, as the original tools do. */
 function preserveNumberText({ value, range }: LocatedNode, text: string): unknown {
   if (typeof value !== 'number') return value
-  const written = text.slice(range.start, range.end)
-  return written === String(value) ? value : written
+  const sourceText = text.slice(range.start, range.end)
+  return sourceText === String(value) ? value : sourceText
 }

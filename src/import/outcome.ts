@@ -1,6 +1,6 @@
 /** Describes how one line of the imported file was converted. */
 export interface ImportReportEntry {
-  /** Undefined for the main file being imported. */
+  /** The included file that the line belongs to. Absent for the file that the user imported. */
   readonly file?: string
   readonly line: number
   /** Path of the setting, such as 'spec.mke.version'. */
@@ -10,7 +10,6 @@ export interface ImportReportEntry {
   readonly text: string
 }
 
-/** A report entry without its source position. */
 export type Outcome = Pick<ImportReportEntry, 'became' | 'text'>
 
 export const reportCopied = (text: string): Outcome => ({ became: 'carried', text })

@@ -1,3 +1,4 @@
+import { getOrCompute } from '../plan/cached.ts'
 import type { LaunchpadState } from './assemble.ts'
 import { type Flag, parseInstallFlags, parseTomlSettings } from './flags.ts'
 import { reportCopied, reportChanged, reportDropped, type Outcome } from './outcome.ts'
@@ -6,14 +7,13 @@ import { containsSecret, isSecretName } from './secrets.ts'
 
 const PASSWORD_NOT_COPIED =
   'not copied: the playbook names where it is found (env:UCP_ADMIN_PASSWORD), never the password'
+const SWARM_MADE_BY_UCP =
+  'the swarm is made by the bootstrapper of UCP; change it by a step of your own after ucp.install'
 export const SECRET_NOT_COPIED = 'not copied: there is a secret in it'
 
 const INSTALL_FLAGS_PATH = /^spec\.(mke|ucp|msr|msr2|dtr)\.installFlags(?:\.\*)?$/
 
-/**
- * Converts all `installFlags` lists and returns the outcomes by entry path. An entry may hold several flags, or only
- * the value of the previous flag.
- */
+/** Converts Launchpad's `installFlags` lists, and returns the import report's results for each list entry by path. */
 export function convertInstallFlags(
   leaves: readonly Leaf[],
   assembly: LaunchpadState,
@@ -23,40 +23,32 @@ export function convertInstallFlags(
   for (const leaf of leaves) {
     const [, product] = INSTALL_FLAGS_PATH.exec(leaf.pattern) ?? []
     if (product === undefined) continue
-    const list = lists.get(product) ?? []
-    list.push(leaf)
-    lists.set(product, list)
+    getOrCompute(lists, product, () => []).push(leaf)
     outcomes.set(leaf.path.join('.'), [])
   }
   for (const [product, list] of lists)
     for (const flag of parseInstallFlags(list)) {
-      const outcome = convertFlag(
-        flag,
-        product === 'mke' || product === 'ucp' ? convertUcpFlag : convertDtrFlag,
-        assembly,
-      )
+      const outcome = convertFlag(flag, product, assembly)
       for (const { path } of flag.leaves) outcomes.get(path.join('.'))?.push(outcome)
     }
   return outcomes
 }
 
-function convertFlag(
-  flag: Flag,
-  convert: (flag: Flag, assembly: LaunchpadState) => Outcome,
-  assembly: LaunchpadState,
-): Outcome {
+function convertFlag(flag: Flag, product: string, assembly: LaunchpadState): Outcome {
   if (flag.name === '') return reportDropped('it belongs to no flag')
   if (!isSecretName(flag.name) && containsSecret(flag.value ?? ''))
     return reportDropped(`${flag.name}: ${SECRET_NOT_COPIED}`)
-  return convert(flag, assembly)
+  const isUcp = product === 'mke' || product === 'ucp'
+  return isUcp ? convertUcpFlag(flag, assembly) : convertDtrFlag(flag, assembly)
 }
 
-/** Passes a flag that has no playbook key through as an extra flag. */
-function addExtraFlag({ name, value }: Flag, flags: string[], key: string): Outcome {
+/** Copies an installer flag that has no playbook setting of its own into `extraFlags`. */
+function addExtraFlag({ name, value }: Flag, extraFlags: string[], playbookKey: string): Outcome {
   if (isSecretName(name)) return reportDropped('not copied: secrets are never flags')
-  if (!/^--[a-z][a-z0-9-]*$/.test(name)) return reportDropped(`${name}: write the long form into ${key}`)
-  flags.push(value === undefined ? name : `${name}=${value}`)
-  return reportCopied(key)
+  if (!/^--[a-z][a-z0-9-]*$/.test(name))
+    return reportDropped(`${name}: write the long form into ${playbookKey}`)
+  extraFlags.push(value === undefined ? name : `${name}=${value}`)
+  return reportCopied(playbookKey)
 }
 
 /** Converts one value under spec.mcr, spec.mke or spec.msr, including their older and newer section names. */
@@ -66,9 +58,49 @@ export function convertProductSetting(leaf: Leaf, assembly: LaunchpadState): Out
   const text = String(leaf.value)
   if (section === 'mcr' || section === 'engine') return convertEngineSetting(key, text, assembly)
   if (section === 'mke' || section === 'ucp') return convertUcpSetting(key, text, assembly)
-  return section === 'msr' || section === 'msr2' || section === 'dtr'
-    ? convertDtrSetting(key, text, assembly)
-    : undefined
+  if (section === 'msr' || section === 'msr2' || section === 'dtr')
+    return convertDtrSetting(key, text, assembly)
+  return undefined
+}
+
+function convertUcpOrDtrSetting(
+  product: 'ucp' | 'dtr',
+  key: string,
+  text: string,
+  assembly: LaunchpadState,
+): Outcome | undefined {
+  const target = assembly[product]
+  switch (key) {
+    case 'version':
+      if (!/^\d+\.\d+\.\d+/.test(text)) return reportDropped(`${text} is not set: write the version`)
+      target.version = text
+      return reportCopied(`${product}.version`)
+    case 'imageRepo':
+      if (text.startsWith('$'))
+        return reportDropped(`${text} is not set; without it the public repository of the version is used`)
+      target.repository = text.replace(/^(index\.)?docker\.io\//, '')
+      return reportCopied('repository')
+    case 'upgradeFlags':
+      return reportDropped('runbook gives what an upgrade needs by itself, and asks for a backup first')
+    case 'caCertPath':
+      target.certificates = { ...target.certificates, ca: text }
+      return reportCopied(`${product}.certificates.ca`)
+    case 'certPath':
+      target.certificates = { ...target.certificates, cert: text }
+      return reportCopied(`${product}.certificates.cert`)
+    case 'keyPath':
+      target.certificates = { ...target.certificates, key: `file:${text}` }
+      return reportChanged(`${product}.certificates.key, as a reference`)
+    case 'caCertData':
+    case 'certData':
+      return reportDropped(`write it into a file and name that in ${product}.certificates`)
+    case 'keyData':
+      return reportDropped(
+        `not copied: write the key into a file that only you can read, and name it in ${product}.certificates.key`,
+      )
+    default:
+      return undefined
+  }
 }
 
 function convertEngineSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
@@ -78,7 +110,7 @@ function convertEngineSetting(key: string, text: string, assembly: LaunchpadStat
       assembly.engine = text
       return reportCopied('docker.version')
     case 'channel': {
-      // Since Launchpad v1.6, a channel name may end in the version.
+      // Since Launchpad v1.6, the name of the engine's release channel may end in the version, as in 'stable-23.0'.
       const version = /-(\d+(?:\.\d+)*)$/.exec(text)?.[1]
       if (version === undefined)
         return reportDropped('docker.install names packages and their source instead')
@@ -94,9 +126,7 @@ function convertEngineSetting(key: string, text: string, assembly: LaunchpadStat
       )
     case 'swarmInstallFlags':
     case 'swarmUpdateCommands':
-      return reportDropped(
-        'the swarm is made by the bootstrapper of UCP; change it by a step of your own after ucp.install',
-      )
+      return reportDropped(SWARM_MADE_BY_UCP)
     case 'prune':
     case 'forceUpgrade':
       return reportDropped('runbook has no such switch')
@@ -108,40 +138,21 @@ function convertEngineSetting(key: string, text: string, assembly: LaunchpadStat
 function convertUcpSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
   const { ucp: target } = assembly
   switch (key) {
-    case 'version':
-      if (!/^\d+\.\d+\.\d+/.test(text)) return reportDropped(`${text} is not set: write the version`)
-      target.version = text
-      return reportCopied('ucp.version')
-    case 'imageRepo':
-      return setImageRepository(text, target)
     case 'adminUsername':
       target.adminUsername = text
       return reportCopied('ucp.adminUsername')
     case 'adminPassword':
       return reportChanged(PASSWORD_NOT_COPIED)
-    case 'upgradeFlags':
-      return reportDropped('runbook gives what an upgrade needs by itself, and asks for a backup first')
     case 'licenseFilePath':
       target.license = text
       return reportCopied('ucp.license')
-    case 'caCertPath':
-    case 'certPath':
-    case 'keyPath':
-      return setCertificatePath(key, text, target, 'ucp')
-    case 'caCertData':
-    case 'certData':
-      return reportDropped('write it into a file and name that in ucp.certificates')
-    case 'keyData':
-      return reportDropped(
-        'not copied: write the key into a file that only you can read, and name it in ucp.certificates.key',
-      )
     case 'configData': {
-      const { settings, left: rest } = parseTomlSettings(text)
+      const { settings, left: skipped } = parseTomlSettings(text)
       target.config = settings
-      const open = rest.length === 0 ? '' : `; not carried over: ${rest.join('; ')}`
-      return rest.length === 0
-        ? reportChanged('ucp.config')
-        : reportDropped(`ucp.config takes plain values by section${open}`)
+      if (skipped.length === 0) return reportChanged('ucp.config')
+      return reportDropped(
+        `ucp.config takes plain values by section; not carried over: ${skipped.join('; ')}`,
+      )
     }
     case 'configFile':
       return reportDropped('write the keys you mean into ucp.config, by section')
@@ -151,11 +162,9 @@ function convertUcpSetting(key: string, text: string, assembly: LaunchpadState):
       return reportDropped('each step waits for health, with a bound of its own')
     case 'swarmInstallFlags':
     case 'swarmUpdateCommands':
-      return reportDropped(
-        'the swarm is made by the bootstrapper of UCP; change it by a step of your own after ucp.install',
-      )
+      return reportDropped(SWARM_MADE_BY_UCP)
     default:
-      return undefined
+      return convertUcpOrDtrSetting('ucp', key, text, assembly)
   }
 }
 
@@ -193,37 +202,13 @@ function convertUcpFlag(flag: Flag, { ucp: target }: LaunchpadState): Outcome {
 }
 
 function convertDtrSetting(key: string, text: string, assembly: LaunchpadState): Outcome | undefined {
-  const { dtr: target } = assembly
-  switch (key) {
-    case 'version':
-      if (!/^\d+\.\d+\.\d+/.test(text)) return reportDropped(`${text} is not set: write the version`)
-      target.version = text
-      return reportCopied('dtr.version')
-    case 'imageRepo':
-      return setImageRepository(text, target)
-    case 'upgradeFlags':
-      return reportDropped('runbook gives what an upgrade needs by itself, and asks for a backup first')
-    case 'replicaIDs':
-      if (text !== 'sequential')
-        return reportDropped(
-          'ids of replicas that stand are other ones than runbook derives: read them with runbook init --from ssh://MANAGER',
-        )
-      target.isSequential = true
-      return reportChanged('dtr.replicas.*.id: 000000000001 and on')
-    case 'caCertPath':
-    case 'certPath':
-    case 'keyPath':
-      return setCertificatePath(key, text, target, 'dtr')
-    case 'caCertData':
-    case 'certData':
-      return reportDropped('write it into a file and name that in dtr.certificates')
-    case 'keyData':
-      return reportDropped(
-        'not copied: write the key into a file that only you can read, and name it in dtr.certificates.key',
-      )
-    default:
-      return undefined
-  }
+  if (key !== 'replicaIDs') return convertUcpOrDtrSetting('dtr', key, text, assembly)
+  if (text !== 'sequential')
+    return reportDropped(
+      'ids of replicas that stand are other ones than runbook derives: read them with runbook init --from ssh://MANAGER',
+    )
+  assembly.dtr.isSequential = true
+  return reportChanged('dtr.replicas.*.id: 000000000001 and on')
 }
 
 function convertDtrFlag(flag: Flag, { dtr: target }: LaunchpadState): Outcome {
@@ -266,24 +251,4 @@ function convertDtrFlag(flag: Flag, { dtr: target }: LaunchpadState): Outcome {
     default:
       return addExtraFlag(flag, target.flags, 'dtr.extraFlags')
   }
-}
-
-function setImageRepository(text: string, target: { repository?: string }): Outcome {
-  if (text.startsWith('$'))
-    return reportDropped(`${text} is not set; without it the public repository of the version is used`)
-  target.repository = text.replace(/^(index\.)?docker\.io\//, '')
-  return reportCopied('repository')
-}
-
-function setCertificatePath(
-  key: string,
-  text: string,
-  target: { certificates?: { ca?: string; cert?: string; key?: string } },
-  product: string,
-): Outcome {
-  const name = key === 'caCertPath' ? 'ca' : key === 'certPath' ? 'cert' : 'key'
-  target.certificates = { ...target.certificates, [name]: name === 'key' ? `file:${text}` : text }
-  return name === 'key'
-    ? reportChanged(`${product}.certificates.key, as a reference`)
-    : reportCopied(`${product}.certificates.${name}`)
 }

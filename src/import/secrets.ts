@@ -4,10 +4,7 @@ export { isSecretName } from '../plan/secretNames.ts'
 
 const VALUE = String.raw`("[^"]*"?|'[^']*'?|[^\s,;&"']+)`
 
-/**
- * Each pattern captures a prefix and a secret value. A separator is required, so that prose such as "Rotate the token
- * of a replica" does not match. Repetitions are bounded to keep matching linear.
- */
+/** Patterns for secrets in free text, each capturing a label and a value. Repetitions are bounded to keep matching fast. */
 const secretPatterns: readonly RegExp[] = [
   /(-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----)([^]*)/g,
   /(\bauthorization["']?\s*[:=]\s*["']?(?:\w+\s+)?)([^\s,;"']+)/gi,
@@ -16,10 +13,7 @@ const secretPatterns: readonly RegExp[] = [
   /(\/\/[^/\s:@]{0,99}:)([^/\s@]+)(?=@)/g,
 ]
 
-/**
- * Replaces secret values in free text with '(hidden)'.
- * @param isKept returns true for values to keep, such as references to a secret
- */
+/** Replaces secret values in free text with '(hidden)', except those for which `isKept` returns true. */
 export function redactSecrets(text: string, isKept: (value: string) => boolean = () => false): string {
   const redactMatch = (whole: string, before: string, value: string): string =>
     isKept(value) ? whole : `${before}(hidden)`

@@ -1,8 +1,14 @@
 import type { Json } from '../../plan/step.ts'
-import { type CelValue, createCall, fromPlaybookValue, requireWhole, stringifyValue } from './celValue.ts'
+import {
+  type CelValue,
+  createCall,
+  fromPlaybookValue,
+  requireStandaloneValue,
+  stringifyValue,
+} from './celValue.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { convertString, translateWhole } from './strings.ts'
+import { convertString, translateSingleExpression } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 
 const TRUE = /^(yes|on|1|true|t|y|1\.0)$/i
@@ -10,14 +16,11 @@ const FALSE = /^(no|off|0|false|f|n|0\.0)$/i
 
 const ESCAPES: { readonly [char: string]: string } = { n: '\n', r: '\r', t: '\t' }
 
-/**
- * Thrown when a variable decides what kind of step an Ansible task becomes.
- * The task is then converted once for each possible value.
- */
-export class OpenChoice extends Error {
+/** Thrown when an Ansible module argument depends on a variable. The importer then converts the task once per value. */
+export class UndecidedArgumentError extends Error {
   readonly key: string
   readonly cel: string
-  /** Common values of the argument. A step is generated for each, even if no host currently uses that value. */
+  /** Common values of the Ansible argument, such as 'present' and 'absent'. Each gets a step, even if no host uses it now. */
   readonly usual: readonly Json[]
 
   constructor(key: string, cel: string, usual: readonly Json[]) {
@@ -34,9 +37,7 @@ export class ModuleArgs {
   readonly #scope: Scope
   readonly #decided: ReadonlyMap<string, Json>
 
-  /** @param decided the value to assume for each argument that depends on a variable (see `OpenChoice`) */
   constructor(values: VariableMap, scope: Scope, decided: ReadonlyMap<string, Json> = new Map()) {
-    // Treat a null value like a missing key.
     this.#values = new Map(Object.entries(values).filter(([, value]) => value !== null))
     this.#scope = scope
     this.#decided = decided
@@ -89,10 +90,7 @@ export class ModuleArgs {
     return value === null ? undefined : stringifyValue(value)
   }
 
-  /**
-   * Reads a boolean argument.
-   * @param isOpen if the value is a variable, generate steps for both true and false, not only for the current values
-   */
+  /** Reads a boolean module argument. If a variable supplies it, `isOpen` generates steps for both true and false. */
   flag(keys: string | readonly string[], isOpen = false): boolean | undefined {
     const [key = '', ...aliases] = [keys].flat()
     const whole = this.#peekWhole([key, ...aliases])
@@ -106,14 +104,14 @@ export class ModuleArgs {
     return (this.#decide(key, cel, isOpen ? [true, false] : []) as boolean | null) ?? undefined
   }
 
-  /** Reads a list or a comma-separated string. An item that consists of a single expression may itself yield a list. */
+  /** Reads a module argument that is a list or a comma-separated string. */
   list(...keys: readonly string[]): readonly string[] | undefined {
     const value = this.take(...keys)
     if (value === undefined) return undefined
     if (Array.isArray(value))
       return (value as readonly Json[]).map(item => this.#convertItem(stringifyValue(item), false))
     const text = stringifyValue(value)
-    const whole = translateWhole(text, this.#scope)
+    const whole = translateSingleExpression(text, this.#scope)
     if (whole?.mayBeOmitted && this.#decide(keys[0] ?? '', `dyn(${whole.cel}) != null`, []) === false)
       return undefined
     const items = text.match(/(?:\{\{[^]*?\}\}|\{%[^]*%\}|[^,])+/g) ?? []
@@ -121,10 +119,10 @@ export class ModuleArgs {
   }
 
   #convertItem(text: string, splitsCommas: boolean): string {
-    const whole = translateWhole(text, this.#scope)
+    const whole = translateSingleExpression(text, this.#scope)
     const kind = whole && this.#scope.kindOf(whole)
     if (whole === undefined) return convertString(text, this.#scope)
-    const { cel } = requireWhole(whole)
+    const { cel } = requireStandaloneValue(whole)
     const isPlain =
       kind === 'text' && this.#scope.listValues(cel).every(value => /^[^,]+$/.test(stringifyValue(value)))
     if (kind === 'list' || isPlain || !splitsCommas) return `\${{ ${cel} }}`
@@ -134,21 +132,26 @@ export class ModuleArgs {
 
   #peekWhole(keys: readonly string[]): CelValue | undefined {
     const value = this.#values.get(keys.find(alias => this.#values.has(alias)) ?? '')
-    return typeof value === 'string' ? translateWhole(value, this.#scope) : undefined
+    return typeof value === 'string' ? translateSingleExpression(value, this.#scope) : undefined
   }
 
   #decide(key: string, cel: string, usual: readonly Json[]): Json {
     const value = this.#decided.get(key)
-    if (value === undefined) throw new OpenChoice(key, cel, usual)
+    if (value === undefined) throw new UndecidedArgumentError(key, cel, usual)
     return value
   }
 
-  /** Consumes keys that have no effect on the converted step. */
+  isStateAbsent(): boolean {
+    const state = this.choice('state', ['present', 'absent']) ?? 'present'
+    if (state !== 'present' && state !== 'absent') throw new UnsupportedError(`'state: ${state}'`)
+    return state === 'absent'
+  }
+
   ignore(...keys: readonly string[]): void {
     this.take(...keys)
   }
 
-  /** Accepts these keys only with the given values, and throws for any other value. */
+  /** Throws if the Ansible task sets one of these arguments to anything but the given default. */
   requireDefaults(defaults: { readonly [key: string]: string | number | boolean }): void {
     for (const [key, value] of Object.entries(defaults)) {
       const actual = typeof value === 'boolean' ? this.flag(key) : this.choice(key)
@@ -164,21 +167,21 @@ export class ModuleArgs {
   }
 }
 
+const KEY_VALUE_PAIR =
+  /(?<=^|\s)([\w-]+)=((?:\{\{[^]*?\}\}|\{%[^]*?%\}|"(?:[^"\\]|\\[^])*"|'(?:[^'\\]|\\[^])*'|\\[^]|[^\s'"\\])*)(?=\s|$)/g
+
 /** Extracts Ansible's `key=value key="a value"` pairs from a line. The remaining text is returned as `rest`. */
 export function parseKeyValuePairs(
   text: string,
   isKey: (key: string) => boolean = () => true,
 ): { readonly pairs: { readonly [key: string]: string }; readonly rest: string } {
   const pairs: { [key: string]: string } = {}
-  const rest = text.replaceAll(
-    /(?<=^|\s)([\w-]+)=((?:\{\{[^]*?\}\}|\{%[^]*?%\}|"(?:[^"\\]|\\[^])*"|'(?:[^'\\]|\\[^])*'|\\[^]|[^\s'"\\])*)(?=\s|$)/g,
-    (whole, key: string, value: string) => {
-      if (!isKey(key)) return whole
-      const [, quoted] = /^(?:"([^]*)"|'[^]*')$/.exec(value) ?? []
-      const bare = quoted ?? (/^'[^]*'$/.test(value) ? value.slice(1, -1) : value)
-      pairs[key] = bare.replaceAll(/\\([\\'"nrt])/g, (_, char: string) => ESCAPES[char] ?? char)
-      return ''
-    },
-  )
+  const rest = text.replaceAll(KEY_VALUE_PAIR, (pairText, key: string, value: string) => {
+    if (!isKey(key)) return pairText
+    const isQuoted = /^("[^]*"|'[^]*')$/.test(value)
+    const unquoted = isQuoted ? value.slice(1, -1) : value
+    pairs[key] = unquoted.replaceAll(/\\([\\'"nrt])/g, (_, char: string) => ESCAPES[char] ?? char)
+    return ''
+  })
   return { pairs, rest: rest.trim() }
 }

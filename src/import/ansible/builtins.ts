@@ -1,33 +1,26 @@
-import {
-  asOperand,
-  type CelValue,
-  createLiteral,
-  requireValue,
-  stringifyValue,
-  type ValueKind,
-} from './celValue.ts'
+import { asOperand, type CelValue, createLiteral, requireOperand, stringifyValue } from './celValue.ts'
 import { toRoleName } from './importInventory.ts'
 import type { Scope } from './scope.ts'
 import { buildSystemName } from './systems.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-const EXPRESSIONS: { readonly [name: string]: readonly [string, ValueKind] } = {
-  inventory_hostname: ['host.name', 'text'],
-  inventory_hostname_short: ['host.name.split(".")[0]', 'text'],
-  ansible_host: ['host.address', 'text'],
-  ansible_ssh_host: ['host.address', 'text'],
-  ansible_user: ['host.user', 'text'],
-  ansible_ssh_user: ['host.user', 'text'],
-  ansible_port: ['host.port', 'number'],
-  group_names: ['sortBy(host.roles, host.roles)', 'list'],
-  ansible_nodename: ['machine.hostname', 'text'],
-  ansible_hostname: ['machine.hostname.split(".")[0]', 'text'],
-  ansible_processor_vcpus: ['machine.cpus', 'number'],
-  ansible_processor_nproc: ['machine.cpus', 'number'],
-  ansible_memtotal_mb: ['machine.memoryMb', 'number'],
-  ansible_distribution_version: ['machine.release', 'text'],
-  ansible_distribution_major_version: ['machine.release.split(".")[0]', 'text'],
-}
+const EXPRESSIONS = new Map<string, CelValue>([
+  ['inventory_hostname', { cel: 'host.name', kind: 'text' }],
+  ['inventory_hostname_short', { cel: 'host.name.split(".")[0]', kind: 'text' }],
+  ['ansible_host', { cel: 'host.address', kind: 'text' }],
+  ['ansible_ssh_host', { cel: 'host.address', kind: 'text' }],
+  ['ansible_user', { cel: 'host.user', kind: 'text' }],
+  ['ansible_ssh_user', { cel: 'host.user', kind: 'text' }],
+  ['ansible_port', { cel: 'host.port', kind: 'number' }],
+  ['group_names', { cel: 'sortBy(host.roles, host.roles)', kind: 'list' }],
+  ['ansible_nodename', { cel: 'machine.hostname', kind: 'text' }],
+  ['ansible_hostname', { cel: 'machine.hostname.split(".")[0]', kind: 'text' }],
+  ['ansible_processor_vcpus', { cel: 'machine.cpus', kind: 'number' }],
+  ['ansible_processor_nproc', { cel: 'machine.cpus', kind: 'number' }],
+  ['ansible_memtotal_mb', { cel: 'machine.memoryMb', kind: 'number' }],
+  ['ansible_distribution_version', { cel: 'machine.release', kind: 'text' }],
+  ['ansible_distribution_major_version', { cel: 'machine.release.split(".")[0]', kind: 'text' }],
+])
 
 const CONSTANTS: { readonly [name: string]: string | boolean } = {
   ansible_managed: 'Ansible managed',
@@ -38,7 +31,7 @@ const CONSTANTS: { readonly [name: string]: string | boolean } = {
 
 const ROUTE = 'ip -4 route get 192.0.2.1 | sed -n'
 
-/** Shell commands that print a fact as Ansible gathers it. */
+/** For each Ansible fact, a shell command that prints the value that Ansible would gather. */
 const COMMANDS: { readonly [name: string]: string } = {
   ansible_distribution_release: '. /etc/os-release; echo "$VERSION_CODENAME"',
   ansible_architecture: 'uname -m',
@@ -68,12 +61,16 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
     cel: `vars.${store.define(name, `\${{ ${cel} }}`)}`,
     kind: 'text',
   })
-  const [cel, kind] = Object.hasOwn(EXPRESSIONS, name) ? (EXPRESSIONS[name] ?? []) : []
-  if (cel !== undefined && kind !== undefined) return { cel, kind }
+  const expression = EXPRESSIONS.get(name)
+  if (expression !== undefined) return { ...expression }
   if (name === 'omit') return { cel: 'null', mayBeOmitted: true }
   if (name === 'role_name' && role !== undefined) return createLiteral(role)
-  if (name === 'groups') return { cel: 'roles', kind: 'map', member: key => resolveGroup(key, scope) }
-  if (name === 'hostvars') return byMember(host => byMember(key => resolveHostVariable(host, key, scope)))
+  if (name === 'groups')
+    return { cel: 'roles', kind: 'map', member: key => translateGroupsLookup(key, scope) }
+  if (name === 'hostvars')
+    return createFieldOnlyValue(host =>
+      createFieldOnlyValue(key => translateHostvarsLookup(host, key, scope)),
+    )
   if (/^(playbook_dir|role_path|inventory_dir|play_hosts|vars)$/.test(name)) throw noEquivalent(name)
   if (!name.startsWith('ansible_') || Object.hasOwn(vars, name) || Object.hasOwn(defaults, name))
     return undefined
@@ -83,16 +80,18 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
   if (same !== undefined) return scope.resolve(same)
   switch (name) {
     case 'ansible_facts':
-      return byMember(key => scope.resolve(`ansible_${requireName(key).replace(/^ansible_/, '')}`))
+      return createFieldOnlyValue(key =>
+        scope.resolve(`ansible_${requireName(key).replace(/^ansible_/, '')}`),
+      )
     case 'ansible_default_ipv4':
     case 'ansible_lsb':
     case 'ansible_selinux':
-      return byMember(key => scope.resolve(`${name}_${requireName(key)}`))
+      return createFieldOnlyValue(key => scope.resolve(`${name}_${requireName(key)}`))
     case 'ansible_version':
       return createLiteral({ full: '2.14.18', string: '2.14.18', major: 2, minor: 14, revision: 18 })
     case 'ansible_virtualization_type':
     case 'ansible_virtualization_role': {
-      scope.remark(
+      scope.warn(
         "the kind of virtual machine or container has systemd's name, which can differ from Ansible's",
       )
       const type = store.facts.defineFixed(
@@ -118,8 +117,8 @@ function noEquivalent(name: string): UnsupportedError {
   return new UnsupportedError(`'${name}' is an Ansible variable without a runbook equivalent`)
 }
 
-/** Creates an object-like value whose fields can be translated individually, but which cannot be used as a whole. */
-export function byMember(member: (key: CelValue) => CelValue): CelValue {
+/** Creates a value such as Ansible's `hostvars`, which expressions may only read field by field. */
+export function createFieldOnlyValue(member: (key: CelValue) => CelValue): CelValue {
   return { cel: '', member }
 }
 
@@ -128,27 +127,38 @@ export function requireName({ constant, cel }: CelValue): string {
   return stringifyValue(constant)
 }
 
-function resolveGroup(key: CelValue, scope: Scope): CelValue {
-  const names = scope.fields.store.hosts.map(({ view }) => view.name)
-  if (names.join() !== names.toSorted().join())
-    scope.remark(
+function translateGroupsLookup(groupName: CelValue, scope: Scope): CelValue {
+  const hostNames = scope.fields.store.hosts.map(({ view }) => view.name)
+  const isInventorySorted = hostNames.join() === hostNames.toSorted().join()
+  if (!isInventorySorted)
+    scope.warn(
       "'groups' lists hosts in the order of their names here, and in that of the inventory in Ansible",
     )
-  if (key.constant === 'all') return { cel: 'hosts.map(h, h.name)', kind: 'list' }
-  const role = key.constant === undefined ? requireValue(key) : createLiteral(toRoleName(requireName(key)))
+  if (groupName.constant === 'all') return { cel: 'hosts.map(h, h.name)', kind: 'list' }
+  const role =
+    groupName.constant === undefined
+      ? requireOperand(groupName)
+      : createLiteral(toRoleName(requireName(groupName)))
   return { cel: `roles[${role.cel}]`, kind: 'list', definedIf: `${asOperand(role)} in roles` }
 }
 
-function resolveHostVariable(host: CelValue, key: CelValue, scope: Scope): CelValue {
-  const name = requireName(key)
+function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: Scope): CelValue {
+  const name = requireName(variableName)
   if (host.cel === 'host.name') return scope.resolve(name)
-  const other = `hosts.filter(h, h.name == ${asOperand(requireValue(host))})[0]`
-  const [own = '', kind] = Object.hasOwn(EXPRESSIONS, name) ? (EXPRESSIONS[name] ?? []) : []
-  if (own.startsWith('host.') && kind !== undefined) return { cel: own.replace('host', () => other), kind }
+  const otherHost = `hosts.filter(h, h.name == ${asOperand(requireOperand(host))})[0]`
+  const builtin = EXPRESSIONS.get(name)
+  if (builtin?.cel.startsWith('host.'))
+    return { ...builtin, cel: builtin.cel.replace('host', () => otherHost) }
   const { inventory, assigned } = scope.fields.store
-  const values = [...inventory.values()].flatMap(vars => (Object.hasOwn(vars, name) ? [vars[name]] : []))
-  if (name.startsWith('ansible_') || assigned.has(name) || JSON.stringify(values).includes('{{'))
+  const inventoryValues = [...inventory.values()].flatMap(vars =>
+    Object.hasOwn(vars, name) ? [vars[name]] : [],
+  )
+  if (name.startsWith('ansible_') || assigned.has(name) || JSON.stringify(inventoryValues).includes('{{'))
     throw new UnsupportedError(`'${name}' of another host is not a plain value of the inventory`)
-  const optional = `${other}.vars[?${JSON.stringify(name)}]`
-  return { cel: `${other}.vars[${JSON.stringify(name)}]`, optional, definedIf: `${optional}.hasValue()` }
+  const optionalAccess = `${otherHost}.vars[?${JSON.stringify(name)}]`
+  return {
+    cel: `${otherHost}.vars[${JSON.stringify(name)}]`,
+    optional: optionalAccess,
+    definedIf: `${optionalAccess}.hasValue()`,
+  }
 }

@@ -4,14 +4,15 @@ import {
   asOperand,
   type CelValue,
   createCall,
-  createChoice,
+  createTernary,
   createCompound,
   createCondition,
   createLiteral,
   negate,
-  requireValue,
-  requireWhole,
+  requireOperand,
+  requireStandaloneValue,
   stringifyValue,
+  withoutUndefinedCase,
 } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
 import { translateFilter } from './filters.ts'
@@ -31,10 +32,11 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
   const terms: string[] = []
   for (const condition of asList(when)) {
     const text = stringifyValue(condition)
-    const [, inner = text] = /^\s*\{\{([^{}]*)\}\}\s*$/.exec(text) ?? []
-    if (/\{\{|\{%/.test(inner)) throw new UnsupportedError(`'${inner}' contains a nested expression`)
-    const around = terms.length === 0 ? scope : scope.with({ isCertain: false })
-    terms.push(toCondition(translateJinja(inner, around), scope))
+    const [, expression = text] = /^\s*\{\{([^{}]*)\}\}\s*$/.exec(text) ?? []
+    if (/\{\{|\{%/.test(expression))
+      throw new UnsupportedError(`'${expression}' contains a nested expression`)
+    const termScope = terms.length === 0 ? scope : scope.with({ isCertain: false })
+    terms.push(toCondition(translateJinja(expression, termScope), scope))
     if (terms.includes('false')) break
   }
   return allOf(terms)
@@ -44,28 +46,28 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
 export function toCondition(value: CelValue, scope?: Scope): string {
   if (value.condition !== undefined) return value.condition
   if (value.isSecret) return 'true'
-  const { cel, constant } = requireValue(value)
+  const { cel, constant } = requireOperand(value)
   if (constant !== undefined && typeof constant !== 'object') return String(Boolean(constant))
   return (scope?.kindOf(value) ?? value.kind) === 'truth' ? cel : `truthy(${cel})`
 }
 
 /** Converts a value to a string that CEL's string functions accept. */
 export function toText(value: CelValue, scope: Scope): CelValue {
-  const { constant } = requireValue(value)
+  const { constant } = requireOperand(value)
   if (typeof constant === 'number' && value.kind === 'number') return createLiteral(String(constant))
   return scope.kindOf(value) === 'text' ? value : createCall('toText', [value], 'text')
 }
 
-/** Converts a value so that runbook prints it the way Jinja would. */
+/** Wraps a value so that it prints as in Jinja, for example `True` instead of `true`. */
 export function toPrintable(value: CelValue, scope: Scope): CelValue {
   if (value.isSecret) return value
-  const kind = scope.kindOf(requireValue(value))
+  const kind = scope.kindOf(requireOperand(value))
   if (typeof value.constant === 'boolean') return createLiteral(value.constant ? 'True' : 'False')
   return kind === 'text' || kind === 'number' ? value : createCall('text', [value], 'text')
 }
 
 export function translateExpression(node: Expression, scope: Scope): CelValue {
-  const read = (inner: Expression): CelValue => requireValue(translateExpression(inner, scope))
+  const read = (inner: Expression): CelValue => requireOperand(translateExpression(inner, scope))
   switch (node.is) {
     case 'value':
       return node.isFloat && Number.isInteger(node.value)
@@ -97,7 +99,7 @@ export function translateExpression(node: Expression, scope: Scope): CelValue {
     case 'binary':
       return translateBinary(node, scope)
     case 'choice':
-      return translateChoice(node, scope)
+      return translateInlineIf(node, scope)
     case 'test':
       return createCondition(translateTest(translateExpression(node.of, scope), node.name, node, scope))
     case 'filter':
@@ -107,24 +109,23 @@ export function translateExpression(node: Expression, scope: Scope): CelValue {
   }
 }
 
-function translateChoice({ when, yes, no }: Expression & { is: 'choice' }, scope: Scope): CelValue {
-  const condition = toCondition(translateExpression(when, scope), scope)
-  const branch = (node: Expression | undefined): CelValue => {
+function translateInlineIf(
+  { when: conditionNode, yes: thenNode, no: elseNode }: Expression & { is: 'choice' },
+  scope: Scope,
+): CelValue {
+  const condition = toCondition(translateExpression(conditionNode, scope), scope)
+  const branchScope = scope.with({ isCertain: false })
+  const translateBranch = (node: Expression | undefined): CelValue => {
     if (node === undefined) return createLiteral('')
-    const { definedIf, optional, ...value } = requireWhole(
-      translateExpression(node, scope.with({ isCertain: false })),
-    )
-    return value
+    return withoutUndefinedCase(requireStandaloneValue(translateExpression(node, branchScope)))
   }
-  if (condition === 'true' || condition === 'false') return branch(condition === 'true' ? yes : no)
-  const choice = createChoice(condition, branch(yes), branch(no))
-  return no === undefined ? { ...choice, definedIf: condition } : choice
+  if (condition === 'true' || condition === 'false')
+    return translateBranch(condition === 'true' ? thenNode : elseNode)
+  const choice = createTernary(condition, translateBranch(thenNode), translateBranch(elseNode))
+  return elseNode === undefined ? { ...choice, definedIf: condition } : choice
 }
 
-/**
- * Translates the field access `a.b` or `a[b]`.
- * The field is treated as possibly missing, even if the current values have it.
- */
+/** Translates Jinja's field access `a.b` or `a[b]` to CEL, with a test for whether the field exists. */
 export function translateMember(container: CelValue, key: CelValue, scope: Scope): CelValue {
   if (container.member !== undefined) return container.member(key)
   if (container.isSecret) throw new UnsupportedError('reading a field of a secret is not supported')

@@ -7,31 +7,26 @@ export type ValueKind = 'text' | 'number' | 'float' | 'truth' | 'list' | 'map'
 
 /** A Jinja expression translated to CEL, the expression language of runbook playbooks. */
 export interface CelValue {
-  /** The CEL source, such as 'vars.port'. */
   readonly cel: string
   readonly needsParentheses?: true
-  /** The type of the result, if it is the same for all values of the variables. */
+  /** The expression's result type, if it is known at import time. */
   readonly kind?: ValueKind
-  /** The value, if it is the same everywhere and depends on no variable. */
+  /** The expression's value, if the expression is a constant. */
   readonly constant?: Json
   /** For a value that may be undefined: a CEL condition that is true if it is defined. */
   readonly definedIf?: string
-  /** For a value that may be undefined: the CEL optional, such as 'item.?port'. */
+  /** The same expression in CEL's optional syntax, such as 'item.?port'. Set only if the value may be undefined. */
   readonly optional?: string
-  /** A shorter form for use as a condition, such as `a || b` for Jinja's `a or b`. */
+  /** Simpler CEL code to use when only the truth of the value matters, such as `a || b` for Jinja's `a or b`. */
   readonly condition?: string
-  /** True if the value may be Ansible's `omit`. The CEL expression then gives null. */
+  /** True if the value may be Ansible's `omit` placeholder, which is translated to null. */
   readonly mayBeOmitted?: true
-  /**
-   * True for a list of Python tuples.
-   * CEL uses lists instead, which loops can unpack the same way but which print differently.
-   */
+  /** True for a list of Python tuples. CEL has no tuples, so such a list can be looped over but not printed. */
   readonly hasTuples?: true
-  /** True if the expression reads a secret from the environment. */
   readonly isSecret?: true
-  /** Translates a field access. Set for values that cannot be used as a whole, such as a task's registered result. */
+  /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */
   readonly member?: (key: CelValue) => CelValue
-  /** Set for an undefined variable. Called on each use, with whether the value is read or only tested for existence. */
+  /** Callback that records whether an undefined Ansible variable is read, or only tested with `is defined`. */
   readonly onUse?: (use: 'read' | 'test') => void
 }
 
@@ -49,14 +44,14 @@ export function getJsonKind(value: Json): ValueKind | undefined {
 export function createLiteral(value: Json): CelValue {
   const kind = getJsonKind(value)
   return {
-    cel: printStructure(value, text => JSON.stringify(text)),
+    cel: formatAsCel(value, text => JSON.stringify(text)),
     constant: value,
     ...(kind !== undefined && { kind }),
     ...(typeof value === 'number' && value < 0 && { needsParentheses: true }),
   }
 }
 
-/** Creates a value from CEL source whose outermost element is an operator, so that it may need parentheses. */
+/** Wraps a CEL expression such as `a + b`, which needs parentheses when used as an operand. */
 export function createCompound(cel: string, kind?: ValueKind): CelValue {
   return { cel, needsParentheses: true, ...(kind !== undefined && { kind }) }
 }
@@ -67,25 +62,24 @@ export function createCall(name: string, args: readonly (CelValue | string)[], k
 }
 
 /** Creates `condition ? yes : no`. CEL requires both branches to have the same type, so `dyn` is used to unify them. */
-export function createChoice(condition: string, yes: CelValue, no: CelValue): CelValue {
-  if (condition === 'true' || yes.cel === no.cel) return yes
-  if (condition === 'false') return no
-  const kind = yes.kind === no.kind ? yes.kind : undefined
-  const isUniform = kind !== undefined && kind !== 'list' && kind !== 'map'
-  const first = isUniform || no.cel.startsWith('refuse(') ? asOperand(yes) : `dyn(${yes.cel})`
-  return {
-    ...createCompound(`${asTerm(condition, /\?/)} ? ${first} : ${no.cel}`, kind),
-    ...((yes.mayBeOmitted ?? no.mayBeOmitted) && { mayBeOmitted: true }),
-  }
+export function createTernary(condition: string, ifTrue: CelValue, ifFalse: CelValue): CelValue {
+  if (condition === 'true' || ifTrue.cel === ifFalse.cel) return ifTrue
+  if (condition === 'false') return ifFalse
+  const kind = ifTrue.kind === ifFalse.kind ? ifTrue.kind : undefined
+  const haveSameScalarType = kind !== undefined && kind !== 'list' && kind !== 'map'
+  const trueOperand =
+    haveSameScalarType || ifFalse.cel.startsWith('refuse(') ? asOperand(ifTrue) : `dyn(${ifTrue.cel})`
+  const test = parenthesizeIfHasOperator(condition, /\?/)
+  const ternary = createCompound(`${test} ? ${trueOperand} : ${ifFalse.cel}`, kind)
+  return ifTrue.mayBeOmitted || ifFalse.mayBeOmitted ? { ...ternary, mayBeOmitted: true } : ternary
 }
 
-function printStructure(value: Json, printText: (text: string) => string): string {
+function formatAsCel(value: Json, printText: (text: string) => string): string {
   if (typeof value === 'string') return printText(value)
-  if (Array.isArray(value))
-    return `[${value.map(item => printStructure(item as Json, printText)).join(', ')}]`
+  if (Array.isArray(value)) return `[${value.map(item => formatAsCel(item as Json, printText)).join(', ')}]`
   if (!isObject(value)) return JSON.stringify(value)
   const members = Object.entries(value).map(
-    ([key, item]) => `${JSON.stringify(key)}: ${printStructure(item, printText)}`,
+    ([key, item]) => `${JSON.stringify(key)}: ${formatAsCel(item, printText)}`,
   )
   return `{${members.join(', ')}}`
 }
@@ -95,70 +89,80 @@ export function fromPlaybookValue(value: Json): CelValue {
   if (!JSON.stringify(value).includes('${{')) return createLiteral(value)
   if (typeof value !== 'string')
     return {
-      cel: printStructure(value, text => fromPlaybookValue(text).cel),
+      cel: formatAsCel(value, text => fromPlaybookValue(text).cel),
       kind: Array.isArray(value) ? 'list' : 'map',
     }
   const pieces = splitExpressions(value, [])
-  const [only] = pieces
-  if (pieces.length === 1 && typeof only === 'object')
-    return /^[\w.]+$/.test(only.expression) ? { cel: only.expression } : createCompound(only.expression)
-  const texts = pieces.map(piece =>
+  const [firstPiece] = pieces
+  if (pieces.length === 1 && typeof firstPiece === 'object')
+    return /^[\w.]+$/.test(firstPiece.expression)
+      ? { cel: firstPiece.expression }
+      : createCompound(firstPiece.expression)
+  const stringOperands = pieces.map(piece =>
     typeof piece === 'string' ? JSON.stringify(piece) : `string(${piece.expression})`,
   )
-  return createCompound(texts.join(' + '), 'text')
+  return createCompound(stringOperands.join(' + '), 'text')
+}
+
+export function withoutUndefinedCase({ definedIf, optional, ...value }: CelValue): CelValue {
+  return value
 }
 
 export function asOperand({ cel, needsParentheses }: CelValue): string {
   return needsParentheses ? `(${cel})` : cel
 }
 
+const STRING_OR_OPTIONAL_ACCESS = /"(?:[^"\\]|\\.)*"|[.[]\?/g
+const INNERMOST_BRACKETS = /[([][^()[\]]*[)\]]/g
+
 /** Adds parentheses if the source has one of these operators outside of brackets and strings. */
-function asTerm(cel: string, operators: RegExp): string {
-  let outline = cel.replaceAll(/"(?:[^"\\]|\\.)*"|[.[]\?/g, found => (found === '[?' ? '[' : ''))
-  for (let before = ''; before !== outline;) {
-    before = outline
-    outline = outline.replaceAll(/[([][^()[\]]*[)\]]/g, '')
+function parenthesizeIfHasOperator(cel: string, operators: RegExp): string {
+  let topLevelText = cel.replaceAll(STRING_OR_OPTIONAL_ACCESS, token => (token === '[?' ? '[' : ''))
+  for (let previousText = ''; previousText !== topLevelText;) {
+    previousText = topLevelText
+    topLevelText = topLevelText.replaceAll(INNERMOST_BRACKETS, '')
   }
-  return operators.test(outline) ? `(${cel})` : cel
+  return operators.test(topLevelText) ? `(${cel})` : cel
 }
 
-/** Joins CEL conditions that must all hold. */
 export function allOf(conditions: readonly string[]): string {
-  return joinConditions(conditions, '&&', 'true', 'false')
+  return joinConditions(conditions, '&&')
 }
 
 export function anyOf(conditions: readonly string[]): string {
-  return joinConditions(conditions, '||', 'false', 'true')
+  return joinConditions(conditions, '||')
 }
 
-function joinConditions(all: readonly string[], operator: string, neutral: string, decisive: string): string {
-  if (all.includes(decisive)) return decisive
-  const terms = [...new Set(all)].filter(condition => condition !== neutral)
-  if (terms.length < 2) return terms[0] ?? neutral
-  return terms.map(term => asTerm(term, operator === '&&' ? /\|\||\?/ : /\?/)).join(` ${operator} `)
+function joinConditions(conditions: readonly string[], operator: '&&' | '||'): string {
+  const [neutralTerm, decidingTerm] = operator === '&&' ? ['true', 'false'] : ['false', 'true']
+  if (conditions.includes(decidingTerm)) return decidingTerm
+  const terms = [...new Set(conditions)].filter(condition => condition !== neutralTerm)
+  if (terms.length < 2) return terms[0] ?? neutralTerm
+  const weakerOperators = operator === '&&' ? /\|\||\?/ : /\?/
+  return terms.map(term => parenthesizeIfHasOperator(term, weakerOperators)).join(` ${operator} `)
 }
 
 export function negate(condition: string): string {
   if (condition === 'true' || condition === 'false') return String(condition === 'false')
-  return `!${asTerm(condition, / |^!/)}`
+  return `!${parenthesizeIfHasOperator(condition, / |^!/)}`
 }
 
 export function createCondition(cel: string): CelValue {
   if (cel === 'true' || cel === 'false') return createLiteral(cel === 'true')
-  return asTerm(cel, / /) === cel ? { cel, kind: 'truth' } : createCompound(cel, 'truth')
+  return parenthesizeIfHasOperator(cel, / /) === cel ? { cel, kind: 'truth' } : createCompound(cel, 'truth')
 }
 
-/** Records that the value is read. @throws UnsupportedError if the value cannot be used in a computation */
-export function requireValue(value: CelValue): CelValue {
+/** Throws unless the value can be computed with. Secrets and Ansible's `omit` can only be passed on unchanged. */
+export function requireOperand(value: CelValue): CelValue {
   if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
   if (value.isSecret) throw new UnsupportedError('an expression computes with a secret')
-  return requireWhole(value)
+  return requireStandaloneValue(value)
 }
 
-/** Like `requireValue`, but also accepts a secret or Ansible's `omit`, which can be passed on but not computed with. */
-export function requireWhole(value: CelValue): CelValue {
-  if (value.cel === '')
-    throw new UnsupportedError('facts and results of tasks can only be read member by member')
+/** Throws for values that have no CEL expression of their own, such as an Ansible task's whole result. */
+export function requireStandaloneValue(value: CelValue): CelValue {
+  const isFieldOnly = value.cel === ''
+  if (isFieldOnly) throw new UnsupportedError('facts and results of tasks can only be read member by member')
   if (value.hasTuples) throw new UnsupportedError("the pairs of 'items()' or 'dictsort' outside of a 'for'")
   value.onUse?.('read')
   return value

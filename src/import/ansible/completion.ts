@@ -29,10 +29,9 @@ export function completePlaybook(
       ? [todo(['steps'], `secrets are read from the environment: ${[...new Set(secrets)].join(', ')}`)]
       : []),
     ...[...report.differences].map(([text, names]) => todo(['steps'], `${text}: ${names.join(', ')}`)),
-    ...remarkPlaceholders(steps, ['steps'], report),
+    ...listTodosForUntranslatedTasks(steps, ['steps'], report),
   ]
-  // Steps may not refer to undeclared variables.
-  // Rewrite reads of optional ones as `vars.?NAME.value()`, which fails only at evaluation.
+  // runbook rejects undeclared variables at load time. `vars.?NAME.value()` defers that error until the variable is read.
   const optional = new Set([...store.undefined.keys()].filter(name => !asked.includes(name)))
   const readOptional = <T>(value: T): T =>
     JSON.parse(
@@ -49,14 +48,22 @@ export function completePlaybook(
   return { playbook, remarks }
 }
 
-function remarkPlaceholders(
+function listTodosForUntranslatedTasks(
   steps: readonly OwnStep[],
   path: Remark['path'],
   report: ImportReport,
 ): readonly Remark[] {
   return steps.flatMap((step, i): readonly Remark[] => {
-    const task = report.placeholders.get(step)
-    if (task === undefined) return remarkPlaceholders(step.steps ?? [], [...path, i, 'steps'], report)
-    return [{ path: [...path, i], text: `not translated: ${task.why}`, original: task.original, todo: true }]
+    const untranslatedTask = report.placeholders.get(step)
+    if (untranslatedTask === undefined)
+      return listTodosForUntranslatedTasks(step.steps ?? [], [...path, i, 'steps'], report)
+    return [
+      {
+        path: [...path, i],
+        text: `not translated: ${untranslatedTask.why}`,
+        original: untranslatedTask.original,
+        todo: true,
+      },
+    ]
   })
 }

@@ -31,7 +31,7 @@ export interface CallArguments {
 const MAX_LENGTH = 2_000
 const MAX_DEPTH = 50
 
-/** @param keepsBackslashes true inside `{{ }}` of a YAML value, where Ansible takes backslashes in strings literally */
+/** Set `keepsBackslashes` for `{{ }}` inside YAML values, where Ansible does not treat backslashes as escapes. */
 export function parseJinjaExpression(source: string, keepsBackslashes = false): Expression {
   if (source.length > MAX_LENGTH) throw new UnsupportedError(`an expression of ${source.length} characters`)
   return new Parser(tokenize(source, keepsBackslashes), source.trim()).whole()
@@ -137,7 +137,7 @@ class Parser {
     return this.#next.kind === 'sign' && this.#next.text === sign
   }
 
-  /** Parses the arguments of a test. A single argument needs no parentheses, as in `is divisibleby 3`. */
+  /** Parses the arguments of a Jinja test. A single argument needs no parentheses, as in `is divisibleby 3`. */
   #testArguments(): CallArguments {
     if (this.#take('(') !== undefined) return this.#arguments()
     const { kind, text } = this.#next

@@ -2,7 +2,7 @@ import type { OwnStep, Playbook } from '../../playbook/schema.gen.ts'
 
 type Facts = NonNullable<Playbook['facts']>
 
-/** A read-only command whose registered result later tasks use. */
+/** A read-only Ansible command with `register`, which becomes a playbook fact. */
 export interface Reading {
   readonly argv: readonly string[]
   readonly format: 'text' | 'json'
@@ -35,14 +35,10 @@ export class PlaybookFacts {
     return `facts.${name}`
   }
 
-  /**
-   * Returns the playbook facts that are actually used.
-   * A fact is read at its task's position in the run, unless a use needs it at planning time.
-   * @param others other texts that may use facts: variables and templates
-   */
+  /** Returns the `facts:` section of the generated playbook, without the facts that no step, variable or template reads. */
   selectUsed(steps: readonly OwnStep[], others: readonly string[]): Facts {
     const facts: Facts = {}
-    const leaves = listLeaves(steps)
+    const leaves = flattenSteps(steps)
     const readingTexts = JSON.stringify([...this.#readings.values()])
     const mentions = (name: string, text: string): boolean => new RegExp(`\\bfacts\\.${name}\\b`).test(text)
     for (const [name, shell] of this.#fixed)
@@ -50,20 +46,18 @@ export class PlaybookFacts {
         facts[name] = { shell }
     for (const [name, { argv, format, after, remark }] of this.#readings) {
       const users = leaves.filter(step => mentions(name, JSON.stringify(step)))
-      const isNeededEarly = [...others, ...users.map(printEarlyParts)].some(text => mentions(name, text))
+      const isNeededEarly = [...others, ...users.map(serializePartsNeededForPlanning)].some(text =>
+        mentions(name, text),
+      )
       if (users.length === 0 && !isNeededEarly) continue
-      // If several steps run only when something is missing, the first usually creates it.
-      // All must see the state from before the run.
+      // When several steps run only if something is missing, the first usually creates it, so read the fact before the run.
       const asksForAbsence = users.some(({ when = '' }) =>
         new RegExp(`!\\(?facts\\.${name}\\b|facts\\.${name} (!=|>) 0`).test(when),
       )
       const isLate = after !== undefined && !isNeededEarly && !(users.length > 1 && asksForAbsence)
       if (after !== undefined && !isLate) remark(READ_BEFORE_THE_RUN)
-      if (
-        isLate &&
-        (users.length > 1 || users[0]?.forEach !== undefined || !isNextUser(leaves, after, users[0]))
-      )
-        remark(READ_BEFORE_EACH_USE)
+      const hasSeveralUses = users.length > 1 || users[0]?.forEach !== undefined
+      if (isLate && (hasSeveralUses || !isNextUser(leaves, after, users[0]))) remark(READ_BEFORE_EACH_USE)
       facts[name] = { argv: [...argv], ...(format === 'json' && { format }), ...(isLate && { after }) }
     }
     return facts
@@ -74,23 +68,22 @@ function isNextUser(leaves: readonly OwnStep[], after: string, user: OwnStep | u
   return leaves[leaves.findIndex(({ name }) => name === after) + 1] === user
 }
 
-/** Flattens nested steps into one list. Groups are included without their child steps. */
-function listLeaves(steps: readonly OwnStep[]): readonly OwnStep[] {
+function flattenSteps(steps: readonly OwnStep[]): readonly OwnStep[] {
   return steps.flatMap(step => {
-    const { steps: inner, ...group } = step
-    return inner === undefined
-      ? [step]
-      : [...(group.forEach === undefined ? [] : [group]), ...listLeaves(inner)]
+    const { steps: children, ...group } = step
+    if (children === undefined) return [step]
+    const isLoop = group.forEach !== undefined
+    return isLoop ? [group, ...flattenSteps(children)] : flattenSteps(children)
   })
 }
 
-/** Returns the parts of a step that must be known at planning time, as text. */
-function printEarlyParts({ when, ...step }: OwnStep): string {
-  const canWait = (key: string, value: unknown): unknown =>
+/** A step's `when`, file content and command arguments can wait for a fact during the run. All else is needed for planning. */
+function serializePartsNeededForPlanning({ when, ...step }: OwnStep): string {
+  const omitDeferredFacts = (key: string, value: unknown): unknown =>
     key === 'content' || (key === 'argv' && Array.isArray(value))
       ? JSON.stringify(value).replaceAll(/\$\{\{ facts\.\w+ \}\}/g, '')
       : value
-  const { command, file, ...rest } = step
-  const { unless, ...action } = typeof command === 'object' ? command : {}
-  return JSON.stringify([action, file], canWait) + JSON.stringify([unless, rest])
+  const { command, file, ...otherKeys } = step
+  const { unless, ...commandWithoutCheck } = typeof command === 'object' ? command : {}
+  return JSON.stringify([commandWithoutCheck, file], omitDeferredFacts) + JSON.stringify([unless, otherKeys])
 }

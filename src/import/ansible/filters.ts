@@ -4,11 +4,11 @@ import {
   asOperand,
   type CelValue,
   createCall,
-  createChoice,
+  createTernary,
   createLiteral,
   negate,
-  requireValue,
-  requireWhole,
+  requireOperand,
+  requireStandaloneValue,
   stringifyValue,
   type ValueKind,
 } from './celValue.ts'
@@ -17,12 +17,7 @@ import { translateTest } from './jinjaTests.ts'
 import type { Scope } from './scope.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/**
- * Jinja filters that translate to a single CEL expression.
- * Each entry has the parameters with defaults, the expression and its type.
- * In the expression, `$0` is the input and `$1` the first parameter.
- * `#0` and `#1` are the same values converted to strings.
- */
+/** CEL templates for Jinja filters. `$0` is the filter's input and `$1` its first argument; `#0` and `#1` are their string forms. */
 const SIMPLE_FILTERS: {
   readonly [name: string]: readonly [parameters: string, cel: string, kind?: ValueKind]
 } = {
@@ -90,13 +85,13 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
       )
     case 'ternary': {
       const [yes = input, no = input] = readArguments(name, 'true_val false_val', call, scope).map(
-        requireWhole,
+        requireStandaloneValue,
       )
-      return createChoice(toCondition(input, scope), yes, no)
+      return createTernary(toCondition(input, scope), yes, no)
     }
     case 'join': {
       const [separator = input, attribute] = readArguments(name, 'd="" attribute=null', call, scope)
-      const texts = mapItems(
+      const texts = buildListMacro(
         input,
         'map',
         scope,
@@ -107,21 +102,28 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
     case 'sort': {
       if (call.given.length > 0) throw new UnsupportedError("'sort' with these arguments")
       const [attribute] = readArguments(name, 'attribute=null', call, scope)
-      const keys = mapItems(input, 'map', scope, (item, inner) => pickAttribute(item, attribute, inner).cel)
-      return createCall('sortBy', [`items(${input.cel})`, keys], 'list')
-    }
-    case 'map':
-      return mapItems(
+      const keys = buildListMacro(
         input,
         'map',
         scope,
-        (item, inner) => requireValue(translateMapping(item, call, inner)).cel,
+        (item, inner) => pickAttribute(item, attribute, inner).cel,
+      )
+      return createCall('sortBy', [`items(${input.cel})`, keys], 'list')
+    }
+    case 'map':
+      return buildListMacro(
+        input,
+        'map',
+        scope,
+        (item, inner) => requireOperand(translateMapFilter(item, call, inner)).cel,
       )
     case 'select':
     case 'reject':
     case 'selectattr':
     case 'rejectattr':
-      return mapItems(input, 'filter', scope, (item, inner) => translateSelection(item, name, call, inner))
+      return buildListMacro(input, 'filter', scope, (item, inner) =>
+        translateSelectFilter(item, name, call, inner),
+      )
     default:
       throw new UnsupportedError(`the filter '${name}'`)
   }
@@ -133,7 +135,7 @@ export function fillPattern(
   args: readonly CelValue[],
   scope: Scope,
 ): CelValue {
-  const values = [input, ...args].map(requireValue)
+  const values = [input, ...args].map(requireOperand)
   const cel = pattern.replaceAll(/([$#])(\d)([.,)]?)/g, (_, sign: string, at: string, next: string) => {
     const given = values[Number(at)] ?? input
     const value = sign === '#' ? toText(given, scope) : given
@@ -146,22 +148,22 @@ export function fillPattern(
   }
 }
 
-/** Matches the arguments of a call to parameters such as 'width=4 first=false'. Defaults are JSON. */
+/** Binds the arguments of a Jinja call to a signature such as 'width=4 first=false', filling in the defaults. */
 export function readArguments(
-  name: string,
-  parameters: string,
-  { given, named }: CallArguments,
+  functionName: string,
+  signature: string,
+  { given: positional, named }: CallArguments,
   scope: Scope,
 ): readonly CelValue[] {
-  const list = parameters === '' ? [] : parameters.split(' ').map(parameter => parameter.split('='))
-  const unsupported = new UnsupportedError(`'${name}' with these arguments`)
-  if (given.length > list.length || Object.keys(named).some(key => !list.some(([known]) => known === key)))
-    throw unsupported
-  return list.map(([key = '', fallback], i) => {
-    const node = given[i] ?? named[key]
-    if (node !== undefined) return translateExpression(node, scope)
-    if (fallback === undefined) throw unsupported
-    return createLiteral(JSON.parse(fallback) as string)
+  const declared = signature === '' ? [] : signature.split(' ').map(parameter => parameter.split('='))
+  const hasUnknownKeyword = Object.keys(named).some(key => !declared.some(([parameter]) => parameter === key))
+  const unsupported = new UnsupportedError(`'${functionName}' with these arguments`)
+  if (positional.length > declared.length || hasUnknownKeyword) throw unsupported
+  return declared.map(([key = '', defaultJson], i) => {
+    const argument = positional[i] ?? named[key]
+    if (argument !== undefined) return translateExpression(argument, scope)
+    if (defaultJson === undefined) throw unsupported
+    return createLiteral(JSON.parse(defaultJson) as string)
   })
 }
 
@@ -176,69 +178,72 @@ function translateDefault(
   if (!isStrict && replacesFalse?.constant !== true)
     throw new UnsupportedError("'default' with these arguments")
   if (isStrict && definedIf === 'true') return value
-  // The default value may itself be undefined, which a following `default` filter can handle.
+  // In `a | default(b) | default(c)`, the fallback `b` may be undefined too, so the result may still be undefined.
   const open = fallback.definedIf === undefined ? {} : { definedIf: `${definedIf} || ${fallback.definedIf}` }
-  const { onUse: _, optional: __, definedIf: ___, ...other } = requireWhole(fallback)
+  const { onUse: _, optional: __, definedIf: ___, ...other } = requireStandaloneValue(fallback)
   if (isStrict && optional !== undefined && !optional.includes('[?')) {
     const omitted = other.mayBeOmitted && { mayBeOmitted: true as const }
     return { cel: `${optional}.orValue(${other.cel})`, ...omitted, ...open }
   }
   const condition = isStrict ? definedIf : allOf([definedIf, toCondition(value, scope)])
-  return { ...createChoice(condition, requireWhole(value), other), ...open }
+  return { ...createTernary(condition, requireStandaloneValue(value), other), ...open }
 }
 
-/** Builds `items(list).map(x, …)` or `.filter(x, …)`. Nested calls get different variables. */
-export function mapItems(
+/** Builds a CEL `map` or `filter` call over a list. Nested calls get distinct item variables (x, x1, x2). */
+export function buildListMacro(
   list: CelValue,
   macro: 'map' | 'filter',
   scope: Scope,
   translateBody: (item: CelValue, scope: Scope) => string,
 ): CelValue {
-  const items = `items(${requireValue(list).cel})`
-  const variable = `x${scope.fields.locals.size === 0 ? '' : scope.fields.locals.size}`
-  const item = { cel: variable }
-  const inner = scope.bind(variable, items, true).withLocal(` ${variable}`, item)
-  return { cel: `${items}.${macro}(${variable}, ${translateBody(item, inner)})`, kind: 'list' }
+  const items = `items(${requireOperand(list).cel})`
+  const itemVariable = `x${scope.fields.locals.size === 0 ? '' : scope.fields.locals.size}`
+  const item = { cel: itemVariable }
+  const itemScope = scope.bind(itemVariable, items, true).withLocal(` ${itemVariable}`, item)
+  return { cel: `${items}.${macro}(${itemVariable}, ${translateBody(item, itemScope)})`, kind: 'list' }
 }
 
 function pickAttribute(item: CelValue, attribute: CelValue | undefined, scope: Scope): CelValue {
   if (attribute === undefined || attribute.constant === null) return item
   if (attribute.constant === undefined)
     throw new UnsupportedError("an 'attribute' that is given by a variable")
-  return stringifyValue(attribute.constant)
-    .split('.')
-    .reduce(
-      (value, key) => translateMember(value, createLiteral(/^\d+$/.test(key) ? Number(key) : key), scope),
-      item,
-    )
+  const keys = stringifyValue(attribute.constant).split('.')
+  const toKeyOrIndex = (key: string): CelValue => createLiteral(/^\d+$/.test(key) ? Number(key) : key)
+  return keys.reduce((container, key) => translateMember(container, toKeyOrIndex(key), scope), item)
 }
 
-function translateMapping(item: CelValue, call: CallArguments, scope: Scope): CelValue {
-  const [filter, ...given] = call.given
-  if (filter !== undefined) return translateFilter(item, requireWord(filter), { ...call, given }, scope)
+function translateMapFilter(item: CelValue, call: CallArguments, scope: Scope): CelValue {
+  const [filterName, ...given] = call.given
+  if (filterName !== undefined)
+    return translateFilter(item, requireLiteralFilterName(filterName), { ...call, given }, scope)
   const [attribute, fallback] = readArguments('map', 'attribute default=null', call, scope)
-  const picked = pickAttribute(item, attribute, scope)
+  const attributeValue = pickAttribute(item, attribute, scope)
   return fallback?.constant === null
-    ? picked
-    : translateDefault(picked, [fallback ?? picked, createLiteral(false)], scope)
+    ? attributeValue
+    : translateDefault(attributeValue, [fallback ?? attributeValue, createLiteral(false)], scope)
 }
 
-function translateSelection(item: CelValue, name: string, call: CallArguments, scope: Scope): string {
-  const byAttribute = name.endsWith('attr')
+function translateSelectFilter(
+  item: CelValue,
+  filterName: string,
+  call: CallArguments,
+  scope: Scope,
+): string {
+  const byAttribute = filterName.endsWith('attr')
   const [attribute] = call.given
-  const [test, ...given] = call.given.slice(byAttribute ? 1 : 0)
+  const [testName, ...given] = call.given.slice(byAttribute ? 1 : 0)
   const subject =
     byAttribute && attribute !== undefined
       ? pickAttribute(item, translateExpression(attribute, scope), scope)
       : item
-  const holds =
-    test === undefined
+  const testCondition =
+    testName === undefined
       ? toCondition(subject)
-      : translateTest(subject, requireWord(test), { ...call, given }, scope)
-  return name.startsWith('reject') ? negate(holds) : holds
+      : translateTest(subject, requireLiteralFilterName(testName), { ...call, given }, scope)
+  return filterName.startsWith('reject') ? negate(testCondition) : testCondition
 }
 
-function requireWord(node: Expression): string {
+function requireLiteralFilterName(node: Expression): string {
   if (node.is !== 'value' || typeof node.value !== 'string')
     throw new UnsupportedError('a filter or test that is named by a variable')
   return node.value.replace(/^ansible\.builtin\./, '')

@@ -1,13 +1,13 @@
 import type { Json } from '../../plan/step.ts'
 import type { OwnStep } from '../../playbook/schema.gen.ts'
-import { fromPlaybookValue, stringifyValue } from './celValue.ts'
+import { stringifyValue } from './celValue.ts'
 import { type InheritedContext, inheritKeywords, parseModuleCall } from './keywords.ts'
-import { findTaskFile, withCondition } from './includes.ts'
+import { findTaskFile, inheritVarsAndCondition } from './includes.ts'
 import type { ImportReport } from './report.ts'
 import type { Scope } from './scope.ts'
-import { childLocation, loadSourceFile, type SourceLocation, valueAt } from './source.ts'
+import { childLocation, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
 import { convertString } from './strings.ts'
-import { UnsupportedError } from './unsupported.ts'
+import { UnsupportedError, fallBackIfUnsupported } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 
 interface Handler {
@@ -15,7 +15,6 @@ interface Handler {
   readonly inherited: InheritedContext
 }
 
-/** A step that notifies a handler or a topic. */
 export interface Notification {
   readonly topic: string
   readonly step: string
@@ -36,7 +35,7 @@ export class Handlers {
     this.#report = report
   }
 
-  /** Registers a list of handlers, with those in its blocks and imported files. */
+  /** Registers a list of Ansible handlers, including those nested in blocks and imported files. */
   register(location: SourceLocation, inherited: InheritedContext, depth = 0): void {
     for (const [i, value] of asList(valueAt(location)).entries()) {
       const here = childLocation(location, i)
@@ -50,17 +49,13 @@ export class Handlers {
             this.#all.push({ location: here, inherited })
           continue
         }
-        const inner = withCondition(task, inheritKeywords(task, inherited), false)
+        const inner = inheritVarsAndCondition(task, inheritKeywords(task, inherited), false)
         if (imported === undefined) this.register(childLocation(here, 'block'), inner, depth)
         else {
           const { _raw_params: raw, file = raw } = parseModuleCall(task).args
           const path = findTaskFile(stringifyValue(file), here, inherited.scope, 'handlers')
           if (depth > MAX_IMPORT_DEPTH) throw new UnsupportedError(`'${path}' includes itself`)
-          this.register(
-            { source: loadSourceFile(path, inherited.scope.fields.files), path: [] },
-            inner,
-            depth + 1,
-          )
+          this.register(loadSourceRoot(path, inherited.scope.fields.files), inner, depth + 1)
         }
       } catch (error) {
         if (!(error instanceof UnsupportedError)) throw error
@@ -75,20 +70,21 @@ export class Handlers {
   ): readonly OwnStep[] {
     const isOfRole = ({ inherited }: Handler): number => Number(inherited.scope.fields.role !== undefined)
     const handlers = this.#all.toSorted((a, b) => isOfRole(b) - isOfRole(a))
-    const names = handlers.map(listNames)
-    const answered = new Set<Notification>()
+    const names = handlers.map(listHandlerNames)
+    const handled = new Set<Notification>()
     const steps = handlers.flatMap(({ location, inherited }, i) => {
       const topics = asList(asMap(valueAt(location))['listen']).map(stringifyValue)
-      // Of several handlers with one name, only the last one runs.
-      const heard = this.pending.filter(
-        ({ topic }) => topics.includes(topic) || names.findLastIndex(some => some.includes(topic)) === i,
+      // If several Ansible handlers have the same name, only the last one runs.
+      const notifications = this.pending.filter(
+        ({ topic }) =>
+          topics.includes(topic) || names.findLastIndex(handlerNames => handlerNames.includes(topic)) === i,
       )
-      for (const notification of heard) answered.add(notification)
-      if (heard.length === 0) return []
-      return convert(location, { ...inherited, causes: [...new Set(heard.map(({ step }) => step))] })
+      for (const notification of notifications) handled.add(notification)
+      if (notifications.length === 0) return []
+      return convert(location, { ...inherited, causes: [...new Set(notifications.map(({ step }) => step))] })
     })
-    const unanswered = this.pending.filter(notification => !answered.has(notification))
-    for (const { topic, step, location } of unanswered)
+    const unhandled = this.pending.filter(notification => !handled.has(notification))
+    for (const { topic, step, location } of unhandled)
       this.#report.addDifference(
         location,
         step,
@@ -105,31 +101,23 @@ function isSamePlace(a: SourceLocation, b: SourceLocation): boolean {
   return a.source.file === b.source.file && a.path.join() === b.path.join()
 }
 
-function listNames({ location, inherited: { scope } }: Handler): readonly string[] {
-  try {
-    const names = resolveTopics(asList(asMap(valueAt(location))['name']), scope)
-    const { role } = scope.fields
-    return role === undefined ? names : names.flatMap(name => [name, `${role} : ${name}`])
-  } catch (error) {
-    // Ansible skips a handler whose name cannot be evaluated.
-    // Steps that notify such a handler get a comment in the output.
-    if (error instanceof UnsupportedError) return []
-    throw error
-  }
+function listHandlerNames({ location, inherited: { scope } }: Handler): readonly string[] {
+  const { name: nameTemplate } = asMap(valueAt(location))
+  // Like Ansible, skip a handler whose name cannot be evaluated.
+  const names = fallBackIfUnsupported([], () => resolveHandlerNames(asList(nameTemplate), scope))
+  const { role } = scope.fields
+  return role === undefined ? names : names.flatMap(name => [name, `${role} : ${name}`])
 }
 
-/**
- * Returns the handler names under `notify`.
- * A name that contains a variable is expanded with every current value of the variable.
- */
-export function resolveTopics(names: readonly Json[], scope: Scope): readonly string[] {
+/** Returns the handler names in an Ansible `notify` list, expanding any variables with their inventory values. */
+export function resolveHandlerNames(names: readonly Json[], scope: Scope): readonly string[] {
   return names.flatMap(name => {
     const text = stringifyValue(name)
     if (!text.includes('{{')) return [text]
-    const values = scope.listValues(fromPlaybookValue(convertString(text, scope)).cel).map(stringifyValue)
-    const dependsOnItem = scope.fields.loopVars.size > 0 && values.length > 1
-    if (values.length === 0 || dependsOnItem)
+    const possibleNames = scope.listTextsOf(convertString(text, scope))
+    const dependsOnItem = scope.fields.loopVars.size > 0 && possibleNames.length > 1
+    if (possibleNames.length === 0 || dependsOnItem)
       throw new UnsupportedError(`the name of the handler '${text}' is not known yet`)
-    return values
+    return possibleNames
   })
 }

@@ -34,17 +34,15 @@ export function convertHostPattern(
   })
 }
 
-/** Lists the hosts that match the given host or role names, in playbook order. */
 export function matchHosts(selection: readonly string[] | undefined, { hosts }: Playbook): readonly string[] {
   return Object.entries(hosts)
     .filter(
       ([name, { roles = [] }]) =>
-        selection === undefined || [name, ...roles].some(label => selection.includes(label)),
+        selection === undefined || [name, ...roles].some(nameOrRole => selection.includes(nameOrRole)),
     )
     .map(([name]) => name)
 }
 
-/** Returns a CEL condition that holds on the selected hosts. */
 export function buildHostCondition(selection: readonly string[] | undefined, { hosts }: Playbook): string {
   if (selection === undefined) return 'true'
   return anyOf(

@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Remark } from '../../playbook/draft.ts'
@@ -25,32 +26,29 @@ export function importInventory(
   const order = computeGroupOrder(inventory)
   const report: ImportReportEntry[] = []
   const remarks: Remark[] = []
-  const addToReport = (
-    at: string,
-    { line, file }: Pick<InventoryValue, 'line' | 'file'>,
-    outcome: Outcome,
-  ): void => void report.push({ line, at, ...outcome, ...(file !== undefined && { file }) })
+  const addToReport = (at: string, { line, file }: Omit<InventoryValue, 'value'>, outcome: Outcome): void =>
+    void report.push({ line, at, ...outcome, ...(file !== undefined && { file }) })
 
   const effective = new Map(
     [...inventory.hosts.keys()].map(host => [host, resolveHostVariables(host, inventory, varsFiles, order)]),
   )
-  const winners = new Set([...effective.values()].flatMap(values => [...values.values()]))
+  const effectiveValues = new Set([...effective.values()].flatMap(values => [...values.values()]))
   /** Caches converted values, so that each value is reported only once. */
   const converted = new Map<InventoryValue, Json | undefined>()
-  const valuesOf = (at: string, ...layers: readonly (InventoryValues | undefined)[]): VariableMap => {
+  const convertLayers = (at: string, ...layers: readonly (InventoryValues | undefined)[]): VariableMap => {
     const values: VariableMap = {}
     for (const [key, variable] of layers.flatMap(layer => [...(layer ?? [])])) {
       if (key.startsWith('ansible_')) continue
-      if (!converted.has(variable)) converted.set(variable, writtenOf(key, variable, at))
+      if (!converted.has(variable)) converted.set(variable, convertAndReport(key, variable, at))
       const value = converted.get(variable)
       if (value === undefined) Reflect.deleteProperty(values, key)
       else values[key] = value
     }
     return values
   }
-  const writtenOf = (key: string, variable: InventoryValue, at: string): Json | undefined => {
+  const convertAndReport = (key: string, variable: InventoryValue, at: string): Json | undefined => {
     const place = `${at}.${key}`
-    if (!winners.has(variable)) {
+    if (!effectiveValues.has(variable)) {
       addToReport(place, variable, reportDropped('another value wins on every host'))
       return undefined
     }
@@ -61,53 +59,32 @@ export function importInventory(
     }
     if (value === undefined) return undefined
     const isSame = canonicalJson(value) === canonicalJson(variable.value)
-    addToReport(
-      place,
-      variable,
-      lost.length > 0
-        ? reportChanged('without what is named above')
-        : isSame
-          ? reportCopied(place)
-          : reportChanged('expressions in our words'),
-    )
+    const outcome = isSame ? reportCopied(place) : reportChanged('expressions in our words')
+    addToReport(place, variable, lost.length > 0 ? reportChanged('without what is named above') : outcome)
     return value
   }
 
-  const vars = valuesOf('vars', inventory.groups.get('all')?.vars, varsFiles.groups.get('all'))
+  const vars = convertLayers('vars', inventory.groups.get('all')?.vars, varsFiles.groups.get('all'))
   const roles = new Map<string, VariableMap>()
   const hosts: { [name: string]: HostSpec } = {}
   for (const [host, effectiveVars] of effective) {
     const at = effectiveVars.get('ansible_host') ?? { line: 1 }
     const connection = toOptionalString(effectiveVars.get('ansible_connection')?.value) ?? 'ssh'
     if (!['ssh', 'smart', 'paramiko', 'paramiko_ssh'].includes(connection)) {
-      addToReport(
-        `hosts.${host}`,
-        at,
-        reportDropped(`runbook reaches hosts over SSH, not by '${connection}'`),
-      )
+      const reason = `runbook reaches hosts over SSH, not by '${connection}'`
+      addToReport(`hosts.${host}`, at, reportDropped(reason))
       continue
     }
     const groups = order.groupsOf(host).filter(group => group !== 'ungrouped')
-    for (const group of groups)
-      if (!roles.has(group))
-        roles.set(
-          group,
-          valuesOf(
-            `roles.${toRoleName(group)}.vars`,
-            inventory.groups.get(group)?.vars,
-            varsFiles.groups.get(group),
-          ),
-        )
-    const hostVars = valuesOf(`hosts.${host}.vars`, inventory.hosts.get(host), varsFiles.hosts.get(host))
-    const settled = resolveGroupConflicts(groups, roles, hostVars, effectiveVars, converted)
-    if (settled.length > 0) {
-      const names = settled.map(([key]) => key).join(', ')
-      remarks.push({
-        path: ['hosts', host],
-        text: `${names}: its groups do not agree, and this is the value that wins in Ansible`,
-      })
+    for (const group of groups) {
+      const layers = [inventory.groups.get(group)?.vars, varsFiles.groups.get(group)]
+      getOrCompute(roles, group, () => convertLayers(`roles.${toRoleName(group)}.vars`, ...layers))
     }
-    const values = { ...hostVars, ...Object.fromEntries(settled) }
+    const hostVars = convertLayers(`hosts.${host}.vars`, inventory.hosts.get(host), varsFiles.hosts.get(host))
+    const conflicts = resolveGroupConflicts(groups, roles, hostVars, effectiveVars, converted)
+    const text = `${conflicts.map(([key]) => key).join(', ')}: its groups do not agree, and this is the value that wins in Ansible`
+    if (conflicts.length > 0) remarks.push({ path: ['hosts', host], text })
+    const values = { ...hostVars, ...Object.fromEntries(conflicts) }
     hosts[host] = {
       ...convertConnection(host, effectiveVars, remarks),
       ...(groups.length > 0 && { roles: groups.map(toRoleName) }),
@@ -115,27 +92,34 @@ export function importInventory(
     }
     addToReport(`hosts.${host}`, at, reportCopied(`hosts.${host}`))
   }
+  remarks.push({ path: ['steps'], text: 'write what shall be so on these hosts', todo: true })
+  return { draft: { playbook: buildPlaybook(name, hosts, roles, vars), remarks, head }, said: report }
+}
+
+function buildPlaybook(
+  name: string,
+  hosts: Playbook['hosts'],
+  roles: ReadonlyMap<string, VariableMap>,
+  vars: VariableMap,
+): Playbook {
   const ssh = findCommonLogin(hosts)
-  const named = [...roles].filter(([, values]) => Object.keys(values).length > 0)
-  const playbook = {
+  const rolesWithVars = [...roles].filter(([, values]) => Object.keys(values).length > 0)
+  return {
     runbook: 1,
     name,
     ...(ssh !== undefined && { ssh }),
     hosts: ssh === undefined ? hosts : omitCommonLogin(hosts, ssh),
-    ...(named.length > 0 && {
-      roles: Object.fromEntries(named.map(([group, values]) => [toRoleName(group), { vars: values }])),
+    ...(rolesWithVars.length > 0 && {
+      roles: Object.fromEntries(
+        rolesWithVars.map(([group, values]) => [toRoleName(group), { vars: values }]),
+      ),
     }),
     ...(Object.keys(vars).length > 0 && { vars }),
     steps: [],
-  } as Playbook
-  remarks.push({ path: ['steps'], text: 'write what shall be so on these hosts', todo: true })
-  return { draft: { playbook, remarks, head }, said: report }
+  }
 }
 
-/**
- * Finds the variables that must be set directly on a host, because its runbook roles would give a different value
- * than its Ansible groups.
- */
+/** Finds variables on which a host's Ansible groups disagree. runbook roles have no precedence, so the host must set them. */
 function resolveGroupConflicts(
   groups: readonly string[],
   roles: ReadonlyMap<string, VariableMap>,
@@ -188,7 +172,7 @@ function splitVarsPath(at: string): readonly string[] {
   return host === undefined ? at.split('.') : ['hosts', host, 'vars']
 }
 
-/** Also accepts numbers, because YAML parses a user name such as 7 as a number. */
+/** Numbers are converted too, because YAML parses a user name such as 1001 as a number. */
 function toOptionalString(value: Json | undefined): string | undefined {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined
 }

@@ -6,32 +6,29 @@ import { type InheritedContext, withTaskVariables } from './keywords.ts'
 import { assignVariable } from './names.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { loadSourceFile, type SourceLocation } from './source.ts'
+import { type SourceLocation, loadSourceRoot, valueAt } from './source.ts'
 import { convertString } from './strings.ts'
 import { MissingFileError, UnsupportedError } from './unsupported.ts'
-import { asList, asMap } from './variables.ts'
+import { asList, asMap, type IncludedVariables } from './variables.ts'
 
-/**
- * Adds the `vars` and `when` of a block or an include to the context of its tasks.
- * @param isDynamic true for an include, whose condition is evaluated once
- */
-export function withCondition(
+/** Passes the `vars` and `when` of an Ansible block or include on to its tasks. A dynamic include evaluates `when` only once. */
+export function inheritVarsAndCondition(
   task: VariableMap,
   inherited: InheritedContext,
   isDynamic: boolean,
 ): InheritedContext {
   const scope = withTaskVariables(task, inherited.scope)
   if (task['when'] === undefined) return { ...inherited, scope }
-  const once = isDynamic ? translateCondition(task['when'], scope) : undefined
+  const fixedCondition = isDynamic ? translateCondition(task['when'], scope) : undefined
   return {
     ...inherited,
     scope,
-    when: [...inherited.when, inner => once ?? translateCondition(task['when'], inner)],
+    when: [...inherited.when, taskScope => fixedCondition ?? translateCondition(task['when'], taskScope)],
   }
 }
 
-/** Strips the role's or playbook's folder from the start of a file name, since files are searched in that folder anyway. */
-export function stripOwnFolder(name: string): string {
+/** Removes a leading `{{ role_path }}/` or `{{ playbook_dir }}/`, because the importer searches those folders anyway. */
+export function stripRoleOrPlaybookFolder(name: string): string {
   return name.replace(/^\{\{\s*(role_path|playbook_dir)\s*\}\}\//, '')
 }
 
@@ -42,14 +39,14 @@ export function findTaskFile(
   { fields: { files, role } }: Scope,
   folder = 'tasks',
 ): string {
-  const sibling = source.file === undefined ? undefined : join(dirname(source.file), name)
-  if (sibling !== undefined && files.read(sibling) !== undefined) return sibling
-  const found = files.find(`${folder}/${name}`, 'tasks', role) ?? files.find(name, 'tasks', role)
-  if (found === undefined || found.isFolder) throw new MissingFileError(name)
-  return found.path
+  const siblingPath = source.file === undefined ? undefined : join(dirname(source.file), name)
+  if (siblingPath !== undefined && files.read(siblingPath) !== undefined) return siblingPath
+  const taskFile = files.find(`${folder}/${name}`, 'tasks', role) ?? files.find(name, 'tasks', role)
+  if (taskFile === undefined || taskFile.isFolder) throw new MissingFileError(name)
+  return taskFile.path
 }
 
-/** A file that an include with a variable name may refer to. The first candidate whose condition holds is used. */
+/** One of the files that an include such as `setup-{{ os }}.yml` may load, with the condition that selects the file. */
 interface Candidate {
   readonly when: string
   readonly name: string
@@ -61,7 +58,7 @@ export interface Candidates {
   readonly isRequired: boolean
 }
 
-/** Lists the existing files that an include's name can resolve to on any known operating system. Supports `first_found`. */
+/** Lists the files that an Ansible include may load, trying its file name with every supported operating system. */
 export function listCandidates(
   task: VariableMap,
   given: Json | undefined,
@@ -70,13 +67,19 @@ export function listCandidates(
 ): Candidates {
   const { names, isRequired } = listNamePatterns(task, stringifyValue(given), scope)
   const files = names.flatMap(pattern => {
-    const { cel, constant } = fromPlaybookValue(convertString(stripOwnFolder(pattern), scope))
+    const { cel, constant } = fromPlaybookValue(convertString(stripRoleOrPlaybookFolder(pattern), scope))
     const values = scope.listValues(cel)
     if (values.length === 0)
       throw new UnsupportedError(`the name '${pattern}' depends on values that are not known yet`)
     return values.map(stringifyValue).flatMap(name => {
       try {
-        return [{ name, path: find(name), when: constant === undefined ? compareName(cel, name) : 'true' }]
+        return [
+          {
+            name,
+            path: find(name),
+            when: constant === undefined ? buildFileNameCondition(cel, name) : 'true',
+          },
+        ]
       } catch (error) {
         if (error instanceof MissingFileError) return []
         throw error
@@ -87,15 +90,13 @@ export function listCandidates(
   return { files, isRequired }
 }
 
-/**
- * Returns a CEL condition that a file name expression yields `name`.
- * For `setup-{{ family }}.yml`, it compares just the variable.
- */
-function compareName(cel: string, name: string): string {
-  const [, before = '', variable, after = ''] =
-    /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/.exec(cel) ?? []
-  if (variable === undefined) return `(${cel}) == ${createLiteral(name).cel}`
-  return `${variable} == ${createLiteral(name.slice(before.length, name.length - after.length)).cel}`
+const TEXT_AROUND_ONE_FACT = /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/
+
+/** Builds the condition under which a templated file name, such as `setup-{{ os }}.yml`, expands to `fileName`. */
+function buildFileNameCondition(nameExpression: string, fileName: string): string {
+  const [, prefix = '', variable, suffix = ''] = TEXT_AROUND_ONE_FACT.exec(nameExpression) ?? []
+  if (variable === undefined) return `(${nameExpression}) == ${createLiteral(fileName).cel}`
+  return `${variable} == ${createLiteral(fileName.slice(prefix.length, fileName.length - suffix.length)).cel}`
 }
 
 function listNamePatterns(
@@ -124,7 +125,7 @@ export function isFirstFound(task: VariableMap): boolean {
   return task['with_first_found'] !== undefined || stringifyValue(task['loop']).includes('first_found')
 }
 
-/** Records `include_vars`, and returns the files that it may load. The variables are converted where later tasks use them. */
+/** Handles an Ansible `include_vars` task. The loaded variables are converted only when a later task uses them. */
 export function includeVariables(
   task: VariableMap,
   args: VariableMap,
@@ -135,29 +136,34 @@ export function includeVariables(
   const { _raw_params: raw, file = raw, ...others } = args
   const [unsupported] = Object.keys(others)
   if (unsupported !== undefined) throw new UnsupportedError(`'include_vars' with '${unsupported}'`)
-  const { files, isRequired } = listCandidates(task, file, scope, name => {
+  const candidates = listCandidates(task, file, scope, name => {
     const found = lookup.find(name, 'vars', role)
     if (found === undefined || found.isFolder) throw new MissingFileError(name)
     return found.path
   })
-  const loaded = files.map(({ path, name, when: fits }) => ({
-    name,
-    when: fits,
-    values: loadVariables(path, scope),
-  }))
-  store.included.push({ when, files: loaded, isRequired })
-  return { files, isRequired }
+  store.included.push({ when, files: loadCandidates(candidates, scope), isRequired: candidates.isRequired })
+  return candidates
 }
 
-/** Loads a variable file. An encrypted file yields no variables, and undefined variables are then assumed to be secrets. */
+function loadCandidates({ files }: Candidates, scope: Scope): IncludedVariables['files'] {
+  return files.map(({ when, name, path }) => ({ when, name, values: loadVariables(path, scope) }))
+}
+
+/** Loads an Ansible variable file. A vault-encrypted file cannot be read, so unknown variables then count as secrets. */
 export function loadVariables(path: string, { fields: { files, store } }: Scope): VariableMap {
-  if (files.read(path)?.startsWith('$ANSIBLE_VAULT') !== true) return asMap(loadSourceFile(path, files).value)
+  const isEncrypted = files.read(path)?.startsWith('$ANSIBLE_VAULT')
+  if (!isEncrypted) return asMap(valueAt(loadSourceRoot(path, files)))
   store.hasVault = true
   return {}
 }
 
-/** Records `set_fact`. `when: NAME is not defined` makes the value a default, which the inventory and `--set` override. */
-export function setFacts(task: VariableMap, args: VariableMap, around: string, scope: Scope): void {
+/** Handles an Ansible `set_fact` task. With `when: NAME is not defined`, the value becomes an overridable default. */
+export function setFacts(
+  task: VariableMap,
+  args: VariableMap,
+  enclosingCondition: string,
+  scope: Scope,
+): void {
   const { cacheable, ...values } = args
   const { assigned } = scope.fields.store
   const before = new Map(assigned)
@@ -168,10 +174,13 @@ export function setFacts(task: VariableMap, args: VariableMap, around: string, s
       new RegExp(`^\\s*${name} is (not defined|undefined)\\s*$`).test(stringifyValue(term))
     const terms = asList(task['when'])
     const isDefault = Object.keys(values).length === 1 && terms.some(isUndefinedTest)
-    const own = translateCondition(isDefault ? terms.filter(term => !isUndefinedTest(term)) : terms, scope)
+    const taskCondition = translateCondition(
+      isDefault ? terms.filter(term => !isUndefinedTest(term)) : terms,
+      scope,
+    )
     const value =
       typeof raw === 'string' && /^(true|false|yes|no)$/i.test(raw) ? /^(true|yes)$/i.test(raw) : raw
-    assignVariable(name, value, allOf([around, own]), scope, isDefault)
+    assignVariable(name, value, allOf([enclosingCondition, taskCondition]), scope, isDefault)
     const result = assigned.get(name)
     const old = before.get(name)
     if (old === undefined) assigned.delete(name)
@@ -181,20 +190,17 @@ export function setFacts(task: VariableMap, args: VariableMap, around: string, s
   for (const [name, value] of after) if (value !== undefined) assigned.set(name, value)
 }
 
-/**
- * Loads an entry of `vars_files`. For a list, loads the first file that exists. A host-dependent name is handled
- * like `include_vars`.
- */
+/** Loads one entry of an Ansible play's `vars_files`. If the entry is a list, the first existing file is used. */
 export function loadVarsFile(entry: Json, scope: Scope): VariableMap {
   const { files: lookup, store } = scope.fields
-  const { files } = listCandidates({ with_first_found: entry }, '{{ item }}', scope, name => {
-    const found = lookup.find(name, 'vars')
-    if (found === undefined) throw new MissingFileError(name)
-    return found.path
+  const candidates = listCandidates({ with_first_found: entry }, '{{ item }}', scope, name => {
+    const varsFile = lookup.find(name, 'vars')
+    if (varsFile === undefined) throw new MissingFileError(name)
+    return varsFile.path
   })
-  const [first] = files
-  if (first?.when === 'true') return loadVariables(first.path, scope)
-  const loaded = files.map(({ when, name, path }) => ({ when, name, values: loadVariables(path, scope) }))
-  store.included.push({ when: 'true', files: loaded, isRequired: true })
+  const [firstFile] = candidates.files
+  const isSameOnAllHosts = firstFile?.when === 'true'
+  if (isSameOnAllHosts) return loadVariables(firstFile.path, scope)
+  store.included.push({ when: 'true', files: loadCandidates(candidates, scope), isRequired: true })
   return {}
 }

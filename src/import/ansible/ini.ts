@@ -13,7 +13,7 @@ import { parseVarsFile } from './yamlValues.ts'
 
 const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/
 
-/** Format reference: "ansible.builtin.ini inventory" on docs.ansible.com. */
+/** Parses Ansible's INI inventory format, documented as "ansible.builtin.ini inventory" on docs.ansible.com. */
 export function parseIniInventory(text: string): Inventory | ParseError {
   const inventory = emptyInventory()
   let section = 'ungrouped'
@@ -39,14 +39,14 @@ export function parseIniInventory(text: string): Inventory | ParseError {
       sectionKind === 'vars'
         ? parseVariableLine(content, line, getOrCreateGroup(inventory, section).vars)
         : sectionKind === 'children'
-          ? parseChildLine(content, section, inventory)
+          ? addChildGroupFromLine(content, section, inventory)
           : parseHostLine(content, line, section, inventory)
     if (error !== undefined) return { line, message: error }
   }
   return inventory
 }
 
-function parseChildLine(content: string, parent: string, inventory: Inventory): string | undefined {
+function addChildGroupFromLine(content: string, parent: string, inventory: Inventory): string | undefined {
   const [, name] = /^([^\s#]+)\s*(?:#.*)?$/.exec(content) ?? []
   if (name === undefined) return `'${content}' is not a valid group name`
   getOrCreateGroup(inventory, name)
@@ -57,10 +57,8 @@ function parseChildLine(content: string, parent: string, inventory: Inventory): 
 function parseVariableLine(content: string, line: number, vars: InventoryValues): string | undefined {
   const equalsAt = content.indexOf('=')
   if (equalsAt < 0) return `'${content}' does not have the form NAME=VALUE`
-  vars.set(content.slice(0, equalsAt).trim(), {
-    value: parsePythonLiteral(content.slice(equalsAt + 1).trim()),
-    line,
-  })
+  const value = parsePythonLiteral(content.slice(equalsAt + 1).trim())
+  vars.set(content.slice(0, equalsAt).trim(), { value, line })
   return undefined
 }
 
@@ -104,12 +102,18 @@ function parsePythonLiteral(text: string): Json {
   const [, uncommented] = /^(True|False|None|[+-]?[\d.]+)\s*#/.exec(text) ?? []
   if (uncommented !== undefined && typeof parsePythonLiteral(uncommented) !== 'string')
     return parsePythonLiteral(uncommented)
-  // Python lists and dicts can be parsed as YAML flow collections.
+  // Python list and dict literals are close enough to YAML's `[…]` and `{…}` syntax to reuse the YAML parser.
   if (!/^(\[.*\]|\{.*\})$/s.test(text)) return text
-  const read = parseVarsFile(`x: ${text.replaceAll(/\b(True|False|None)\b/g, word => PYTHON[word] ?? word)}`)
-  return 'message' in read ? text : (read.get('x')?.value ?? text)
+  const parsedAsYaml = parseVarsFile(
+    `x: ${text.replaceAll(/\b(True|False|None)\b/g, word => YAML_BY_PYTHON_CONSTANT[word] ?? word)}`,
+  )
+  return 'message' in parsedAsYaml ? text : (parsedAsYaml.get('x')?.value ?? text)
 }
 
 const ESCAPES: { readonly [char: string]: string } = { n: '\n', t: '\t' }
 
-const PYTHON: { readonly [word: string]: string } = { True: 'true', False: 'false', None: 'null' }
+const YAML_BY_PYTHON_CONSTANT: { readonly [word: string]: string } = {
+  True: 'true',
+  False: 'false',
+  None: 'null',
+}

@@ -1,9 +1,9 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { Json } from '../../plan/step.ts'
 
-/** A variable's value and the place where it is defined. */
 export interface InventoryValue {
   readonly value: Json
-  /** Undefined if the value is defined in the inventory file itself. */
+  /** The `group_vars` or `host_vars` file that defines the value. Absent for values in the inventory file itself. */
   readonly file?: string
   readonly line: number
 }
@@ -27,32 +27,24 @@ export function emptyInventory(): Inventory {
 }
 
 export function getOrCreateGroup({ groups }: Inventory, name: string): Group {
-  const existing = groups.get(name)
-  if (existing !== undefined) return existing
-  const created: Group = { hosts: new Set(), children: new Set(), vars: new Map() }
-  groups.set(name, created)
-  return created
+  return getOrCompute(groups, name, () => ({ hosts: new Set(), children: new Set(), vars: new Map() }))
 }
 
 export function getOrCreateHost({ hosts }: Inventory, name: string): InventoryValues {
-  const existing = hosts.get(name) ?? new Map<string, InventoryValue>()
-  hosts.set(name, existing)
-  return existing
+  return getOrCompute(hosts, name, () => new Map())
 }
 
 const MAX_HOSTS_PER_RANGE = 10_000
 
 /** Expands ranges such as `web[01:03]`, `db-[a:c]` or `[0:10:5]` (step 5). Returns undefined for an invalid range. */
 export function expandHostPattern(pattern: string): readonly string[] | undefined {
-  const [whole, first = '', last = '', step = '1'] = /\[(\w*):(\w+)(?::(\d+))?\]/.exec(pattern) ?? []
-  if (whole === undefined) return [pattern]
-  const offset = pattern.indexOf(whole)
+  const [rangeText, first = '', last = '', step = '1'] = /\[(\w*):(\w+)(?::(\d+))?\]/.exec(pattern) ?? []
+  if (rangeText === undefined) return [pattern]
+  const offset = pattern.indexOf(rangeText)
   const increment = Number(step)
   const names = increment > 0 ? expandRange(first === '' ? '0' : first, last, increment) : undefined
-  return names?.flatMap(
-    name =>
-      expandHostPattern(`${pattern.slice(0, offset)}${name}${pattern.slice(offset + whole.length)}`) ?? [],
-  )
+  const [prefix, suffix] = [pattern.slice(0, offset), pattern.slice(offset + rangeText.length)]
+  return names?.flatMap(name => expandHostPattern(prefix + name + suffix) ?? [])
 }
 
 function expandRange(first: string, last: string, increment: number): readonly string[] | undefined {

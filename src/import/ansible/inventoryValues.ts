@@ -6,7 +6,6 @@ import { UNSAFE } from './yamlValues.ts'
 interface ConvertedValue {
   /** Undefined if no part of the value could be converted. */
   readonly value: Json | undefined
-  /** The parts that were dropped, each with the reason. */
   readonly lost: readonly { readonly path: readonly string[]; readonly why: string }[]
 }
 
@@ -23,14 +22,8 @@ export function convertInventoryValue(name: string, value: Json): ConvertedValue
       lost.push({ path, why })
       return undefined
     }
-    if (current === null && path.length === 1) {
-      drop('it has no value: write one, or leave it out')
-      return
-    }
-    if (isSecretVariable(key, current)) {
-      drop(SECRET_NOT_COPIED)
-      return
-    }
+    if (current === null && path.length === 1) return drop('it has no value: write one, or leave it out')
+    if (isSecretVariable(key, current)) return drop(SECRET_NOT_COPIED)
     if (Array.isArray(current))
       return current.flatMap((item, i) => visit('', item as Json, [...path, String(i)]) ?? [])
     if (isObject(current))
@@ -43,17 +36,18 @@ export function convertInventoryValue(name: string, value: Json): ConvertedValue
     if (typeof current !== 'string') return current
     if (current.startsWith(UNSAFE)) return `\${{ ${JSON.stringify(current.slice(UNSAFE.length))} }}`
     return (
-      convertSimpleReferences(current) ??
+      convertPlainJinjaVariables(current) ??
       drop(`'${current}' uses more Jinja than a plain variable name: rewrite it as a runbook expression`)
     )
   }
   return { value: visit(name, value, [name]), lost }
 }
 
-function convertSimpleReferences(text: string): string | undefined {
+function convertPlainJinjaVariables(text: string): string | undefined {
   const converted = text.replace(
     /\{\{-?\s*([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)\s*-?\}\}/g,
     (_, name: string) => `\${{ ${BUILTIN_VARIABLES[name] ?? `vars.${name}`} }}`,
   )
-  return /(?<!\$)\{\{|\{%/.test(converted) ? undefined : converted
+  const hasOtherJinja = /(?<!\$)\{\{|\{%/.test(converted)
+  return hasOtherJinja ? undefined : converted
 }

@@ -1,5 +1,12 @@
 import { toCondition, toText, translateExpression } from './cel.ts'
-import { asOperand, type CelValue, createLiteral, negate, requireValue, stringifyValue } from './celValue.ts'
+import {
+  asOperand,
+  type CelValue,
+  createLiteral,
+  negate,
+  requireOperand,
+  stringifyValue,
+} from './celValue.ts'
 import type { CallArguments } from './expression.ts'
 import { applyOperator } from './operators.ts'
 import type { Scope } from './scope.ts'
@@ -17,7 +24,7 @@ const OPERATORS: ReadonlyMap<string, string> = new Map(
   }).flatMap(([operator, names]) => names.split(' ').map(name => [name, operator] as const)),
 )
 
-/** For each Jinja type test, the results of CEL's `kindOf` that pass it. Python counts booleans as numbers. */
+/** Maps Jinja type tests such as `is number` to the CEL types that pass them. Python counts booleans as numbers. */
 const KINDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['none', ['null']],
   ['string', ['string']],
@@ -30,7 +37,7 @@ const KINDS: ReadonlyMap<string, readonly string[]> = new Map([
 
 const RESULT_TESTS = /^(succeeded|success|successful|failed|failure|skipped|skip|changed|change)$/
 
-/** Translates `subject is NAME(…)` to a CEL condition. */
+/** Translates a Jinja test such as `x is defined` to a CEL condition. */
 export function translateTest(subject: CelValue, name: string, call: CallArguments, scope: Scope): string {
   if (name === 'defined' || name === 'undefined') {
     subject.onUse?.('test')
@@ -45,12 +52,12 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
   const kinds = KINDS.get(name)
   if (kinds !== undefined) {
     if (subject.isSecret) return String(kinds.includes('string'))
-    const kind = `kindOf(${requireValue(subject).cel})`
+    const kind = `kindOf(${requireOperand(subject).cel})`
     return kinds.length === 1 ? `${kind} == "${kinds[0]}"` : `${kind} in ${createLiteral(kinds).cel}`
   }
   const { operator: namedOperator, ...named } = call.named
   const [first, second = namedOperator && translateExpression(namedOperator, scope), ...others] =
-    call.given.map(node => requireValue(translateExpression(node, scope)))
+    call.given.map(node => requireOperand(translateExpression(node, scope)))
   const unsupported = new UnsupportedError(`the test '${name}'`)
   if (others.length > 0 || Object.keys(named).length > 0) throw unsupported
   const compare = (left: CelValue, operator: string, right: CelValue): string =>
@@ -60,7 +67,7 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
     if (name === 'falsy') return negate(toCondition(subject, scope))
     if (name === 'true' || name === 'false') return compare(subject, '==', createLiteral(name === 'true'))
     if (name === 'even' || name === 'odd')
-      return `${asOperand(requireValue(subject))} % 2 ${name === 'even' ? '==' : '!='} 0`
+      return `${asOperand(requireOperand(subject))} % 2 ${name === 'even' ? '==' : '!='} 0`
     throw unsupported
   }
   if (name === 'version' || name === 'version_compare') {
@@ -72,7 +79,7 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
   if (second !== undefined) throw unsupported
   if (operator !== undefined) return compare(subject, operator, first)
   if (name === 'contains') return compare(first, 'in', subject)
-  if (name === 'divisibleby') return `${asOperand(requireValue(subject))} % ${asOperand(first)} == 0`
+  if (name === 'divisibleby') return `${asOperand(requireOperand(subject))} % ${asOperand(first)} == 0`
   if (name !== 'match' && name !== 'search' && name !== 'regex') throw unsupported
   const pattern = name === 'match' ? `"^(?:" + ${asOperand(first)} + ")"` : first.cel
   return `${asOperand(toText(subject, scope))}.matches(${pattern})`

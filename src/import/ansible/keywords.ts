@@ -2,33 +2,30 @@ import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { parseKeyValuePairs } from './args.ts'
 import { stringifyValue } from './celValue.ts'
-import { LOGIN_USER } from './privileges.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { convertString } from './strings.ts'
+import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 
 /** Settings that a task inherits from its enclosing block, role and play. */
 export interface InheritedContext {
   readonly scope: Scope
-  /** True if the task has root privileges, through its login or through `become`. */
+  /** True if the Ansible task may switch users, because it has `become` or logs in as root. */
   readonly becomes: boolean
   /** The value of `become_user`. */
   readonly user?: string
   readonly env?: { readonly [name: string]: string }
-  /**
-   * Conditions of the enclosing blocks and imports.
-   * Each is a function, because Ansible evaluates it again for every task.
-   */
+  /** The `when` conditions of enclosing blocks and imports, as functions because Ansible re-evaluates them for every task. */
   readonly when: readonly ((scope: Scope) => string)[]
   readonly notify: readonly Json[]
   readonly ignoresErrors?: true
   /** For handlers: the steps that trigger the handler when they change something. */
   readonly causes?: readonly string[]
-  /** First host of the play, if known. Used for `run_once`. */
+  /** First host of the Ansible play, on which `run_once` tasks run. */
   readonly first?: string
-  /** CEL condition that holds on the hosts of the play. */
+  /** CEL condition that selects the hosts which the Ansible play targets. */
   readonly onHosts: string
 }
 
@@ -65,7 +62,7 @@ export function isKeyword(key: string): boolean {
 }
 
 export interface ModuleCall {
-  /** The name of the module without its collection. */
+  /** Ansible module name without its collection prefix: 'copy' for 'ansible.builtin.copy'. */
   readonly module: string
   /** The module's arguments. A free-form command line or file name is stored under `_raw_params`. */
   readonly args: VariableMap
@@ -93,7 +90,7 @@ export function parseModuleCall(task: VariableMap): ModuleCall {
   return { module, args: { ...extra, ...pairs } }
 }
 
-/** Applies the keywords that a block, an include and a task have in common, except `when`. */
+/** Applies Ansible's inheritable keywords, such as `become` and `environment`. `when` is handled separately. */
 export function inheritKeywords(task: VariableMap, inherited: InheritedContext): InheritedContext {
   for (const [key, why] of Object.entries(UNSUPPORTED_KEYWORDS))
     if (task[key] !== undefined && task[key] !== false) throw new UnsupportedError(why)
@@ -107,20 +104,19 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   const { ignoresErrors, ...rest } = inherited
   return {
     ...rest,
-    becomes: readSwitch(task, 'become') ?? inherited.becomes,
+    becomes: readBooleanKeyword(task, 'become') ?? inherited.becomes,
     ...(user !== undefined && { user }),
     ...(env !== undefined && { env: { ...inherited.env, ...env } }),
-    ...((readSwitch(task, 'ignore_errors') ?? ignoresErrors) && { ignoresErrors: true }),
+    ...((readBooleanKeyword(task, 'ignore_errors') ?? ignoresErrors) && { ignoresErrors: true }),
     notify: task['notify'] === undefined ? inherited.notify : asList(task['notify']),
   }
 }
 
-/** Reads a keyword that is true or false. */
-export function readSwitch(task: VariableMap, key: string): boolean | undefined {
-  const word = stringifyValue(task[key] ?? undefined)
-  if (word === '') return undefined
-  if (/^(true|yes)$/i.test(word)) return true
-  if (/^(false|no|\{\{ *ansible_check_mode *\}\})$/i.test(word)) return false
+export function readBooleanKeyword(task: VariableMap, key: string): boolean | undefined {
+  const text = stringifyValue(task[key] ?? undefined)
+  if (text === '') return undefined
+  if (/^(true|yes)$/i.test(text)) return true
+  if (/^(false|no|\{\{ *ansible_check_mode *\}\})$/i.test(text)) return false
   throw new UnsupportedError(`'${key}' that is given by an expression`)
 }
 
@@ -131,31 +127,29 @@ export function withTaskVariables(task: VariableMap, scope: Scope): Scope {
 /** Returns the user that runs the task, or undefined for root. */
 export function getTaskUser({ becomes, user, scope }: InheritedContext): string | undefined {
   if (becomes) return user === 'root' ? undefined : user
-  return scope.fields.situations.every(({ host }) => host.view.user === 'root') &&
-    scope.fields.store.inventory.size > 0
-    ? undefined
-    : LOGIN_USER
+  const { situations, store } = scope.fields
+  const logsInAsRoot = store.inventory.size > 0 && situations.every(({ host }) => host.view.user === 'root')
+  return logsInAsRoot ? undefined : LOGIN_USER
 }
 
-export function convertEnvironment(value: Json | undefined, scope: Scope): InheritedContext['env'] {
+function convertEnvironment(value: Json | undefined, scope: Scope): InheritedContext['env'] {
   if (value === undefined || value === null) return undefined
   if (!isObject(value)) throw new UnsupportedError("'environment' must be a map")
-  return Object.fromEntries(
-    Object.entries(value).map(([name, item]) => [
-      name,
-      item === true ? 'True' : item === false ? 'False' : convertString(stringifyValue(item), scope),
-    ]),
-  )
+  const toEnvironmentText = (item: Json): string => {
+    if (typeof item === 'boolean') return item ? 'True' : 'False'
+    return convertString(stringifyValue(item), scope)
+  }
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toEnvironmentText(item)]))
 }
 
-/** Converts only `until: result is succeeded`, which is a plain retry on failure. */
+const UNTIL_SUCCESS = /^\s*\w+( is (succeeded|success|successful|not failed)|\.rc == 0)\s*$/
+const ANSIBLE_DEFAULT_RETRIES = 3
+const MAX_RETRIES = 100
+
+/** Converts Ansible's `until: result is succeeded` to a retry count. Other `until` conditions are not supported. */
 export function convertRetries({ until, retries }: VariableMap): number | undefined {
   if (until === undefined) return undefined
-  if (
-    !/^\s*\w+( is (succeeded|success|successful|not failed)|\.rc == 0)\s*$/.test(
-      asList(until).map(stringifyValue).join(' and '),
-    )
-  )
+  if (!UNTIL_SUCCESS.test(asList(until).map(stringifyValue).join(' and ')))
     throw new UnsupportedError("'until': 'retries' tries again what failed, and 'waitFor' waits")
-  return typeof retries === 'number' ? Math.min(retries, 100) : 3
+  return typeof retries === 'number' ? Math.min(retries, MAX_RETRIES) : ANSIBLE_DEFAULT_RETRIES
 }

@@ -1,15 +1,17 @@
 import { toCondition, translateJinja } from './cel.ts'
-import { type CelValue, requireWhole, stringifyValue } from './celValue.ts'
+import { type CelValue, requireStandaloneValue, stringifyValue } from './celValue.ts'
 import { bindLoopNames, translateLoopSource } from './forLoops.ts'
 import type { Scope } from './scope.ts'
-import { parseTemplate, type TemplateNode, type WhitespaceOptions } from './templateNodes.ts'
+import {
+  parseTemplate,
+  type TemplateNode,
+  type WhitespaceOptions,
+  getTrailingNewlines,
+} from './templateNodes.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/**
- * Matches a variable path that means the same in Liquid and CEL. Excludes `size`, `first` and `last`, which are
- * built into Liquid.
- */
-const PATH = /^(?!.*\.(size|first|last)\b)[A-Za-z_]\w*(\.[A-Za-z_]\w*|\[\d+\])*$/
+/** Matches variable paths such as `a.b[0]` that are valid in both Liquid and CEL. Liquid reserves `size`, `first` and `last`. */
+const VARIABLE_PATH = /^(?!.*\.(size|first|last)\b)[A-Za-z_]\w*(\.[A-Za-z_]\w*|\[\d+\])*$/
 
 /** Names that template variables must not use, because Liquid, CEL or this converter already uses them. */
 const RESERVED =
@@ -33,25 +35,23 @@ const LOOP: CelValue = {
   },
 }
 
-/**
- * Converts a Jinja template to a Liquid template with the same output.
- * Expressions that Liquid lacks use the custom `{% let %}` tag.
- */
+/** Converts a Jinja template to Liquid. Expressions that Liquid lacks are computed by runbook's own `{% let %}` tag. */
 export function convertTemplateToLiquid(source: string, scope: Scope, defaults: WhitespaceOptions): string {
   const [header = '', settings] = /^#jinja2:(.*)\n/.exec(source.replaceAll('\r\n', '\n')) ?? []
   const text = source.replaceAll('\r\n', '\n').slice(header.length)
-  const options = { ...defaults, ...(settings !== undefined && parseHeader(settings)) }
+  const options = { ...defaults, ...(settings !== undefined && parseJinjaHeaderOptions(settings)) }
   const nodes = parseTemplate(text.replace(/\n$/, ''), options)
   const liquid = new LiquidWriter(options).writeScope(nodes, scope)
   // Reproduce the trailing newlines: Jinja drops the last one, and Ansible then restores as many as the template has.
-  const wanted = /\n*$/.exec(text)?.[0].length ?? 0
-  const last = nodes.at(-1)
-  if (wanted === 0) return liquid
-  if (last?.is !== 'text' || !/[^\n]/.test(last.text)) return `${liquid}{% newlines ${wanted} %}`
-  return liquid + '\n'.repeat(Math.max(0, wanted - (/\n*$/.exec(last.text)?.[0].length ?? 0)))
+  const trailingNewlines = getTrailingNewlines(text).length
+  const lastNode = nodes.at(-1)
+  if (trailingNewlines === 0) return liquid
+  if (lastNode?.is !== 'text' || !/[^\n]/.test(lastNode.text))
+    return `${liquid}{% newlines ${trailingNewlines} %}`
+  return liquid + '\n'.repeat(Math.max(0, trailingNewlines - getTrailingNewlines(lastNode.text).length))
 }
 
-function parseHeader(settings: string): Partial<WhitespaceOptions> {
+function parseJinjaHeaderOptions(settings: string): Partial<WhitespaceOptions> {
   return Object.fromEntries(
     settings.split(',').map(setting => {
       const [, name, value] = /^\s*(trim|lstrip)_blocks\s*:\s*(True|False|"[Tt]rue")\s*$/.exec(setting) ?? []
@@ -70,10 +70,7 @@ class LiquidWriter {
     this.#options = options
   }
 
-  /**
-   * Writes a template or a loop body. In Jinja, a `set` inside an `if` lasts until the end of this scope, so such
-   * variables are first initialized with their outer value.
-   */
+  /** Converts a template or loop body. A Jinja `set` inside an `if` outlives the `if`, so such variables are declared up front. */
   writeScope(nodes: readonly TemplateNode[], around: Scope): string {
     let scope = around
     let text = ''
@@ -99,7 +96,6 @@ class LiquidWriter {
     return variable
   }
 
-  /** @param shared Liquid variable names for the Jinja variables that are set inside an `if` */
   #writeNodes(nodes: readonly TemplateNode[], around: Scope, shared: ReadonlyMap<string, string>): string {
     let scope = around
     const parts = nodes.map(node => {
@@ -107,7 +103,7 @@ class LiquidWriter {
         case 'text':
           return /\{([{%]|$)/.test(node.text) ? `{% raw %}${node.text}{% endraw %}` : node.text
         case 'print':
-          return writeOutput(requireWhole(translateJinja(node.expression, scope)))
+          return writeLiquidOutputTag(requireStandaloneValue(translateJinja(node.expression, scope)))
         case 'if':
           return this.#writeChoice(node, scope, shared)
         case 'for':
@@ -115,7 +111,7 @@ class LiquidWriter {
         case 'include':
           return this.#writeInclude(node.name, scope)
         case 'set': {
-          const { cel, isSecret } = requireWhole(translateJinja(node.to, scope))
+          const { cel, isSecret } = requireStandaloneValue(translateJinja(node.to, scope))
           const variable = shared.get(node.name) ?? this.#allocate(node.name)
           if (!shared.has(node.name))
             scope = scope
@@ -153,7 +149,7 @@ class LiquidWriter {
     const otherwise = node.otherwise.length === 0 ? '' : `{% else %}${this.writeScope(node.otherwise, scope)}`
     // Release this loop's variable names, so that the next loop can reuse them.
     for (const name of this.#taken) if (!before.has(name)) this.#taken.delete(name)
-    const head = PATH.test(cel)
+    const head = VARIABLE_PATH.test(cel)
       ? `{% for ${variable} in ${cel} %}`
       : `${writeLet('list', cel)}{% for ${variable} in list %}`
     return `${head}${body}${otherwise}{% endfor %}`
@@ -182,16 +178,16 @@ function listAssignedNames(node: TemplateNode): readonly string[] {
 }
 
 function writeLet(variable: string, cel: string): string {
-  // A '%}' inside a string would end the tag.
+  // Escape '%}' in string literals, because Liquid would take it for the end of the tag.
   return `{% let ${variable} = ${cel.replaceAll('%}', String.raw`%\u007d`)} %}`
 }
 
-/** The filter `text` prints booleans, lists and maps as Jinja does. */
-function writeOutput({ cel, constant, kind, mayBeOmitted }: CelValue): string {
+/** Values other than strings and numbers go through runbook's `text` filter, which prints them as Jinja does. */
+function writeLiquidOutputTag({ cel, constant, kind, mayBeOmitted }: CelValue): string {
   if (mayBeOmitted) throw new UnsupportedError("'omit' in a template")
-  const isPlain = kind === 'text' || kind === 'number'
-  if (isPlain && constant !== undefined && !/[{}]/.test(stringifyValue(constant)))
+  const printsAsIs = kind === 'text' || kind === 'number'
+  if (printsAsIs && constant !== undefined && !/[{}]/.test(stringifyValue(constant)))
     return stringifyValue(constant)
-  if (PATH.test(cel) && constant === undefined) return `{{ ${cel}${isPlain ? '' : ' | text'} }}`
-  return `${writeLet('value', isPlain ? cel : `text(${cel})`)}{{ value }}`
+  if (VARIABLE_PATH.test(cel) && constant === undefined) return `{{ ${cel}${printsAsIs ? '' : ' | text'} }}`
+  return `${writeLet('value', printsAsIs ? cel : `text(${cel})`)}{{ value }}`
 }

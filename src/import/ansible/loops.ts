@@ -4,7 +4,7 @@ import { isDeferred } from '../../steps/language/data.ts'
 import {
   asOperand,
   type CelValue,
-  createChoice,
+  createTernary,
   createLiteral,
   fromPlaybookValue,
   stringifyValue,
@@ -17,22 +17,18 @@ import { asList, asMap } from './variables.ts'
 
 export interface Loop {
   readonly forEach: Json
-  /** The scope of the loop's body, including the loop variable. */
   readonly scope: Scope
-  /** A CEL expression that distinguishes the items in step names. Set only if runbook cannot derive a label itself. */
+  /** CEL expression that is appended to the step name to tell loop iterations apart, such as 'item.port'. */
   readonly label?: string
 }
 
 export function findLoopKey(task: VariableMap): string | undefined {
-  const [key, another] = Object.keys(task).filter(name => name === 'loop' || name.startsWith('with_'))
-  if (another !== undefined) throw new UnsupportedError(`two loops, '${key ?? ''}' and '${another}'`)
+  const [key, secondKey] = Object.keys(task).filter(name => name === 'loop' || name.startsWith('with_'))
+  if (secondKey !== undefined) throw new UnsupportedError(`two loops, '${key ?? ''}' and '${secondKey}'`)
   return key
 }
 
-/**
- * Converts a task's `loop` or `with_*` keyword. Returns undefined if the task has none.
- * @param guard a condition that must hold for the list to be defined
- */
+/** Converts an Ansible task's loop, if it has one. The list is evaluated only where the `guard` condition holds. */
 export function convertLoop(task: VariableMap, scope: Scope, guard: () => string): Loop | undefined {
   const key = findLoopKey(task)
   if (key === undefined) return undefined
@@ -41,17 +37,13 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   if (unsupported !== undefined) throw new UnsupportedError(`'loop_control: ${unsupported}'`)
   const list = convertList(key, task[key] ?? null, scope)
   const { cel } = fromPlaybookValue(list)
-  const isSafe = scope.fields.store.sampler
-    .sample(
-      cel,
-      scope.fields.store.hosts.map(host => ({ host, locals: {} })),
-    )
-    .every(({ value }) => typeof value === 'object' && value !== null)
+  const samples = scope.onAllHosts().sample(cel)
+  const isSafe = samples.every(({ value }) => typeof value === 'object' && value !== null)
   const condition = isSafe ? 'true' : guard()
   const forEach =
     condition === 'true'
       ? list
-      : `\${{ ${createChoice(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
+      : `\${{ ${createTernary(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
   // runbook has only one loop variable, `item`, so an inner loop hides the variable of an outer loop.
   const hidden = [...scope.fields.loopVars.keys()].map(
     name => [name, 'belongs to an outer loop, which an inner loop cannot see'] as const,
@@ -115,10 +107,7 @@ function convertList(key: string, source: Json, scope: Scope): Json {
   throw new UnsupportedError(`'${key}'`)
 }
 
-/**
- * Returns an expression that labels loop items.
- * Undefined if runbook can label them itself: strings, or maps with `name`, `key` or `path`.
- */
+/** Picks a unique label for loop items. Strings and maps with a distinct `name`, `key` or `path` need none. */
 function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
   const isDistinct = (pick: (item: Json) => Json | undefined): boolean =>
     lists.every(items => {
@@ -144,4 +133,10 @@ function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
     name => /^[a-z_]\w*$/i.test(name) && name !== 'in' && isDistinct(item => asMap(item)[name]),
   )
   return key === undefined ? 'label(item)' : `item.${key}`
+}
+
+/** runbook adds no loop label to a step whose name already mentions `item`, so the label is appended explicitly. */
+export function appendLoopLabel(stepName: string, loop: Loop): string {
+  const label = loop.label ?? (/\bitem\b/.test(stepName) ? 'label(item)' : undefined)
+  return label === undefined ? stepName : `${stepName} \${{ ${label} }}`
 }

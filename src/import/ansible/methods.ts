@@ -3,20 +3,20 @@ import {
   type CelValue,
   createCall,
   createLiteral,
-  requireValue,
+  requireOperand,
   stringifyValue,
   type ValueKind,
 } from './celValue.ts'
-import type { Expression } from './expression.ts'
+import type { Expression, CallArguments } from './expression.ts'
 import { fillPattern, readArguments, translateFilter } from './filters.ts'
 import type { Scope } from './scope.ts'
 import { SECRET_NOT_COPIED } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** The characters that Python's `strip` removes by default, as JSON. A literal space would end the parameter here. */
+/** Whitespace that Python's `strip` removes. The space is escaped because the signatures below are split at spaces. */
 const BLANKS = String.raw`"\u0020\t\r\n"`
 
-/** Translations of Python methods to CEL, in the same format as `SIMPLE_FILTERS`. */
+/** CEL templates for Python methods. `$0` is the receiver and `$1` the first argument; `#0` and `#1` are their string forms. */
 const METHODS: { readonly [name: string]: readonly [string, string, ValueKind] } = {
   endswith: ['suffix', '#0.endsWith(#1)', 'truth'],
   find: ['sub', '#0.indexOf(#1)', 'number'],
@@ -39,7 +39,7 @@ const METHODS: { readonly [name: string]: readonly [string, string, ValueKind] }
 /** Translates a call of a function, such as `range(3)`, or of a method, such as `name.split('.')`. */
 export function translateCall(call: Expression & { is: 'call' }, scope: Scope): CelValue {
   const { of: callee, given } = call
-  if (callee.is === 'name') return translateFunction(callee.name, call, scope)
+  if (callee.is === 'name') return translateRangeOrFileLookup(callee.name, call, scope)
   if (callee.is !== 'member' || callee.at.is !== 'value')
     throw new UnsupportedError('a call of a computed function')
   const name = String(callee.at.value)
@@ -48,7 +48,7 @@ export function translateCall(call: Expression & { is: 'call' }, scope: Scope): 
     return fillPattern(['', 'words(#0)', 'list'], receiver, [], scope)
   const [key, fallback = { is: 'value', value: null } as const] = given
   if (name === 'get' && key !== undefined) {
-    const member = translateMember(receiver, requireValue(translateExpression(key, scope)), scope)
+    const member = translateMember(receiver, requireOperand(translateExpression(key, scope)), scope)
     return translateFilter(member, 'default', { given: [fallback], named: {} }, scope)
   }
   const method = Object.hasOwn(METHODS, name) ? METHODS[name] : undefined
@@ -56,13 +56,14 @@ export function translateCall(call: Expression & { is: 'call' }, scope: Scope): 
   return fillPattern(method, receiver, readArguments(name, method[0], call, scope), scope)
 }
 
-function translateFunction(name: string, call: Expression & { is: 'call' }, scope: Scope): CelValue {
-  if (name === 'range') {
-    const bounds = readArguments(name, call.given.length === 1 ? 'stop' : 'start stop', call, scope).map(
-      requireValue,
-    )
-    return createCall('range', bounds.length === 1 ? ['0', ...bounds] : bounds, 'list')
-  }
+function translateRangeCall(call: CallArguments, scope: Scope): CelValue {
+  const parameters = call.given.length === 1 ? 'stop' : 'start stop'
+  const bounds = readArguments('range', parameters, call, scope).map(requireOperand)
+  return createCall('range', bounds.length === 1 ? ['0', ...bounds] : bounds, 'list')
+}
+
+function translateRangeOrFileLookup(name: string, call: CallArguments, scope: Scope): CelValue {
+  if (name === 'range') return translateRangeCall(call, scope)
   const [plugin] = call.given
   if (name !== 'lookup' || plugin?.is !== 'value') throw new UnsupportedError(`a call of '${name}'`)
   if (!/^(ansible\.builtin\.)?file$/.test(String(plugin.value)))
@@ -70,18 +71,17 @@ function translateFunction(name: string, call: Expression & { is: 'call' }, scop
   const [, file] = readArguments(name, 'plugin file', call, scope)
   if (file?.constant === undefined)
     throw new UnsupportedError('a lookup of a file that is named by a variable')
-  return createLiteral(readLookupFile(stringifyValue(file.constant), scope))
+  return createLiteral(readPublicKeyFile(stringifyValue(file.constant), scope))
 }
 
-function readLookupFile(name: string, { fields: { files, role } }: Scope): string {
-  const found = files.find(name, 'files', role)
-  const text = found && files.read(found.path)
+function readPublicKeyFile(name: string, { fields: { files, role } }: Scope): string {
+  const file = files.find(name, 'files', role)
+  const text = file && files.read(file.path)
   if (text === undefined) throw new UnsupportedError(`'${name}' cannot be read`)
-  // The file's text would be copied into the playbook, so treat everything except public keys and certificates as
-  // a secret.
-  const isPublic =
+  // The file's text is copied into the playbook, so anything but public keys and certificates is refused as a possible secret.
+  const onlyPublicKeysAndCertificates =
     /^(\s*(#.*|.*\b(ssh|ecdsa|sk)-[\w@.-]+ AAAA.*|-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----)\n?)+$/
-  if (!isPublic.test(text.trimEnd()))
+  if (!onlyPublicKeysAndCertificates.test(text.trimEnd()))
     throw new UnsupportedError(`'${name}' has other lines than public keys, and ${SECRET_NOT_COPIED}`)
   return text.trimEnd()
 }

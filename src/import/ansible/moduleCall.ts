@@ -1,28 +1,27 @@
 import type { Json } from '../../plan/step.ts'
 import type { OwnStep } from '../../playbook/schema.gen.ts'
-import { reportChanged, reportCopied } from '../outcome.ts'
 import { translateCondition } from './cel.ts'
 import { allOf, anyOf, createLiteral, stringifyValue } from './celValue.ts'
-import { applyFailureRules, registerReading } from './outcomes.ts'
-import { type Handlers, resolveTopics } from './handlers.ts'
+import { applyFailureRules, registerReading, isCommandModule } from './outcomes.ts'
+import { type Handlers, resolveHandlerNames } from './handlers.ts'
 import {
   convertRetries,
   getTaskUser,
   type InheritedContext,
   inheritKeywords,
   type ModuleCall,
-  readSwitch,
+  readBooleanKeyword,
   withTaskVariables,
 } from './keywords.ts'
-import { convertLoop, findLoopKey, type Loop } from './loops.ts'
+import { convertLoop, findLoopKey, type Loop, appendLoopLabel } from './loops.ts'
 import { MODULES } from './modules/index.ts'
 import type { ImportReport } from './report.ts'
-import { createResult, readExistence, type ResultContext } from './results.ts'
+import { createTaskResult, readExistence, type ResultContext } from './results.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import type { SourceLocation } from './source.ts'
-import { type ConvertedStep, definedMembers, type TaskContext } from './task.ts'
-import { UnsupportedError } from './unsupported.ts'
+import { type ConvertedStep, omitUndefined, type TaskContext } from './task.ts'
+import { UnsupportedError, fallBackIfUnsupported } from './unsupported.ts'
 import { asList } from './variables.ts'
 import { convertVariants, type Variant } from './variants.ts'
 
@@ -30,27 +29,23 @@ import { convertVariants, type Variant } from './variants.ts'
 export interface Conversion extends Pick<TaskContext, 'folders' | 'write'> {
   readonly report: ImportReport
   handlers: Handlers
-  /** The steps and the condition of each task, by its `register` variable. */
+  /** For each Ansible `register` variable: the steps that its task became, and the condition under which they run. */
   readonly registered: Map<string, { readonly steps: readonly string[]; readonly when: string }>
-  /** The name of the latest step. */
   lastStep?: string
 }
 
-export interface TaskAtHand {
+export interface LocatedTask {
   readonly location: SourceLocation
   readonly task: VariableMap
   readonly title: string
   /** The conditions of enclosing blocks and includes, as CEL. */
-  readonly around: string
+  readonly outerWhen: string
 }
 
 const CHANGED =
   /^\s*(\w+)(?:\.changed|\['changed'\]|\s+is\s+changed|\s*\|\s*changed)(?:\s*\|\s*bool|\s*==\s*[Tt]rue)?\s*$/
 
-/**
- * Extracts conditions such as `a.changed or b is changed` from a task's `when`.
- * In the result, `possible` holds if one of those tasks runs.
- */
+/** Splits `result is changed` tests off an Ansible task's `when`, so that they can become `onChange` triggers. */
 export function splitChangeTrigger(
   when: Json | undefined,
   { registered }: Conversion,
@@ -72,54 +67,37 @@ export function splitChangeTrigger(
   }
 }
 
-/**
- * Combines the conditions that can be translated and skips the rest.
- * The result is true whenever the full condition is true.
- */
-export function translateKnownTerms(terms: readonly Json[], scope: Scope): string {
-  return allOf(
-    terms.map(term => {
-      try {
-        const condition = translateCondition(term, scope.with({ isCertain: false }))
-        return /\bfacts\.(?!ansible_)|\bitem\b/.test(condition) ? 'true' : condition
-      } catch (error) {
-        if (error instanceof UnsupportedError) return 'true'
-        throw error
-      }
-    }),
-  )
+/** Translates the `when` terms that can be evaluated at planning time. All other terms are assumed to be true. */
+export function translatePlanTimeConditions(terms: readonly Json[], scope: Scope): string {
+  const translateOrAssumeTrue = (term: Json): string => {
+    const condition = fallBackIfUnsupported('true', () =>
+      translateCondition(term, scope.with({ isCertain: false })),
+    )
+    const needsTaskResultOrItem = /\bfacts\.(?!ansible_)|\bitem\b/.test(condition)
+    return needsTaskResultOrItem ? 'true' : condition
+  }
+  return allOf(terms.map(translateOrAssumeTrue))
 }
 
-/** Converts a task that calls a module. @throws UnsupportedError */
 export function convertModuleCall(
-  at: TaskAtHand,
+  locatedTask: LocatedTask,
   call: ModuleCall,
   outer: InheritedContext,
   conversion: Conversion,
 ): readonly OwnStep[] {
-  const { location, task, title, around } = at
+  const { location, task, title, outerWhen } = locatedTask
   const { report } = conversion
   const trigger = splitChangeTrigger(task['when'], conversion)
-  const taskScope = withTaskVariables(task, outer.scope).where(around)
+  const taskScope = withTaskVariables(task, outer.scope).where(outerWhen)
   const { store } = taskScope.fields
-  const hasLoop = findLoopKey(task) !== undefined
-  const itemless = trigger.rest.filter(term => !hasLoop || !mentionsLoopVariable(term, task))
-  const guard = hasLoop ? translateKnownTerms(itemless, taskScope) : 'true'
-  const loop =
-    guard === 'false'
-      ? undefined
-      : convertLoop(task, taskScope.where(guard), () =>
-          allOf([/\bfacts\./.test(around) ? 'true' : around, guard]),
-        )
-  const when =
-    guard === 'false' ? guard : allOf([around, translateCondition(trigger.rest, loop?.scope ?? taskScope)])
+  const { loop, when } = convertLoopAndCondition(locatedTask, trigger.rest, taskScope)
   const register = typeof task['register'] === 'string' ? task['register'] : undefined
-  const skip = (why: string): readonly OwnStep[] => {
-    report.add(location, title, reportChanged(`no step is needed: ${why}`))
+  const skip = (why?: string): readonly OwnStep[] => {
+    report.addUnneeded(location, title, why)
     if (register !== undefined) conversion.registered.set(register, { steps: [], when: 'false' })
     return []
   }
-  if (when === 'false' || trigger.causes?.length === 0) return skip('its condition holds on no Linux host')
+  if (when === 'false' || trigger.causes?.length === 0) return skip()
   if (trigger.causes !== undefined && outer.causes !== undefined)
     throw new UnsupportedError('a handler that also asks whether a task has changed something')
   const scope = (loop?.scope ?? taskScope).where(when)
@@ -130,12 +108,10 @@ export function convertModuleCall(
     scope,
     when,
     after: conversion.lastStep,
-    remark: text => {
-      report.addDifference(location, title, text)
-    },
+    remark: text => report.addDifference(location, title, text),
   }
   const context: TaskContext = {
-    ...definedMembers({ user: getTaskUser(inherited), env: inherited.env }),
+    ...omitUndefined({ user: getTaskUser(inherited), env: inherited.env }),
     scope,
     isHandler: causes !== undefined,
     folders: conversion.folders,
@@ -146,8 +122,7 @@ export function convertModuleCall(
     },
   }
   if (registerReading(task, call, context, result, inherited)) {
-    report.add(location, title, reportCopied('facts'))
-    report.count(location, true)
+    report.addTranslated(location, title, 'facts')
     return []
   }
   const convert = Object.hasOwn(MODULES, call.module) ? MODULES[call.module] : undefined
@@ -155,40 +130,45 @@ export function convertModuleCall(
   const variants = convertVariants(convert, call.args, context)
   if (variants.every(({ steps }) => steps.length === 0)) return skip(variants[0]?.unneeded ?? '')
   const neverChanges = /^(false|no)$/i.test(stringifyValue(task['changed_when']))
-  const topics = neverChanges ? [] : resolveTopics(inherited.notify, scope)
+  const topics = neverChanges ? [] : resolveHandlerNames(inherited.notify, scope)
   const checked = variants.map(variant => ({
     ...variant,
     steps: variant.steps.map(step =>
       checkStep(applyFailureRules(step, task, call, inherited, topics.length > 0), context, call),
     ),
   }))
-  const steps = assembleSteps(
-    checked,
-    { title, when, loop, causes, keys: readStepKeys(task, inherited) },
-    report,
-  )
+  const keys = convertRunOnceAndRetries(task, inherited)
+  const steps = assembleSteps(checked, { title, when, loop, causes, keys }, report)
   const names = steps.map(({ name = '' }) => name)
   for (const step of names)
     conversion.handlers.pending.push(...topics.map(topic => ({ topic, step, location })))
   if (register !== undefined) {
     conversion.registered.set(register, {
       steps: neverChanges ? [] : names,
-      when: /\bitem\b/.test(when) ? around : when,
+      when: /\bitem\b/.test(when) ? outerWhen : when,
     })
     const hasSucceeded =
       inherited.ignoresErrors === undefined && task['failed_when'] === undefined && loop === undefined
-    store.assigned.set(
-      register,
-      createResult(
-        result,
-        hasSucceeded ? { failed: () => createLiteral(false), rc: () => createLiteral(0) } : {},
-      ),
-    )
+    const successFields = { failed: () => createLiteral(false), rc: () => createLiteral(0) }
+    store.assigned.set(register, createTaskResult(result, hasSucceeded ? successFields : {}))
   }
-  report.add(location, title, reportCopied(`steps.${title}`))
-  report.count(location, true)
+  report.addTranslated(location, title, `steps.${title}`)
   conversion.lastStep = names.at(-1) ?? title
   return steps
+}
+
+function convertLoopAndCondition(
+  { task, outerWhen }: LocatedTask,
+  terms: readonly Json[],
+  scope: Scope,
+): { readonly loop: Loop | undefined; readonly when: string } {
+  const hasLoop = findLoopKey(task) !== undefined
+  const termsWithoutItem = hasLoop ? terms.filter(term => !mentionsLoopVariable(term, task)) : []
+  const loopGuard = translatePlanTimeConditions(termsWithoutItem, scope)
+  if (loopGuard === 'false') return { loop: undefined, when: 'false' }
+  const enclosingGuard = /\bfacts\./.test(outerWhen) ? 'true' : outerWhen
+  const loop = convertLoop(task, scope.where(loopGuard), () => allOf([enclosingGuard, loopGuard]))
+  return { loop, when: allOf([outerWhen, translateCondition(terms, loop?.scope ?? scope)]) }
 }
 
 function mentionsLoopVariable(term: Json, { loop_control: control }: VariableMap): boolean {
@@ -196,23 +176,26 @@ function mentionsLoopVariable(term: Json, { loop_control: control }: VariableMap
   return new RegExp(`\\b${name}\\b`).test(stringifyValue(term))
 }
 
-function readStepKeys(task: VariableMap, { first }: InheritedContext): Pick<OwnStep, 'hosts' | 'retries'> {
-  const runsOnce = readSwitch(task, 'run_once') === true
-  if (runsOnce && first === undefined) throw new UnsupportedError("'run_once' without an inventory")
-  return definedMembers({
-    hosts: runsOnce && first !== undefined ? [first] : undefined,
+function convertRunOnceAndRetries(
+  task: VariableMap,
+  { first: firstHost }: InheritedContext,
+): Pick<OwnStep, 'hosts' | 'retries'> {
+  const runsOnce = readBooleanKeyword(task, 'run_once') === true
+  if (runsOnce && firstHost === undefined) throw new UnsupportedError("'run_once' without an inventory")
+  return omitUndefined({
+    hosts: runsOnce && firstHost !== undefined ? [firstHost] : undefined,
     retries: convertRetries(task),
   })
 }
 
-/** Validates a converted step. @throws UnsupportedError if runbook would reject the step */
+/** Throws if runbook would reject the converted step, for example because it would expose a secret. */
 function checkStep(
   step: ConvertedStep,
   { isHandler, env, scope }: TaskContext,
-  { module }: ModuleCall,
+  call: ModuleCall,
 ): ConvertedStep {
   if (isHandler && step.waitFor !== undefined)
-    scope.remark('the step waits in every run, and not only after a change')
+    scope.warn('the step waits in every run, and not only after a change')
   else if (isHandler && step.command === undefined && step.reboot === undefined)
     throw new UnsupportedError('only commands, restarts and reboots can follow a change')
   const hideAllowed = (key: string, value: unknown): unknown =>
@@ -223,8 +206,7 @@ function checkStep(
     throw new UnsupportedError(
       "a secret would be visible here: only a file's content, a password, and a command's env and stdin can hold one",
     )
-  if (env !== undefined && !/^(command|shell|raw|script)$/.test(module))
-    scope.remark("'environment' applies only to commands here")
+  if (env !== undefined && !isCommandModule(call)) scope.warn("'environment' applies only to commands here")
   return step
 }
 
@@ -243,30 +225,19 @@ function assembleSteps(
 ): readonly OwnStep[] {
   return variants.flatMap(variant => {
     let previous = ''
-    return variant.steps.map(({ purpose, followsChange, when: own = 'true', ...action }): OwnStep => {
-      const labels = [...variant.labels, ...(purpose === undefined ? [] : [purpose])]
-      const base = report.takeName(labels.length === 0 ? title : `${title} (${labels.join(', ')})`)
-      // If a step's name contains `item`, runbook adds no label of its own to tell loop items apart.
-      // Always add one here.
-      const label = loop?.label ?? (loop !== undefined && /\bitem\b/.test(base) ? 'label(item)' : undefined)
-      const name = label === undefined ? base : `${base} \${{ ${label} }}`
-      const condition = allOf([when, variant.when, own])
-      const onChange = followsChange
-        ? [previous]
-        : action.waitFor === undefined
-          ? causes && [...causes]
-          : undefined
-      previous = name
-      return {
-        name,
-        ...keys,
-        ...definedMembers({
-          when: condition === 'true' ? undefined : condition,
-          forEach: loop?.forEach,
-          onChange,
-        }),
-        ...action,
-      } as OwnStep
-    })
+    return variant.steps.map(
+      ({ purpose, followsChange, when: actionCondition = 'true', ...action }): OwnStep => {
+        const labels = [...variant.labels, ...(purpose === undefined ? [] : [purpose])]
+        const base = report.takeName(labels.length === 0 ? title : `${title} (${labels.join(', ')})`)
+        const name = loop === undefined ? base : appendLoopLabel(base, loop)
+        const condition = allOf([when, variant.when, actionCondition])
+        const triggers = action.waitFor === undefined ? causes && [...causes] : undefined
+        const onChange = followsChange ? [previous] : triggers
+        previous = name
+        const stepWhen = condition === 'true' ? undefined : condition
+        const control = omitUndefined({ when: stepWhen, forEach: loop?.forEach, onChange })
+        return { name, ...keys, ...control, ...action } as OwnStep
+      },
+    )
   })
 }

@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import type { Json } from '../../plan/step.ts'
 import { resolveBuiltin } from './builtins.ts'
@@ -6,51 +7,44 @@ import {
   anyOf,
   type CelValue,
   createCall,
-  createChoice,
+  createTernary,
   createLiteral,
   fromPlaybookValue,
   negate,
-  requireWhole,
+  requireStandaloneValue,
 } from './celValue.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, isSecretVariable } from './secretValues.ts'
-import { convertValue, translateWhole } from './strings.ts'
+import { convertValue, translateSingleExpression } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
 import type { IncludedVariables } from './variables.ts'
 
 /** Values longer than this are stored in a variable instead of being inlined into an expression. */
 const MAX_INLINE_CHARS = 60
 
-/** The value of a variable where it is not defined. */
 const UNDEFINED: CelValue = { ...createLiteral(null), definedIf: 'false' }
 
-/**
- * Translates a variable, following Ansible's order of precedence.
- * As in Ansible, a definition is evaluated where it is used.
- * One name can therefore become several variables: `port`, `port_2`.
- */
+/** Translates a reference to an Ansible variable to CEL, following Ansible's order of variable precedence. */
 export function resolveName(name: string, scope: Scope): CelValue {
-  const { locals, loopVars, params, resolving, store } = scope.fields
-  if (resolving.includes(name)) {
-    // In a self-referencing parameter such as `port: "{{ port }}"`, the inner name refers to the outer variable.
-    if (resolving.filter(other => other === name).length > 1 || !Object.hasOwn(params, name))
-      throw new UnsupportedError(`the variable '${name}' refers to itself`)
-  } else if (!locals.has(name) && !loopVars.has(name) && Object.hasOwn(params, name))
+  const { locals, loopVars, params, resolving: namesBeingResolved, store } = scope.fields
+  const isParameter = Object.hasOwn(params, name)
+  const selfReferences = namesBeingResolved.filter(outerName => outerName === name).length
+  // In a role parameter such as `port: "{{ port }}"`, the inner name refers to the caller's variable, so one repeat is legal.
+  if (selfReferences > (isParameter ? 1 : 0))
+    throw new UnsupportedError(`the variable '${name}' refers to itself`)
+  if (isParameter && selfReferences === 0 && !locals.has(name) && !loopVars.has(name))
     return defineVariable(name, params[name] ?? null, scope)
-  const known = locals.get(name) ?? loopVars.get(name) ?? store.assigned.get(name)
-  if (typeof known === 'string') throw new UnsupportedError(`'${name}' ${known}`)
+  const boundValue = locals.get(name) ?? loopVars.get(name) ?? store.assigned.get(name)
+  if (typeof boundValue === 'string') throw new UnsupportedError(`'${name}' ${boundValue}`)
   return (
-    known ??
+    boundValue ??
     resolveBuiltin(name, scope) ??
     resolveIncluded(name, store.included, scope) ??
-    resolveUndefined(name, scope)
+    translateUndefinedVariable(name, scope)
   )
 }
 
-/**
- * Records a `set_fact` assignment. Later tasks see the new value on the hosts where the condition holds.
- * @param isDefault true if the task runs only where the variable is not defined yet
- */
+/** Records an Ansible `set_fact` assignment. Later tasks see the new value only on hosts where `when` holds. */
 export function assignVariable(
   name: string,
   raw: Json,
@@ -59,22 +53,21 @@ export function assignVariable(
   isDefault: boolean,
 ): void {
   const { store } = scope.fields
-  const current = when === 'true' && !isDefault ? undefined : findDefinition(name, scope)
+  const current = when === 'true' && !isDefault ? undefined : findVariableDefinition(name, scope)
   const condition =
     isDefault && current !== undefined ? allOf([when, negate(current.definedIf ?? 'true')]) : when
   if (condition === 'false') return
-  const converted = convertDefinition(name, raw, scope)
+  const converted = convertVariableValue(name, raw, scope)
   const branch = (): Branch => [condition, inlineOrSave(`${name}_new`, converted, scope)]
   store.assigned.set(
     name,
     condition === 'true'
-      ? saveVariable(name, converted, scope)
+      ? storeAsPlaybookVariable(name, converted, scope)
       : storeChoice(name, [branch()], current ?? UNDEFINED, scope),
   )
 }
 
-/** Returns the translated variable, or undefined if it is not defined anywhere. */
-function findDefinition(name: string, scope: Scope): CelValue | undefined {
+function findVariableDefinition(name: string, scope: Scope): CelValue | undefined {
   const { store } = scope.fields
   if (store.assigned.has(name)) return scope.with({ params: {} }).resolve(name)
   return resolveIncluded(name, store.included, scope)
@@ -83,40 +76,46 @@ function findDefinition(name: string, scope: Scope): CelValue | undefined {
 /** A converted variable definition: either a plain JSON value, or a CEL expression with its metadata. */
 type Converted = { readonly json: Json } | CelValue
 
-function convertDefinition(name: string, raw: Json, scope: Scope): Converted {
-  if (isSecretVariable(name, raw)) return createSecret(name)
-  if (raw === null) return createLiteral(null)
-  const whole = typeof raw === 'string' ? translateWhole(raw, scope) : undefined
-  return whole ?? { json: convertValue(raw, scope, [name]) }
+function convertVariableValue(name: string, ansibleValue: Json, scope: Scope): Converted {
+  if (isSecretVariable(name, ansibleValue)) return createSecret(name)
+  if (ansibleValue === null) return createLiteral(null)
+  const singleExpression =
+    typeof ansibleValue === 'string' ? translateSingleExpression(ansibleValue, scope) : undefined
+  return singleExpression ?? { json: convertValue(ansibleValue, scope, [name]) }
 }
 
-/**
- * Returns the scope for converting a variable's definition.
- * It omits the task's conditions, so that all tasks share one variable.
- */
-function enterDefinition(name: string, scope: Scope): Scope {
-  const { store, resolving } = scope.fields
-  const situations = store.hosts.map(host => ({ host, locals: {} }))
-  return scope.with({ locals: new Map(), resolving: [...resolving, name], situations })
+/** A variable's definition is converted for all hosts, ignoring the task's `when`, so that all tasks can share the result. */
+function createDefinitionScope(name: string, scope: Scope): Scope {
+  return scope.onAllHosts().with({ locals: new Map(), resolving: [...scope.fields.resolving, name] })
 }
 
 function defineVariable(name: string, raw: Json, scope: Scope, isDefault = false): CelValue {
-  return saveVariable(name, convertDefinition(name, raw, enterDefinition(name, scope)), scope, isDefault)
+  const converted = convertVariableValue(name, raw, createDefinitionScope(name, scope))
+  return storeAsPlaybookVariable(name, converted, scope, isDefault)
 }
 
-function saveVariable(name: string, converted: Converted, scope: Scope, isDefault = false): CelValue {
+const STRING_OR_FIELD_ACCESS = /"(?:[^"\\]|\\.)*"|\.\??\w+/g
+
+function storeAsPlaybookVariable(
+  name: string,
+  converted: Converted,
+  scope: Scope,
+  isDefault = false,
+): CelValue {
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
-  // A value that uses `item` cannot become a playbook variable, because those cannot see a loop's item.
-  const isLocal = /\bitem\b/.test(value.cel.replaceAll(/"(?:[^"\\]|\\.)*"|\.\??\w+/g, ''))
-  if (isLocal || value.isSecret || value.mayBeOmitted || value.member !== undefined) return value
+  // Playbook variables cannot refer to a loop's `item`, so values that do are inlined instead.
+  const usesLoopItem = /\bitem\b/.test(value.cel.replaceAll(STRING_OR_FIELD_ACCESS, ''))
+  if (usesLoopItem || value.isSecret || value.mayBeOmitted || value.member !== undefined) return value
   const { definedIf } = value
   const cel =
     definedIf === undefined || value.optional === undefined ? value.cel : `${value.optional}.orValue(null)`
-  const isPlain = value.constant !== undefined && value.constant !== null && !value.cel.includes('${{')
-  const json = 'json' in converted ? converted.json : isPlain ? (value.constant ?? null) : `\${{ ${cel} }}`
+  const isPlainConstant =
+    value.constant !== undefined && value.constant !== null && !value.cel.includes('${{')
+  const storedValue =
+    'json' in converted ? converted.json : isPlainConstant ? (value.constant ?? null) : `\${{ ${cel} }}`
   return {
-    cel: `vars.${store.define(name, json, isDefault)}`,
+    cel: `vars.${store.define(name, storedValue, isDefault)}`,
     ...(definedIf !== undefined && { definedIf }),
     ...(value.onUse !== undefined && { onUse: value.onUse }),
   }
@@ -124,7 +123,7 @@ function saveVariable(name: string, converted: Converted, scope: Scope, isDefaul
 
 function inlineOrSave(name: string, converted: Converted, scope: Scope): CelValue {
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
-  return value.cel.length > MAX_INLINE_CHARS ? saveVariable(name, converted, scope) : value
+  return value.cel.length > MAX_INLINE_CHARS ? storeAsPlaybookVariable(name, converted, scope) : value
 }
 
 type Branch = readonly [condition: string, value: CelValue]
@@ -132,9 +131,9 @@ type Branch = readonly [condition: string, value: CelValue]
 /** Stores a variable whose value is that of the first branch with a true condition. */
 function storeChoice(name: string, branches: readonly Branch[], otherwise: CelValue, scope: Scope): CelValue {
   const values = [...branches.map(([, value]) => value), otherwise]
-  if (values.some(value => value.cel === '')) values.forEach(requireWhole)
+  if (values.some(value => value.cel === '')) values.forEach(requireStandaloneValue)
   const { cel, needsParentheses, isSecret, constant } = branches.reduceRight(
-    (rest, [condition, value]) => createChoice(condition, value, rest),
+    (rest, [condition, value]) => createTernary(condition, value, rest),
     otherwise,
   )
   const definedIf = branches.reduceRight((rest, [condition, { definedIf: own = 'true' }]) => {
@@ -149,7 +148,7 @@ function storeChoice(name: string, branches: readonly Branch[], otherwise: CelVa
     ...(isSecret && { isSecret }),
     ...(constant !== undefined && { constant }),
   }
-  return { ...saveVariable(name, choice, scope), ...(definedIf !== 'true' && { definedIf }) }
+  return { ...storeAsPlaybookVariable(name, choice, scope), ...(definedIf !== 'true' && { definedIf }) }
 }
 
 function resolveIncluded(
@@ -157,22 +156,24 @@ function resolveIncluded(
   layers: readonly IncludedVariables[],
   scope: Scope,
 ): CelValue | undefined {
-  const at = layers.findLastIndex(({ files }) => files.some(({ values }) => Object.hasOwn(values, name)))
-  const layer = layers[at]
+  const layerIndex = layers.findLastIndex(({ files }) =>
+    files.some(({ values }) => Object.hasOwn(values, name)),
+  )
+  const layer = layers[layerIndex]
   if (layer === undefined) return resolveDeclared(name, scope)
   const { when, files, isRequired } = layer
   const [first] = files
   const isEverywhere = files.every(({ values }) => Object.hasOwn(values, name))
   const isAlike = new Set(files.map(({ values }) => canonicalJson(values[name] ?? null))).size === 1
-  if (when === 'true' && isRequired && isEverywhere && isAlike)
-    return defineVariable(name, first?.values[name] ?? null, scope)
   const isReplaced = when === 'true' && isRequired && isEverywhere
-  const before = (isReplaced ? undefined : resolveIncluded(name, layers.slice(0, at), scope)) ?? UNDEFINED
-  const inner = enterDefinition(name, scope).with({ isCertain: false })
-  const branches = files.map(({ when: fits, name: file, values }): Branch => {
-    if (!Object.hasOwn(values, name)) return [fits, before]
-    const converted = convertDefinition(name, values[name] ?? null, inner)
-    return [fits, inlineOrSave(`${name}_${file.replace(/\.\w+$/, '')}`, converted, scope)]
+  if (isReplaced && isAlike) return defineVariable(name, first?.values[name] ?? null, scope)
+  const before =
+    (isReplaced ? undefined : resolveIncluded(name, layers.slice(0, layerIndex), scope)) ?? UNDEFINED
+  const inner = createDefinitionScope(name, scope).with({ isCertain: false })
+  const branches = files.map(({ when: fileCondition, name: file, values }): Branch => {
+    if (!Object.hasOwn(values, name)) return [fileCondition, before]
+    const converted = convertVariableValue(name, values[name] ?? null, inner)
+    return [fileCondition, inlineOrSave(`${name}_${file.replace(/\.\w+$/, '')}`, converted, scope)]
   })
   const noFile = createCall('refuse', [createLiteral(`no file of variables fits this system, for ${name}`)])
   const skipped: readonly Branch[] = when === 'true' ? [] : [[negate(when), before]]
@@ -198,7 +199,7 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
   }
   if (fallback === undefined && owners.every(([, values]) => isSecretVariable(name, values[name] ?? null))) {
     if (new Set(owners.map(([, values]) => values[name])).size > 1)
-      scope.remark(
+      scope.warn(
         `the secret '${name}' differs between hosts, and all hosts get it from one environment variable here`,
       )
     return {
@@ -207,15 +208,17 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
     }
   }
   const byValue = new Map<string, string[]>()
-  for (const [host, values] of owners) {
-    const key = JSON.stringify(values[name] ?? null)
-    byValue.set(key, [...(byValue.get(key) ?? []), host])
-  }
-  const inner = enterDefinition(name, scope)
+  for (const [host, values] of owners)
+    getOrCompute(byValue, JSON.stringify(values[name] ?? null), () => []).push(host)
+  const inner = createDefinitionScope(name, scope)
   if (isEverywhere && byValue.size === 1) return defineVariable(name, owners[0]?.[1][name] ?? null, scope)
   const branches = [...byValue].map(([raw, hosts]): Branch => [
     selectHosts(hosts),
-    inlineOrSave(`${name}_${hosts[0] ?? ''}`, convertDefinition(name, JSON.parse(raw) as Json, inner), scope),
+    inlineOrSave(
+      `${name}_${hosts[0] ?? ''}`,
+      convertVariableValue(name, JSON.parse(raw) as Json, inner),
+      scope,
+    ),
   ])
   return storeChoice(name, branches, fallback ?? UNDEFINED, scope)
 }
@@ -224,17 +227,17 @@ function selectHosts(names: readonly string[]): string {
   return `host.name in ${createLiteral(names).cel}`
 }
 
-/** True if the imported inventory already contains this variable with the value that converting it here would give. */
-function isCopiedFromInventory(name: string, raw: Json, host: string, scope: Scope): boolean {
+/** True if the inventory import has already put this Ansible variable into the playbook, with the same value. */
+function isCopiedFromInventory(name: string, ansibleValue: Json, host: string, scope: Scope): boolean {
   const { store } = scope.fields
-  const own = store.hosts.find(({ view }) => view.name === host)?.vars ?? {}
-  const copied = Object.hasOwn(own, name) ? own[name] : store.all[name]
-  if (copied === undefined || isSecretVariable(name, raw)) return false
-  const converted = convertValue(raw, enterDefinition(name, scope), [name])
-  return canonicalJson(converted) === canonicalJson(copied)
+  const hostVars = store.hosts.find(({ view }) => view.name === host)?.vars ?? {}
+  const importedValue = Object.hasOwn(hostVars, name) ? hostVars[name] : store.all[name]
+  if (importedValue === undefined || isSecretVariable(name, ansibleValue)) return false
+  const converted = convertValue(ansibleValue, createDefinitionScope(name, scope), [name])
+  return canonicalJson(converted) === canonicalJson(importedValue)
 }
 
-function resolveUndefined(name: string, { fields: { store, isCertain } }: Scope): CelValue {
+function translateUndefinedVariable(name: string, { fields: { store, isCertain } }: Scope): CelValue {
   if (store.hasVault) return createSecret(name)
   // A variable of this name exists, but belongs to another role or play and is not visible here.
   if (Object.hasOwn(store.all, name))

@@ -5,12 +5,13 @@ import {
   asOperand,
   type CelValue,
   createCall,
-  createChoice,
+  createTernary,
   createCompound,
   createCondition,
   createLiteral,
-  requireValue,
-  requireWhole,
+  requireOperand,
+  requireStandaloneValue,
+  withoutUndefinedCase,
 } from './celValue.ts'
 import type { Expression } from './expression.ts'
 import type { Scope } from './scope.ts'
@@ -21,23 +22,36 @@ export function translateBinary(
   { operator, left, right }: Expression & { is: 'binary' },
   scope: Scope,
 ): CelValue {
-  const first = translateExpression(left, scope)
-  if (operator !== 'and' && operator !== 'or')
-    return applyOperator(operator, first, translateExpression(right, scope), scope)
-  const holds = toCondition(first, scope)
-  if (holds === String(operator === 'or')) return first
-  const second = translateExpression(right, scope.with({ isCertain: false }))
-  const condition = (operator === 'and' ? allOf : anyOf)([holds, toCondition(second, scope)])
-  if (scope.kindOf(first) === 'truth' && scope.kindOf(second) === 'truth') return createCondition(condition)
-  // Outside a condition, `a or b` yields one of its operands rather than a boolean.
-  const [yes, no] = operator === 'or' ? [first, second] : [second, first]
-  const { definedIf, optional, ...value } = createChoice(holds, requireWhole(yes), requireWhole(no))
-  return { ...value, condition }
+  const leftValue = translateExpression(left, scope)
+  if (operator === 'and' || operator === 'or') return translateAndOr(operator, leftValue, right, scope)
+  return applyOperator(operator, leftValue, translateExpression(right, scope), scope)
+}
+
+function translateAndOr(
+  operator: 'and' | 'or',
+  left: CelValue,
+  rightNode: Expression,
+  scope: Scope,
+): CelValue {
+  const leftCondition = toCondition(left, scope)
+  const shortCircuits = leftCondition === (operator === 'or' ? 'true' : 'false')
+  if (shortCircuits) return left
+  const right = translateExpression(rightNode, scope.with({ isCertain: false }))
+  const condition = (operator === 'and' ? allOf : anyOf)([leftCondition, toCondition(right, scope)])
+  if (scope.kindOf(left) === 'truth' && scope.kindOf(right) === 'truth') return createCondition(condition)
+  // Outside a condition, Jinja's `a or b` yields one of its operands rather than a boolean.
+  const [ifTrue, ifFalse] = operator === 'or' ? [left, right] : [right, left]
+  const operand = createTernary(
+    leftCondition,
+    requireStandaloneValue(ifTrue),
+    requireStandaloneValue(ifFalse),
+  )
+  return { ...withoutUndefinedCase(operand), condition }
 }
 
 export function applyOperator(operator: string, left: CelValue, right: CelValue, scope: Scope): CelValue {
-  if (operator === '==' || operator === '!=') return compareEqual(operator, left, right, scope)
-  const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireValue(value)))
+  if (operator === '==' || operator === '!=') return translateEquality(operator, left, right, scope)
+  const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
   const isFloat = leftKind === 'float' || rightKind === 'float' || operator === '/'
   const [a, b] = [left, right].map(value => (isFloat ? `double(${value.cel})` : asOperand(value)))
   switch (operator) {
@@ -63,8 +77,7 @@ export function applyOperator(operator: string, left: CelValue, right: CelValue,
     throw new UnsupportedError(
       `'${operator}' between ${leftKind ?? 'any value'} and ${rightKind ?? 'any value'}`,
     )
-  // Emulate Python's modulo.
-  // Python's division rounds down and CEL's rounds towards zero, which differs for negative numbers.
+  // Emulate Python's `%`, which differs from CEL's for negative numbers.
   const remainder = `(${a} % ${b} + ${b}) % ${b}`
   if (operator === '%') return createCompound(remainder, 'number')
   if (operator === '//') return createCompound(`(${a} - ${remainder}) / ${b}`, 'number')
@@ -72,8 +85,8 @@ export function applyOperator(operator: string, left: CelValue, right: CelValue,
 }
 
 export function concatenate(texts: readonly CelValue[]): CelValue {
-  const [only = createLiteral(''), ...others] = texts
-  if (others.length === 0) return only
+  const [firstText = createLiteral(''), ...others] = texts
+  if (others.length === 0) return firstText
   if (texts.every(({ constant }) => typeof constant === 'string'))
     return createLiteral(texts.map(({ constant }) => constant as string).join(''))
   return createCompound(texts.map(asOperand).join(' + '), 'text')
@@ -83,26 +96,23 @@ function isSystemName({ cel }: CelValue): boolean {
   return /^vars\.ansible_(os_family|distribution)$/.test(cel)
 }
 
-function compareEqual(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
-  const result = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
-  if (left.isSecret && (right.constant === '' || right.constant === null)) return result(false)
-  const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireValue(value)))
-  if (isSystemName(left) && OTHER_SYSTEMS.has(right.constant)) return result(false)
+function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
+  const constantResult = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
+  if (left.isSecret && (right.constant === '' || right.constant === null)) return constantResult(false)
+  const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
+  if (isSystemName(left) && OTHER_SYSTEMS.has(right.constant)) return constantResult(false)
   if (typeof left.constant === 'string' && typeof right.constant === 'string')
-    return result(left.constant === right.constant)
-  const isAlike = leftKind === rightKind && ['text', 'number', 'truth'].includes(leftKind ?? '')
-  if (isAlike) return createCondition(`${asOperand(left)} ${operator} ${asOperand(right)}`)
+    return constantResult(left.constant === right.constant)
+  const haveSameScalarType = leftKind === rightKind && ['text', 'number', 'truth'].includes(leftKind ?? '')
+  if (haveSameScalarType) return createCondition(`${asOperand(left)} ${operator} ${asOperand(right)}`)
   return createCondition(`dyn(${left.cel}) ${operator} dyn(${right.cel})`)
 }
 
 function translateMembership(item: CelValue, collection: CelValue, scope: Scope): string {
   const { constant } = collection
-  if (
-    isSystemName(item) &&
-    Array.isArray(constant) &&
-    constant.every(name => OTHER_SYSTEMS.has(name as string))
-  )
-    return 'false'
+  const areAllUnsupported =
+    Array.isArray(constant) && constant.every(name => OTHER_SYSTEMS.has(name as string))
+  if (isSystemName(item) && areAllUnsupported) return 'false'
   const kind = scope.kindOf(collection)
   if (kind === 'text') return `${asOperand(collection)}.contains(${item.cel})`
   const isOfTexts =

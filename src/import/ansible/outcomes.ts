@@ -1,11 +1,17 @@
-import { ModuleArgs, OpenChoice } from './args.ts'
-import { byMember, requireName } from './builtins.ts'
+import { ModuleArgs, UndecidedArgumentError } from './args.ts'
+import { createFieldOnlyValue, requireName } from './builtins.ts'
 import { translateCondition } from './cel.ts'
 import { type CelValue, createLiteral, stringifyValue } from './celValue.ts'
 import type { InheritedContext, ModuleCall } from './keywords.ts'
 import { findLoopKey } from './loops.ts'
 import { MODULES } from './modules/index.ts'
-import { isReadOnly, readCommand, readFileContent, readStat, type ResultContext } from './results.ts'
+import {
+  isReadOnlyShellLine,
+  defineCommandFacts,
+  defineFileContentFact,
+  readStat,
+  type ResultContext,
+} from './results.ts'
 import type { VariableMap } from './samples.ts'
 import { type ConvertedStep, shellScript, type TaskContext } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -16,11 +22,11 @@ const MAX_EXIT_CODE = 123
 
 const FALSE = /^(false|no)$/i
 
-function isCommandModule({ module }: ModuleCall): boolean {
+export function isCommandModule({ module }: ModuleCall): boolean {
   return /^(command|shell|raw|script)$/.test(module)
 }
 
-/** Converts a read-only task with `register` into playbook facts. Returns false for any other task. */
+/** Turns a read-only Ansible task with `register` into playbook facts instead of a step. Returns false for other tasks. */
 export function registerReading(
   task: VariableMap,
   call: ModuleCall,
@@ -36,26 +42,25 @@ export function registerReading(
     !context.isHandler &&
     task['until'] === undefined
   if (!isSimple && isFileReading) throw new UnsupportedError(`'${call.module}' in a loop or a handler`)
+  if (!isSimple) return false
   const value = isFileReading
-    ? readPath(call, result)
-    : isSimple
-      ? readOutput(task, call, context, result, inherited)
-      : undefined
+    ? convertStatOrSlurpTask(call, result)
+    : readOutput(task, call, context, result, inherited)
   if (value !== undefined) context.scope.fields.store.assigned.set(task['register'], value)
   return value !== undefined
 }
 
-function readPath({ module, args: values }: ModuleCall, result: ResultContext): CelValue {
+function convertStatOrSlurpTask({ module, args: values }: ModuleCall, result: ResultContext): CelValue {
   const args = new ModuleArgs(values, result.scope)
   try {
     args.ignore('get_checksum', 'get_md5', 'get_mime', 'get_attributes', 'checksum_algorithm')
     const path = args.requireText('path', 'dest', 'name', 'src')
     if (path.startsWith('~')) throw new UnsupportedError("a path that begins with '~'")
-    const follows = args.flag('follow') ?? false
+    const followsLinks = args.flag('follow') ?? false
     args.end()
-    return module === 'stat' ? readStat(result, path, follows) : readFileContent(result, path)
+    return module === 'stat' ? readStat(result, path, followsLinks) : defineFileContentFact(result, path)
   } catch (error) {
-    throw error instanceof OpenChoice ? new UnsupportedError(error.message) : error
+    throw error instanceof UndecidedArgumentError ? new UnsupportedError(error.message) : error
   }
 }
 
@@ -72,17 +77,17 @@ function readOutput(
   if (typeof command !== 'object' || others.length > 0 || notify.length > 0) return undefined
   const { argv, shell = '', user, ...rest } = command
   const line = argv === undefined ? shell : argv[1] === '-c' ? (argv[2] ?? '') : argv.join(' ')
-  if (Object.keys(rest).length > 0 || !isReadOnly(line)) return undefined
+  if (Object.keys(rest).length > 0 || !isReadOnlyShellLine(line)) return undefined
   const neverFails = FALSE.test(stringifyValue(task['failed_when']))
   const mayFail = ignoresErrors === true || task['failed_when'] !== undefined
   if (ignoresErrors !== true && !neverFails)
-    context.scope.remark(
+    context.scope.warn(
       'the command only reads and became a fact, so its failure does not stop the run by itself',
     )
   const asUser = user === undefined ? [] : ['runuser', '-u', user, '--']
-  const value = readCommand(result, [...asUser, ...(argv ?? ['sh', '-c', shell])], mayFail)
+  const value = defineCommandFacts(result, [...asUser, ...(argv ?? ['sh', '-c', shell])], mayFail)
   if (task['failed_when'] === undefined) return value
-  return byMember(key => {
+  return createFieldOnlyValue(key => {
     if (key.constant !== 'failed') return value.member?.(key) ?? value
     if (neverFails) return createLiteral(false)
     throw new UnsupportedError("whether a task with 'failed_when' has failed")
@@ -107,43 +112,39 @@ export function applyFailureRules(
         "'changed_when' decides whether handlers run: a 'goal' says what is so afterwards",
       )
     if (!isAlways)
-      scope.remark("'changed_when' is left out: a command without a goal counts as a change in every run")
+      scope.warn("'changed_when' is left out: a command without a goal counts as a change in every run")
   } else if (changedWhen !== undefined && isCommandModule(call))
-    scope.remark("'changed_when' is left out: a command without a goal counts as a change in every run")
+    scope.warn("'changed_when' is left out: a command without a goal counts as a change in every run")
   if (!neverFails && failedWhen === undefined) return step
   if (!isCommandModule(call) || typeof command !== 'object') {
     if (!neverFails) throw new UnsupportedError("'failed_when' on a module that is no command")
-    scope.remark('Ansible ignores a failure of this task, and here it stops the run')
+    scope.warn('Ansible ignores a failure of this task, and here it stops the run')
     return step
   }
-  if (!neverFails) return { ...step, command: { ...command, exits: listGoodExits(task, scope) } }
+  if (!neverFails) return { ...step, command: { ...command, exits: listSuccessExitCodes(task, scope) } }
   const { argv, shell = '', ...rest } = command
-  return {
-    ...step,
-    command: { argv: [...shellScript('"$@" || :', ...(argv ?? ['sh', '-c', shell]))], ...rest },
-  }
+  return { ...step, command: { argv: shellScript('"$@" || :', ...(argv ?? ['sh', '-c', shell])), ...rest } }
 }
 
-/**
- * Returns the exit codes that `failed_when` treats as success.
- * @throws UnsupportedError if the condition uses more than the exit code
- */
-function listGoodExits(
+/** Returns the exit codes that Ansible's `failed_when` accepts. Throws if the condition tests more than the exit code. */
+function listSuccessExitCodes(
   { failed_when: condition, register }: VariableMap,
   scope: InheritedContext['scope'],
 ): number[] {
   const unsupported = new UnsupportedError(
     "'failed_when' asks for more than the exit code: a 'goal' says what is so afterwards",
   )
-  const result = byMember(key => {
+  const result = createFieldOnlyValue(key => {
     if (requireName(key) !== 'rc') throw unsupported
     return { cel: 'rc', kind: 'number' }
   })
   const cel = translateCondition(condition, scope.withLocal(stringifyValue(register), result))
   if (/\b(vars|item|facts|machine|host)\b/.test(cel)) throw unsupported
   const codes = Array.from({ length: MAX_EXIT_CODE + 1 }, (_, code) => code)
-  const one = scope.with({ situations: scope.fields.situations.slice(0, 1) })
-  const exits = codes.filter(code => one.bind('rc', String(code), false).sample(cel)[0]?.value === false)
+  const singleHostScope = scope.with({ situations: scope.fields.situations.slice(0, 1) })
+  const exits = codes.filter(
+    code => singleHostScope.bind('rc', String(code), false).sample(cel)[0]?.value === false,
+  )
   if (exits.length === 0) throw unsupported
   return exits
 }

@@ -17,7 +17,7 @@ import { ImportReport } from './report.ts'
 import { listRoleCalls, registerRoleHandlers, withRoleVariables } from './roles.ts'
 import type { VariableMap } from './samples.ts'
 import { Scope } from './scope.ts'
-import { childLocation, loadSourceFile, parseSource, type SourceLocation, valueAt } from './source.ts'
+import { childLocation, parseSource, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
 import type { PlaybookFiles } from './task.ts'
 import { TaskConverter } from './tasks.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -48,7 +48,7 @@ const SUPPORTED_PLAY_KEYS = new Set(
   tasks user vars vars_files vars_prompt`.split(/\s+/),
 )
 
-/** Converts an Ansible playbook, optionally with its inventory. Secrets are never copied or printed. Await `loadStepTools` first. */
+/** Converts an Ansible playbook, without ever copying or printing secrets. Callers must await `loadStepTools()` first. */
 export function importPlays(text: string, options: PlayImportOptions): ImportedPlays | ParseError {
   const source = parseSource(text)
   if ('message' in source) {
@@ -116,7 +116,6 @@ class PlayConverter {
     }
   }
 
-  /** Converts the list of plays at this location. */
   convertPlays(location: SourceLocation): readonly OwnStep[] {
     const plays = valueAt(location)
     if (!Array.isArray(plays)) return []
@@ -138,14 +137,13 @@ class PlayConverter {
     })
   }
 
-  /** Converts the plays of the file named by `import_playbook`. */
   #importPlaybook(file: Json): readonly OwnStep[] {
     const { beside } = this.#options
     const path = beside.find(stringifyValue(file), 'tasks')?.path
     if (path === undefined || this.#depth > 10)
       throw new UnsupportedError(`'${stringifyValue(file)}' cannot be read`)
     this.#depth += 1
-    const steps = this.convertPlays({ source: loadSourceFile(path, beside), path: [] })
+    const steps = this.convertPlays(loadSourceRoot(path, beside))
     this.#depth -= 1
     return steps
   }
@@ -164,18 +162,14 @@ class PlayConverter {
     this.#setLogin(play['remote_user'] ?? play['user'])
     this.#becomes ||= play['become'] === true
     const roles = listRoleCalls(childLocation(location, 'roles'))
-    const inherited = this.#buildContext(
-      play,
-      hosts,
-      roles.map(({ name }) => name),
-    )
+    const roleNames = roles.map(({ name }) => name)
+    const inherited = this.#buildContext(play, hosts, roleNames)
     const handlers = new Handlers(this.#conversion.report)
     this.#conversion.handlers = handlers
     this.#tasks.doneRoles.clear()
     handlers.register(childLocation(location, 'handlers'), inherited)
     const preTasks = this.#tasks.convertList(childLocation(location, 'pre_tasks'), inherited)
-    // A role's handlers are registered only when the role is converted, but earlier tasks may already have
-    // notified them.
+    // Register the roles' handlers early, because `pre_tasks` may have notified them before the roles are converted.
     if (handlers.pending.length > 0)
       for (const { name } of roles) registerRoleHandlers(name, inherited, handlers)
     const steps = [
@@ -200,10 +194,7 @@ class PlayConverter {
     return [{ name: this.#conversion.report.takeName(getPlayTitle(play)), ...group, steps }]
   }
 
-  /**
-   * Builds the context that all tasks of a play inherit.
-   * The variables of the play's roles are visible to all its tasks.
-   */
+  /** Builds the settings that all tasks of an Ansible play inherit, including the variables of the play's roles. */
   #buildContext(
     play: VariableMap,
     hosts: readonly string[] | undefined,
@@ -272,8 +263,7 @@ class PlayConverter {
           'nobody is named who logs in: with Ansible it is whoever starts it, here root; name another one as in ssh: { user: ann, sudo: nopasswd }',
         ),
       )
-    // Drop the inventory's remarks about secrets and Jinja expressions, because converting the tasks has handled
-    // those values.
+    // The inventory import warns about secrets and Jinja values. Drop those warnings: the task import has converted the values.
     const isSettled = (text: string): boolean => /a secret is not copied|more Jinja than/.test(text)
     const ofInventory = (hosts?.draft.remarks ?? []).filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),

@@ -19,8 +19,8 @@ export function computeGroupOrder({ groups }: Inventory): GroupOrder {
     for (const child of children) parents.set(child, [...(parents.get(child) ?? []), name])
   const depths = new Map<string, number>()
   const depthOf = (name: string, descendants: readonly string[]): number => {
-    const known = depths.get(name)
-    if (known !== undefined) return known
+    const cachedDepth = depths.get(name)
+    if (cachedDepth !== undefined) return cachedDepth
     if (name === 'all' || descendants.includes(name)) return 0
     const above = (parents.get(name) ?? ['all']).map(parent => depthOf(parent, [...descendants, name]))
     const depth = 1 + Math.max(0, ...above)
@@ -33,14 +33,14 @@ export function computeGroupOrder({ groups }: Inventory): GroupOrder {
   ]
   return {
     groupsOf(host) {
-      const found = new Set<string>()
+      const hostGroups = new Set<string>()
       const add = (name: string): void => {
-        if (name === 'all' || found.has(name)) return
-        found.add(name)
+        if (name === 'all' || hostGroups.has(name)) return
+        hostGroups.add(name)
         for (const parent of parents.get(name) ?? []) add(parent)
       }
       for (const [name, { hosts }] of groups) if (hosts.has(host)) add(name)
-      return [...found].sort((a, b) => {
+      return [...hostGroups].sort((a, b) => {
         const [[depthA, priorityA], [depthB, priorityB]] = [rank(a), rank(b)]
         return depthA - depthB || priorityA - priorityB || (a < b ? -1 : 1)
       })
@@ -48,10 +48,7 @@ export function computeGroupOrder({ groups }: Inventory): GroupOrder {
   }
 }
 
-/**
- * Applies Ansible's variable precedence: inventory groups, then `group_vars`, then host variables. A later value
- * replaces an earlier one without merging.
- */
+/** Merges a host's variables in Ansible's order of precedence. A later value replaces an earlier one entirely. */
 export function resolveHostVariables(
   host: string,
   inventory: Inventory,
@@ -70,7 +67,6 @@ export function resolveHostVariables(
   return new Map(layers.flatMap(layer => [...(layer ?? [])]))
 }
 
-/** Returns the values that Ansible gives each of these hosts. */
 export function listHostVariables(
   hosts: readonly string[],
   inventory: Inventory,

@@ -1,22 +1,23 @@
 import type { OwnStep } from '../../playbook/schema.gen.ts'
-import { reportChanged } from '../outcome.ts'
 import { parseKeyValuePairs } from './args.ts'
 import { allOf, stringifyValue } from './celValue.ts'
 import { type InheritedContext, isKeyword, withTaskVariables } from './keywords.ts'
-import { type Conversion, splitChangeTrigger, type TaskAtHand, translateKnownTerms } from './moduleCall.ts'
+import {
+  type Conversion,
+  splitChangeTrigger,
+  type LocatedTask,
+  translatePlanTimeConditions,
+} from './moduleCall.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { isSecretVariable, redactLiteralSecrets } from './secretValues.ts'
-import { translateWhole } from './strings.ts'
-import { UnsupportedError } from './unsupported.ts'
+import { translateSingleExpression } from './strings.ts'
+import { fallBackIfUnsupported } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 
-/**
- * Creates a placeholder step for a task that cannot be converted.
- * Variables that the task would have set are marked as unknown.
- */
+/** Creates a placeholder step for an Ansible task that cannot be converted, and marks the variables it sets as unknown. */
 export function refuseTask(
-  { location, task, title, around }: TaskAtHand,
+  { location, task, title, outerWhen }: LocatedTask,
   why: string,
   inherited: InheritedContext,
   conversion: Conversion,
@@ -25,17 +26,13 @@ export function refuseTask(
   const trigger = splitChangeTrigger(task['when'], conversion)
   const early = (condition: string): string => (/\bfacts\.(?!ansible_)/.test(condition) ? 'true' : condition)
   const when = allOf([
-    early(around),
+    early(outerWhen),
     early(trigger.possible),
-    translateKnownTerms(trigger.rest, scope),
-    findLoopCondition(task, scope),
+    translatePlanTimeConditions(trigger.rest, scope),
+    buildNonEmptyLoopCondition(task, scope),
   ])
   if (when === 'false') {
-    conversion.report.add(
-      location,
-      title,
-      reportChanged('no step is needed: its condition holds on no Linux host'),
-    )
+    conversion.report.addUnneeded(location, title)
     return []
   }
   const causes = trigger.causes ?? inherited.causes ?? []
@@ -54,27 +51,19 @@ export function refuseTask(
       ? Object.keys(typeof value === 'string' ? parseKeyValuePairs(value).pairs : asMap(value))
       : [],
   )
-  // If the placeholder has a condition, its variables keep their earlier values: hosts that meet the condition
-  // cannot be planned anyway.
+  // A conditional placeholder blocks the hosts it applies to, so the remaining hosts can keep the old `set_fact` values.
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
     scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
   return [step]
 }
 
-/** Returns a condition that the task's loop list is not empty. Works only if the list is a single variable. */
-function findLoopCondition(task: VariableMap, scope: Scope): string {
-  try {
-    const list = translateWhole(
-      stringifyValue(task['loop'] ?? task['with_items'] ?? task['with_dict']),
-      scope.with({ isCertain: false }),
-    )
-    return list === undefined || !/^vars\.\w+$/.test(list.cel)
-      ? 'true'
-      : allOf([list.definedIf ?? 'true', `truthy(${list.cel})`])
-  } catch (error) {
-    if (error instanceof UnsupportedError) return 'true'
-    throw error
-  }
+function buildNonEmptyLoopCondition(task: VariableMap, scope: Scope): string {
+  const listText = stringifyValue(task['loop'] ?? task['with_items'] ?? task['with_dict'])
+  const list = fallBackIfUnsupported(undefined, () =>
+    translateSingleExpression(listText, scope.with({ isCertain: false })),
+  )
+  const isPlainVariable = list !== undefined && /^vars\.\w+$/.test(list.cel)
+  return isPlainVariable ? allOf([list.definedIf ?? 'true', `truthy(${list.cel})`]) : 'true'
 }
 
 /** Returns the task's name, or else a title made of its module and first string argument. */

@@ -1,9 +1,14 @@
 import type { OwnStep } from '../../playbook/schema.gen.ts'
-import { type ImportReportEntry, type Outcome, reportChanged, reportDropped } from '../outcome.ts'
+import {
+  type ImportReportEntry,
+  type Outcome,
+  reportChanged,
+  reportDropped,
+  reportCopied,
+} from '../outcome.ts'
 import { getRedactedSourceText, type SourceLocation } from './source.ts'
 import { refuseWhere } from './task.ts'
 
-/** The reason why a task could not be converted, and its original YAML. */
 export interface UnconvertedTask {
   readonly why: string
   readonly original: string
@@ -14,7 +19,7 @@ export class ImportReport {
   readonly entries: ImportReportEntry[] = []
   /** Placeholder steps that the user has to rewrite by hand. */
   readonly placeholders = new Map<OwnStep, UnconvertedTask>()
-  /** Maps each difference from Ansible to the names of the affected steps. */
+  /** For each warning about behaviour that differs from Ansible, the names of the affected steps. */
   readonly differences = new Map<string, string[]>()
   /** Whether each task was translated, keyed by its source position. A task that is included twice counts once. */
   readonly tasks = new Map<string, boolean>()
@@ -23,6 +28,15 @@ export class ImportReport {
   add({ source, path }: SourceLocation, at: string, outcome: Outcome): void {
     const { file } = source
     this.entries.push({ line: source.lineOf(path), at, ...outcome, ...(file !== undefined && { file }) })
+  }
+
+  addTranslated(location: SourceLocation, title: string, playbookKey: string): void {
+    this.add(location, title, reportCopied(playbookKey))
+    this.count(location, true)
+  }
+
+  addUnneeded(location: SourceLocation, title: string, why = 'its condition holds on no Linux host'): void {
+    this.add(location, title, reportChanged(`no step is needed: ${why}`))
   }
 
   count({ source, path }: SourceLocation, isTranslated: boolean): void {
@@ -52,10 +66,7 @@ export class ImportReport {
     }
   }
 
-  /**
-   * Creates a placeholder for a task that cannot be converted. It has no action, so `runbook validate` rejects it.
-   * @param when the task's condition, if any. The placeholder then blocks only plans for hosts that meet the condition
-   */
+  /** Creates a placeholder step for an unconvertible task. It fails validation, or with `when` blocks only the matching hosts. */
   refuse(title: string, why: string, location: SourceLocation, when?: string): OwnStep {
     const name = this.takeName(title)
     const step = {

@@ -1,9 +1,10 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import type { Json } from '../../plan/step.ts'
-import { byMember, requireName } from './builtins.ts'
+import { createFieldOnlyValue, requireName } from './builtins.ts'
 import {
   type CelValue,
   createCall,
-  createChoice,
+  createTernary,
   createCondition,
   createLiteral,
   fromPlaybookValue,
@@ -14,7 +15,6 @@ import type { Scope } from './scope.ts'
 import { shellScript } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** The context of a task that registers its result in a variable. */
 export interface ResultContext extends Pick<Reading, 'after' | 'remark'> {
   readonly name: string
   readonly scope: Scope
@@ -24,28 +24,28 @@ export interface ResultContext extends Pick<Reading, 'after' | 'remark'> {
 
 type Members = { readonly [name: string]: (() => CelValue) | undefined }
 
-/** Creates the registered result of a task. If the task is skipped, the result has only the fields common to all tasks. */
-export function createResult(
-  { name, when }: Pick<ResultContext, 'name' | 'when'>,
-  members: Members,
+/** Models the variable that an Ansible task sets with `register`. Most fields are undefined where the task is skipped. */
+export function createTaskResult(
+  { name, when: runCondition }: Pick<ResultContext, 'name' | 'when'>,
+  fieldTranslators: Members,
 ): CelValue {
   const cache = new Map<string, CelValue>()
-  return byMember(key => {
-    const member = requireName(key)
-    if (member === 'skipped') return createCondition(negate(when))
-    const read = Object.hasOwn(members, member) ? members[member] : undefined
-    if (read === undefined)
-      throw new UnsupportedError(`'${name}.${member}' is what an earlier task found: ask for it with 'facts'`)
-    const value = cache.get(member) ?? read()
-    cache.set(member, value)
-    return member === 'failed' || when === 'true' ? value : { ...value, definedIf: when }
+  return createFieldOnlyValue(key => {
+    const fieldName = requireName(key)
+    if (fieldName === 'skipped') return createCondition(negate(runCondition))
+    const translateField = Object.hasOwn(fieldTranslators, fieldName)
+      ? fieldTranslators[fieldName]
+      : undefined
+    if (translateField === undefined)
+      throw new UnsupportedError(
+        `'${name}.${fieldName}' is what an earlier task found: ask for it with 'facts'`,
+      )
+    const value = getOrCompute(cache, fieldName, translateField)
+    return fieldName === 'failed' || runCondition === 'true' ? value : { ...value, definedIf: runCondition }
   })
 }
 
-/**
- * Defines a playbook fact and returns the CEL expression that reads it.
- * A fact's command must be the same on all operating systems, so a command that varies by system becomes several facts.
- */
+/** Defines a playbook fact and returns its CEL reference. A command that varies by operating system becomes several facts. */
 function defineFact(
   context: ResultContext,
   suffix: string,
@@ -56,12 +56,8 @@ function defineFact(
   const define = (words: readonly string[]): string =>
     scope.fields.store.facts.define(`${name}${suffix}`, { argv: words, format, after, remark })
   const { cel } = fromPlaybookValue(argv)
-  const everywhere = scope.with({ situations: scope.fields.store.hosts.map(host => ({ host, locals: {} })) })
-  if (
-    everywhere
-      .sample(cel)
-      .every(({ situation, value }) => situation.system === undefined && value !== undefined)
-  )
+  const samples = scope.onAllHosts().sample(cel)
+  if (samples.every(({ situation, value }) => situation.system === undefined && value !== undefined))
     return define(argv)
   const commands = scope.listValues(cel)
   if (commands.length === 0 || commands.length > 8)
@@ -72,7 +68,7 @@ function defineFact(
   const choice = commands.reduce<CelValue>(
     (rest, command) => {
       const fact = { cel: define((command as readonly Json[]).flat().map(String)) }
-      return createChoice(`${varying.cel} == ${createLiteral(pick(command)).cel}`, fact, rest)
+      return createTernary(`${varying.cel} == ${createLiteral(pick(command)).cel}`, fact, rest)
     },
     createCall('refuse', [createLiteral(`'${name}' was not imported for this system`)]),
   )
@@ -99,12 +95,8 @@ export function readExistence(context: ResultContext, path: string, follows: boo
 
 export function readStat(context: ResultContext, path: string, follows: boolean): CelValue {
   const exists = createCondition(readExistence(context, path, follows))
-  const stat = defineFact(
-    context,
-    '',
-    ['env', 'LC_ALL=C', ...shellScript(STAT_SCRIPT, path, follows ? '-L' : '')],
-    'json',
-  )
+  const argv = ['env', 'LC_ALL=C', ...shellScript(STAT_SCRIPT, path, follows ? '-L' : '')]
+  const stat = defineFact(context, '', argv, 'json')
   const member = (key: CelValue): CelValue => {
     const name = requireName(key)
     const kind = STAT_KINDS.get(name)
@@ -113,30 +105,39 @@ export function readStat(context: ResultContext, path: string, follows: boolean)
     if (kind === undefined) throw new UnsupportedError(`'${name}' of the module 'stat'`)
     return { cel: `${stat}.${name}`, kind, definedIf: `${stat}.exists` }
   }
-  return createResult(context, { stat: () => byMember(member), failed: () => createLiteral(false) })
+  return createTaskResult(context, {
+    stat: () => createFieldOnlyValue(member),
+    failed: () => createLiteral(false),
+  })
 }
 
-export function readFileContent(context: ResultContext, path: string): CelValue {
-  const content: CelValue = {
-    cel: defineFact(context, '', ['base64', '-w', '0', '--', path], 'text'),
-    kind: 'text',
-  }
-  return createResult(context, { content: () => content, failed: () => createLiteral(false) })
+export function defineFileContentFact(context: ResultContext, path: string): CelValue {
+  const cel = defineFact(context, '', ['base64', '-w', '0', '--', path], 'text')
+  return createTaskResult(context, {
+    content: () => ({ cel, kind: 'text' }),
+    failed: () => createLiteral(false),
+  })
 }
 
-/** @param mayFail true if the task ignores the failure of its command */
-export function readCommand(context: ResultContext, argv: readonly string[], mayFail: boolean): CelValue {
-  const run = (suffix: string, script: string, format: Reading['format']): string =>
+/** Defines facts for the stdout, stderr and exit code of a read-only Ansible command, in place of its `register` result. */
+export function defineCommandFacts(
+  context: ResultContext,
+  argv: readonly string[],
+  mayFail: boolean,
+): CelValue {
+  const defineScriptFact = (suffix: string, script: string, format: Reading['format']): string =>
     defineFact(context, suffix, shellScript(script, ...argv), format)
-  const stdout = mayFail ? run('_stdout', '"$@" || :', 'text') : defineFact(context, '_stdout', argv, 'text')
-  const stderr = run('_stderr', '"$@" 2>&1 >/dev/null || :', 'text')
-  const rc = run('_rc', '"$@" >/dev/null 2>&1; echo $?', 'json')
-  return createResult(context, {
+  const stdout = mayFail
+    ? defineScriptFact('_stdout', '"$@" || :', 'text')
+    : defineFact(context, '_stdout', argv, 'text')
+  const stderr = defineScriptFact('_stderr', '"$@" 2>&1 >/dev/null || :', 'text')
+  const exitCode = defineScriptFact('_rc', '"$@" >/dev/null 2>&1; echo $?', 'json')
+  return createTaskResult(context, {
     stdout: () => ({ cel: stdout, kind: 'text' }),
     stderr: () => ({ cel: stderr, kind: 'text' }),
     stdout_lines: () => createCall('lines', [stdout], 'list'),
-    rc: () => ({ cel: rc, kind: 'number' }),
-    failed: () => createCondition(`${rc} != 0`),
+    rc: () => ({ cel: exitCode, kind: 'number' }),
+    failed: () => createCondition(`${exitCode} != 0`),
   })
 }
 
@@ -147,16 +148,14 @@ const READING_CALLS =
   /^(command -v |dpkg (-l|-s|--list|--status|--print-architecture|--get-selections)\b|rpm -q|systemctl (is-\w+|status|show|list-\S+|cat)\b|hostname( -[fsdiI]| --fqdn)?$|locale -a$|sort$|uniq$|set -\w*o pipefail$|awk (-F ?\S+ )?'\{ ?print [$\w ,]*\}'$|\S+ (--version|version|-V)$|(\S*\/)?(apache2|httpd|nginx|node|php|ruby) -v$|java -version$)/
 
 /** True if every command in the shell line is known to change nothing. Only such lines may run during planning. */
-export function isReadOnly(line: string): boolean {
-  const plain = line.replaceAll(/\$\{\{.*?\}\}/g, 'VALUE').replaceAll(/\d?>&\d|\d?> ?\/dev\/null/g, '')
-  if (/[>`]|\$\(|<\(/.test(plain)) return false
-  return plain
-    .split(/[|;&\n]+/)
-    .map(command => command.trim())
-    .every(
-      command =>
-        command === '' ||
-        READING_CALLS.test(command) ||
-        READING_PROGRAMS.test(command.replace(/\s[^]*/, '').replace(/^\/(usr\/)?s?bin\//, '')),
-    )
+export function isReadOnlyShellLine(line: string): boolean {
+  const withoutExpressions = line.replaceAll(/\$\{\{.*?\}\}/g, 'VALUE')
+  const withoutHarmlessRedirects = withoutExpressions.replaceAll(/\d?>&\d|\d?> ?\/dev\/null/g, '')
+  const redirectsOrSubstitutes = /[>`]|\$\(|<\(/.test(withoutHarmlessRedirects)
+  if (redirectsOrSubstitutes) return false
+  const commands = withoutHarmlessRedirects.split(/[|;&\n]+/).map(command => command.trim())
+  return commands.every(command => {
+    const program = command.replace(/\s[^]*/, '').replace(/^\/(usr\/)?s?bin\//, '')
+    return command === '' || READING_CALLS.test(command) || READING_PROGRAMS.test(program)
+  })
 }

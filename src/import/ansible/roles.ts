@@ -3,14 +3,14 @@ import { loadVariables } from './includes.ts'
 import { type InheritedContext, isKeyword } from './keywords.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { childLocation, loadSourceFile, type SourceLocation, valueAt } from './source.ts'
+import { childLocation, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
 
 export interface RoleCall {
   readonly name: string
   readonly location: SourceLocation
-  /** An `include_role` task that is equivalent to this entry of `roles` or `dependencies`. */
+  /** The role entry rewritten as an `include_role` task, so that both forms are converted by the same code. */
   readonly task: VariableMap
 }
 
@@ -18,12 +18,8 @@ export interface RoleCall {
 export function listRoleCalls(location: SourceLocation | undefined): readonly RoleCall[] {
   if (location === undefined) return []
   return asList(valueAt(location)).map((entry, i) => {
-    const {
-      role,
-      name = role,
-      vars,
-      ...more
-    } = typeof entry === 'string' ? ({ role: entry } as VariableMap) : asMap(entry)
+    const fields: VariableMap = typeof entry === 'string' ? { role: entry } : asMap(entry)
+    const { role, name = role, vars, ...more } = fields
     const pick = (areKeywords: boolean): VariableMap =>
       Object.fromEntries(Object.entries(more).filter(([key]) => isKeyword(key) === areKeywords))
     const params = { ...asMap(vars), ...pick(false) }
@@ -38,7 +34,6 @@ export function listRoleCalls(location: SourceLocation | undefined): readonly Ro
   })
 }
 
-/** Adds the defaults and variables of a role to a scope. */
 export function withRoleVariables(name: string, scope: Scope): Scope {
   const { files, defaults, vars } = scope.fields
   const load = (part: 'defaults' | 'vars'): VariableMap => {
@@ -53,13 +48,9 @@ export function registerRoleHandlers(name: string, inherited: InheritedContext, 
   const { files } = inherited.scope.fields
   const path = files.part(name, 'handlers')
   if (path === undefined) return
-  const situations = inherited.scope.fields.store.hosts.map(host => ({ host, locals: {} }))
-  const scope = inherited.scope.with({ role: name, loopVars: new Map(), situations })
-  const { causes, ignoresErrors, ...rest } = inherited
-  handlers.register(
-    { source: loadSourceFile(path, files), path: [] },
-    { ...rest, scope, when: [], notify: [] },
-  )
+  const scope = inherited.scope.onAllHosts().with({ role: name, loopVars: new Map() })
+  const { causes, ignoresErrors, ...sharedSettings } = inherited
+  handlers.register(loadSourceRoot(path, files), { ...sharedSettings, scope, when: [], notify: [] })
 }
 
 interface EnteredRole {
@@ -68,7 +59,7 @@ interface EnteredRole {
   readonly meta: SourceLocation | undefined
 }
 
-/** @param from the name of the task file to load from the role */
+/** Loads an Ansible role's variables and handlers, and locates its task file `from` (usually 'main'). */
 export function enterRole(
   name: string,
   from: string,
@@ -85,9 +76,5 @@ export function enterRole(
     )
   const inherited = { ...outer, scope: withRoleVariables(name, outer.scope).with({ role: name }) }
   registerRoleHandlers(name, inherited, handlers)
-  return {
-    inherited,
-    tasks,
-    meta: meta === undefined ? undefined : { source: loadSourceFile(meta, files), path: [] },
-  }
+  return { inherited, tasks, meta: meta === undefined ? undefined : loadSourceRoot(meta, files) }
 }

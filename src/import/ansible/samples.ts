@@ -15,47 +15,33 @@ export interface SampleHost {
   readonly vars: VariableMap
 }
 
-/**
- * A context in which a task may run: a host, its operating system if relevant, and the current items of enclosing
- * loops.
- */
+/** One combination of host, operating system and loop items for which the importer evaluates expressions. */
 export interface Situation {
   readonly host: SampleHost
   readonly system?: SampleSystem
   readonly locals: VariableMap
 }
 
-/**
- * The result of evaluating an expression in one context.
- * The value is undefined if evaluation fails or needs the real host.
- */
+/** An expression's value for one host and loop item. Undefined if evaluation fails or needs the real host. */
 export interface Sample {
   readonly situation: Situation
   readonly value: Json | undefined
 }
 
-/**
- * Evaluates translated expressions with the inventory's current values.
- * The results are used to pick among equally correct translations, and to find the files that a task can refer to.
- * If a translation is correct only for these values, the generated step rejects all other values.
- */
+/** Evaluates CEL expressions against the Ansible inventory at import time, to learn their types and possible values. */
 export class Sampler {
   readonly #vars: VariableMap
   readonly #hosts: readonly HostView[]
   readonly #roles: Scope['roles']
   readonly #cache = new Map<SampleHost, Map<SampleSystem | undefined, Map<string, Data>>>()
 
-  /** @param vars the playbook's variables, which grow during the import */
   constructor(vars: VariableMap, hosts: readonly SampleHost[], roles: Scope['roles']) {
     this.#vars = vars
-    this.#hosts = hosts.map(({ view, vars: own }) => ({ ...view, vars: { ...vars, ...own } }))
+    this.#hosts = hosts.map(({ view, vars: hostVars }) => ({ ...view, vars: { ...vars, ...hostVars } }))
     this.#roles = roles
   }
 
-  /**
-   * Evaluates an expression in each context.
-   * If the expression needs the operating system and none is set, tries every known system.
-   */
+  /** Evaluates an expression per host and loop item. If it depends on the operating system, every supported one is tried. */
   sample(cel: string, situations: readonly Situation[]): readonly Sample[] {
     return situations.flatMap(situation => {
       try {
@@ -63,10 +49,8 @@ export class Sampler {
       } catch (error) {
         if (error instanceof StepError) return [{ situation, value: undefined }]
         if (!(error instanceof UndecidedError)) throw error
-        return this.sample(
-          cel,
-          SAMPLE_SYSTEMS.map(system => ({ ...situation, system })),
-        )
+        const onEverySystem = SAMPLE_SYSTEMS.map(system => ({ ...situation, system }))
+        return this.sample(cel, onEverySystem)
       }
     })
   }
@@ -75,17 +59,13 @@ export class Sampler {
     const { host, system, locals } = situation
     if (depth > 50) throw new StepError('RB0930', [], 'variables refer to each other')
     if (system === undefined && cel.includes('facts.ansible_')) throw new UndecidedError('a fact is needed')
-    const bySystem = getOrCompute(
-      this.#cache,
-      host,
-      () => new Map<SampleSystem | undefined, Map<string, Data>>(),
-    )
-    const known = getOrCompute(bySystem, system, () => new Map<string, Data>())
+    const bySystem = getOrCompute(this.#cache, host, () => new Map())
+    const valueCache = getOrCompute(bySystem, system, () => new Map<string, Data>())
     const vars: { [name: string]: Data } = {}
     for (const [, name = ''] of cel.matchAll(/\bvars\.\??(\w+)/g)) {
       const raw = Object.hasOwn(host.vars, name) ? host.vars[name] : this.#vars[name]
       if (raw === undefined || raw === null) continue
-      vars[name] = getOrCompute(known, name, () => this.#fill(raw, situation, depth + 1))
+      vars[name] = getOrCompute(valueCache, name, () => this.#fill(raw, situation, depth + 1))
     }
     const scope: Scope = {
       host: host.view,

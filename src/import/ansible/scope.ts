@@ -1,7 +1,7 @@
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { isDeferred } from '../../steps/language/data.ts'
-import { type CelValue, getJsonKind, type ValueKind } from './celValue.ts'
+import { type CelValue, getJsonKind, type ValueKind, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import { resolveName } from './names.ts'
 import type { Sample, Situation, VariableMap } from './samples.ts'
 import type { PlaybookFiles } from './task.ts'
@@ -14,19 +14,18 @@ interface ScopeFields {
   readonly store: PlaybookVariables
   readonly files: PlaybookFiles
   readonly role?: string
-  /** Unconverted variables in Ansible's order of precedence. The inventory comes between `defaults` and `vars`. */
+  /** Ansible role defaults, not yet converted. The inventory overrides them, and `vars` overrides the inventory. */
   readonly defaults: VariableMap
   readonly vars: VariableMap
   /** Parameters of a role or an include, which take precedence over `include_vars` and `set_fact`. */
   readonly params: VariableMap
-  /** Variables of loops around the task. */
   readonly loopVars: ReadonlyMap<string, CelValue | string>
   /** Local variables of a template or an expression. They are not visible in the definitions of other variables. */
   readonly locals: ReadonlyMap<string, CelValue>
   /** Names whose definitions are being converted, outermost first. */
   readonly resolving: readonly string[]
   readonly situations: readonly Situation[]
-  /** False inside a condition that may be false. An undefined variable is not necessarily an error there. */
+  /** True if this code runs unconditionally. Only then must the user supply a value for an undefined variable. */
   readonly isCertain: boolean
 }
 
@@ -59,13 +58,12 @@ export class Scope {
     return this.with({ locals: new Map(this.fields.locals).set(name, value) })
   }
 
-  /** @throws UnsupportedError if the variable cannot be translated */
   resolve(name: string): CelValue {
     return resolveName(name, this)
   }
 
-  /** Records a difference from Ansible, for the user to review. */
-  remark(text: string): void {
+  /** Warns the user that the converted task behaves differently from Ansible. */
+  warn(text: string): void {
     this.fields.store.differences.push(text)
   }
 
@@ -81,7 +79,20 @@ export class Scope {
       .map(([, value]) => value)
   }
 
-  /** Returns the value's static type. Without one, returns the type that it has on all hosts with the current variables. */
+  /** Returns the distinct values that a playbook value with `${{ … }}` expressions takes on the inventory's hosts. */
+  listValuesOf(playbookValue: Json): readonly Json[] {
+    return this.listValues(fromPlaybookValue(playbookValue).cel)
+  }
+
+  listTextsOf(playbookValue: Json): readonly string[] {
+    return this.listValuesOf(playbookValue).map(stringifyValue)
+  }
+
+  onAllHosts(): Scope {
+    return this.with({ situations: this.fields.store.hosts.map(host => ({ host, locals: {} })) })
+  }
+
+  /** Returns the expression's type. If it is not known statically, it is inferred from the inventory's values. */
   kindOf(value: CelValue): ValueKind | undefined {
     if (value.kind !== undefined || value.constant === null) return value.kind
     const samples = this.sample(value.cel).flatMap(({ value: sample }) =>
@@ -94,15 +105,12 @@ export class Scope {
     return new Set(samples).size === 1 ? samples[0] : undefined
   }
 
-  /** True if the condition is known to be false for some host, operating system or loop item, or if the loop is empty. */
+  /** False only if the condition is known to hold for every host, operating system and loop item. */
   mayBeFalse(condition: string): boolean {
     return condition !== 'true' && this.sample(condition).some(({ value }) => value !== true)
   }
 
-  /**
-   * Returns a scope limited to the hosts and loop items for which the condition may hold.
-   * If there are none, keeps them all.
-   */
+  /** Narrows the scope to the hosts and loop items that may satisfy the condition. If none does, all are kept. */
   where(condition: string): Scope {
     if (condition === 'true') return this
     const samples = this.sample(condition)
@@ -113,11 +121,7 @@ export class Scope {
     })
   }
 
-  /**
-   * Returns a scope in which `variable` has the value of the expression.
-   * With `isLoop`, the variable takes each item of the list in turn.
-   * An empty list gets one dummy item.
-   */
+  /** Binds `variable` to the expression's value, or with `isLoop` to each item of the list in turn. */
   bind(variable: string, cel: string, isLoop: boolean): Scope {
     const samples = this.sample(cel)
     const assign = ({ situation }: Sample, value: Json | undefined): Situation =>
@@ -135,10 +139,7 @@ export class Scope {
   }
 }
 
-/**
- * Key of the dummy item for a currently empty list, which lets defaults such as `item.state | default('present')`
- * be evaluated.
- */
+/** An empty list gets one dummy item with this key, so that the loop body's expressions can still be evaluated. */
 const BLANK_KEY = 'item-of-an-empty-list'
 const BLANK_ITEM: Json = { [BLANK_KEY]: null }
 

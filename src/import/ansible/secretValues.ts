@@ -26,8 +26,8 @@ export function isSecretVariable(name: string, value: Json): boolean {
   if (typeof value !== 'string') return false
   if (value === VAULTED || value.includes('PRIVATE KEY-----')) return true
   if (!isSecretName(name) || SETTING_NAME.test(name) || PUBLIC_KEY_NAME.test(name)) return false
-  if (SETTING_VALUE.test(value) || PUBLIC_KEY.test(value) || /^\s*\{[{%][^]*[%}]\}\s*$/.test(value))
-    return false
+  const isJinjaExpression = /^\s*\{[{%][^]*[%}]\}\s*$/.test(value)
+  if (SETTING_VALUE.test(value) || PUBLIC_KEY.test(value) || isJinjaExpression) return false
   // A field called `key` often holds the name of a setting. It is not a secret if its value looks like such a name.
   return name !== 'key' || !/^[A-Za-z][A-Za-z_.:/-]*\d{0,2}[A-Za-z_.:/-]*$/.test(value)
 }
@@ -40,24 +40,24 @@ export function createSecret(...path: readonly string[]): CelValue {
 
 const REFERENCE = /["']?\{\{(?:(?!\}\})[^'"])*\}\}["']?/g
 
-/** True if the text only refers to variables and contains no literal value. */
 export function isVariableReference(text: string): boolean {
   return text.replace(REFERENCE, '').trim() === ''
 }
 
+const KEY_OR_PASSWD_WORD = /\b(NO)?PASSWD:|\/etc\/passwd\b|[\w-]+(?=["']?\s*[:=])/g
+const PLACEHOLDER_OR_SHELL_VARIABLE = /^(?:\u0001\d+\u0001)+$|^["']?\$[A-Z{(]/
+
 /** Hides secret values in a text. Keeps references to variables, and settings such as `NOPASSWD: ALL`. */
 export function redactLiteralSecrets(text: string): string {
-  const kept: string[] = []
-  const keep = (found: string): string => `\u0001${kept.push(found) - 1}\u0001`
-  const marked = text
-    .replace(REFERENCE, keep)
-    .replaceAll(/\b(NO)?PASSWD:|\/etc\/passwd\b|[\w-]+(?=["']?\s*[:=])/g, found =>
-      /PASSWD:|\//.test(found) || SETTING_NAME.test(found) ? keep(found) : found,
-    )
-  const isKept = (value: string): boolean =>
-    /^(?:\u0001\d+\u0001)+$|^["']?\$[A-Z{(]/.test(value) || SETTING_VALUE.test(value)
-  return redactSecrets(marked, isKept).replaceAll(
-    /\u0001(\d+)\u0001/g,
-    (_, at: string) => kept[Number(at)] ?? '',
-  )
+  const protectedTexts: string[] = []
+  const toPlaceholder = (harmless: string): string => `\u0001${protectedTexts.push(harmless) - 1}\u0001`
+  const protectSettingName = (name: string): string =>
+    /PASSWD:|\//.test(name) || SETTING_NAME.test(name) ? toPlaceholder(name) : name
+  const protectedText = text
+    .replace(REFERENCE, toPlaceholder)
+    .replaceAll(KEY_OR_PASSWD_WORD, protectSettingName)
+  const isHarmless = (value: string): boolean =>
+    PLACEHOLDER_OR_SHELL_VARIABLE.test(value) || SETTING_VALUE.test(value)
+  const redacted = redactSecrets(protectedText, isHarmless)
+  return redacted.replaceAll(/\u0001(\d+)\u0001/g, (_, index: string) => protectedTexts[Number(index)] ?? '')
 }

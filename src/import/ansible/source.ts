@@ -25,12 +25,12 @@ export function parseSource(text: string, file?: string): Source | ParseError {
   return 'message' in parsed ? parsed : { ...parsed, text, ...(file !== undefined && { file }) }
 }
 
-export function loadSourceFile(path: string, { read }: PlaybookFiles): Source {
+export function loadSourceRoot(path: string, { read }: PlaybookFiles): SourceLocation {
   const text = read(path)
   const source = text === undefined ? undefined : parseSource(text, path)
   if (source === undefined) throw new UnsupportedError(`'${path}' cannot be read`)
   if ('message' in source) throw new UnsupportedError(`${path}:${source.line}: ${source.message}`)
-  return source
+  return { source, path: [] }
 }
 
 export function valueAt({ source, path }: SourceLocation): Json | undefined {
@@ -60,7 +60,7 @@ export function getRedactedSourceText({ source, path }: SourceLocation): string 
     })
   let text = source.text.slice(start, end)
   for (const [from, to] of masked.reverse()) {
-    // The range of a block scalar includes trailing whitespace, which must be kept.
+    // A multi-line YAML value ends in whitespace, which must survive the redaction to keep the following lines in place.
     const value = text.slice(from - start, to - start)
     text = `${text.slice(0, from - start)}${HIDDEN}${value.slice(value.trimEnd().length)}${text.slice(to - start)}`
   }

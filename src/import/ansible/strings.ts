@@ -4,19 +4,19 @@ import { toCondition, toPrintable, translateExpression, translateJinja } from '.
 import {
   type CelValue,
   createCall,
-  createChoice,
+  createTernary,
   createLiteral,
-  requireValue,
-  requireWhole,
+  requireOperand,
+  requireStandaloneValue,
   stringifyValue,
 } from './celValue.ts'
 import { parseJinjaExpression } from './expression.ts'
-import { mapItems } from './filters.ts'
+import { buildListMacro } from './filters.ts'
 import { bindLoopNames, translateLoopSource } from './forLoops.ts'
 import { concatenate } from './operators.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, isSecretVariable, redactLiteralSecrets, SECRET_NOT_COPIED } from './secretValues.ts'
-import { parseTemplate, type TemplateNode } from './templateNodes.ts'
+import { parseTemplate, type TemplateNode, getTrailingNewlines } from './templateNodes.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { UNSAFE, VAULTED } from './yamlValues.ts'
 
@@ -26,7 +26,7 @@ export function convertString(text: string, scope: Scope): string {
     throw new UnsupportedError(SECRET_NOT_COPIED)
   if (text.startsWith(UNSAFE)) return toInterpolation(createLiteral(text.slice(UNSAFE.length)))
   if (!/\{[{%#]/.test(text)) return text
-  const newlines = /\n*$/.exec(text)?.[0] ?? ''
+  const newlines = getTrailingNewlines(text)
   const nodes = parseTemplate(text.replace(/\n$/, ''))
   const parts = translateNodes(nodes, scope)
   const last = parts.at(-1)
@@ -46,8 +46,8 @@ export function convertString(text: string, scope: Scope): string {
   if (tail.every(({ constant }) => constant !== undefined))
     return print(parts).replace(new RegExp(`\\n{0,${newlines.length}}$`), newlines)
   const head = print(parts.slice(0, solid + 1))
-  const headEnd = /\n*$/.exec(head)?.[0] ?? ''
-  const end = joinValues([...(headEnd === '' ? [] : [createLiteral(headEnd)]), ...tail], scope)
+  const headEnd = getTrailingNewlines(head)
+  const end = concatenateAsText([...(headEnd === '' ? [] : [createLiteral(headEnd)]), ...tail], scope)
   return (
     head.slice(0, head.length - headEnd.length) +
     toInterpolation(createCall('endLines', [end, String(newlines.length)]))
@@ -55,38 +55,35 @@ export function convertString(text: string, scope: Scope): string {
 }
 
 /** Translates a string that consists of a single `{{ … }}`. Such a string keeps the type of the expression's value. */
-export function translateWhole(text: string, scope: Scope): CelValue | undefined {
+export function translateSingleExpression(text: string, scope: Scope): CelValue | undefined {
   if (!/^\{\{[^]*\}\}\n?$/.test(text)) return undefined
-  const [only, ...others] = parseTemplate(text.replace(/\n$/, ''))
-  if (only?.is !== 'print' || others.length > 0) return undefined
+  const [firstNode, ...others] = parseTemplate(text.replace(/\n$/, ''))
+  if (firstNode?.is !== 'print' || others.length > 0) return undefined
   if (redactLiteralSecrets(text) !== text) throw new UnsupportedError(SECRET_NOT_COPIED)
-  const node = parseJinjaExpression(only.expression, true)
+  const node = parseJinjaExpression(firstNode.expression, true)
   const value = translateExpression(node, scope)
   if (value.cel === '' || value.isSecret || value.mayBeOmitted) return value
   const kind = scope.kindOf(value)
   if (text.endsWith('\n') && kind !== 'list' && kind !== 'map' && kind !== 'truth') return undefined
   // Ansible converts a numeric result to a string, unless the expression is just a variable name.
-  return node.is !== 'name' && (kind === 'number' || kind === 'float')
-    ? createCall('text', [requireWhole(value)], 'text')
-    : value
+  const isComputedNumber = node.is !== 'name' && (kind === 'number' || kind === 'float')
+  return isComputedNumber ? createCall('text', [requireStandaloneValue(value)], 'text') : value
 }
 
-/** Inlines constants and wraps anything else in `${{ … }}`. */
 function toInterpolation({ cel, constant }: CelValue): string {
   const isPlain = typeof constant === 'number' || (typeof constant === 'string' && !/\{\{/.test(constant))
   return isPlain ? String(constant) : `\${{ ${cel} }}`
 }
 
-/**
- * Converts all strings in a value. A secret inside a list or map is read from the environment instead.
- * @param path names that lead to the value, from which the environment variable is named
- */
+/** Converts the Jinja in all strings of a value. Secrets are replaced by environment variables named after `path`. */
 export function convertValue(value: Json, scope: Scope, path: readonly string[]): Json {
   if (isSecretVariable(path.at(-1) ?? '', value)) return toInterpolation(createSecret(...path))
   if (typeof value === 'string') {
-    const whole = translateWhole(value, scope)
-    if (whole === undefined) return convertString(value, scope)
-    return typeof whole.constant === 'string' ? toInterpolation(whole) : `\${{ ${requireWhole(whole).cel} }}`
+    const singleExpression = translateSingleExpression(value, scope)
+    if (singleExpression === undefined) return convertString(value, scope)
+    return typeof singleExpression.constant === 'string'
+      ? toInterpolation(singleExpression)
+      : `\${{ ${requireStandaloneValue(singleExpression).cel} }}`
   }
   if (Array.isArray(value))
     return value.map((item, i) => convertValue(item as Json, scope, [...path, String(i)]))
@@ -111,10 +108,10 @@ function translateNodes(nodes: readonly TemplateNode[], around: Scope): readonly
         scope = scope.withLocal(node.name, translateJinja(node.to, scope))
         return []
       case 'if':
-        return [translateBranches(node, scope)]
+        return [translateIfStatement(node, scope)]
       case 'for': {
         if (node.otherwise.length > 0) throw new UnsupportedError("'else' of a loop in a text")
-        const texts = mapItems(translateLoopSource(node, scope), 'map', scope, (item, inner) => {
+        const texts = buildListMacro(translateLoopSource(node, scope), 'map', scope, (item, inner) => {
           const loop = {
             cel: '',
             member: () => {
@@ -131,31 +128,29 @@ function translateNodes(nodes: readonly TemplateNode[], around: Scope): readonly
   })
 }
 
-function translateBranches(
+function translateIfStatement(
   { branches, otherwise = [] }: TemplateNode & { is: 'if' },
-  around: Scope,
+  outerScope: Scope,
 ): CelValue {
-  const scope = around.with({ isCertain: false })
-  const [first, ...others] = branches
-  if ([first?.body ?? [], otherwise].flat().some(({ is }) => is === 'set'))
+  const scope = outerScope.with({ isCertain: false })
+  const [firstBranch, ...laterBranches] = branches
+  if ([firstBranch?.body ?? [], otherwise].flat().some(({ is }) => is === 'set'))
     throw new UnsupportedError("'set' within a condition in a text")
-  if (first === undefined) return joinNodes(otherwise, scope)
-  const condition = toCondition(translateJinja(first.when, scope), scope)
-  return createChoice(
-    condition,
-    joinNodes(first.body, scope),
-    translateBranches({ is: 'if', branches: others, otherwise }, scope),
-  )
+  if (firstBranch === undefined) return joinNodes(otherwise, scope)
+  const condition = toCondition(translateJinja(firstBranch.when, scope), scope)
+  const thenText = joinNodes(firstBranch.body, scope)
+  const elseText = translateIfStatement({ is: 'if', branches: laterBranches, otherwise }, scope)
+  return createTernary(condition, thenText, elseText)
 }
 
 function joinNodes(nodes: readonly TemplateNode[], scope: Scope): CelValue {
-  return joinValues(translateNodes(nodes, scope), scope)
+  return concatenateAsText(translateNodes(nodes, scope), scope)
 }
 
-function joinValues(parts: readonly CelValue[], scope: Scope): CelValue {
+function concatenateAsText(parts: readonly CelValue[], scope: Scope): CelValue {
   const isText = (part: CelValue): boolean =>
     (/^vars\.\w+$/.test(part.cel) ? scope.kindOf(part) : part.kind) === 'text'
   return concatenate(
-    parts.map(requireValue).map(part => (isText(part) ? part : createCall('text', [part], 'text'))),
+    parts.map(requireOperand).map(part => (isText(part) ? part : createCall('text', [part], 'text'))),
   )
 }

@@ -1,9 +1,6 @@
 import type { Json } from '../../plan/step.ts'
 
-/**
- * For each ID in /etc/os-release: Ansible's distribution name, its family name, and sample releases for
- * evaluating conditions.
- */
+/** By /etc/os-release ID: Ansible's distribution name, its OS family, and sample releases as 'version:codename'. */
 const SYSTEMS: { readonly [id: string]: readonly [string, string, string] } = {
   debian: ['Debian', 'Debian', '12:bookworm 13:trixie 11:bullseye 10:buster'],
   ubuntu: ['Ubuntu', 'Debian', '24.04:noble 22.04:jammy 20.04:focal 18.04:bionic'],
@@ -43,10 +40,7 @@ export const SAMPLE_SYSTEMS: readonly SampleSystem[] = Object.entries(SYSTEMS).f
     }),
 )
 
-/**
- * Returns a CEL expression for the host's distribution or family as Ansible names it.
- * The expression fails on unsupported systems.
- */
+/** Returns a CEL expression for the host's Linux distribution or OS family, spelled as Ansible does. */
 export function buildSystemName(of: 'distribution' | 'family'): string {
   const names = Object.entries(SYSTEMS).map(([id, row]) => `"${id}": "${row[of === 'family' ? 1 : 0]}"`)
   return `{${names.join(', ')}}[machine.distribution]`

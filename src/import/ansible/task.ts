@@ -2,24 +2,19 @@ import type { OwnStep } from '../../playbook/schema.gen.ts'
 import type { ModuleArgs } from './args.ts'
 import { allOf } from './celValue.ts'
 import type { Scope } from './scope.ts'
+import { UnsupportedError } from './unsupported.ts'
 
 /** Access to the files next to the Ansible playbook. */
 export interface PlaybookFiles {
-  /**
-   * Finds a file in the folder for its kind, trying the role first.
-   * The returned path is relative to the output playbook.
-   */
+  /** Searches for a file as Ansible does, in the role first. The result is relative to the generated playbook. */
   readonly find: (
     name: string,
     kind: 'files' | 'templates' | 'tasks' | 'vars',
     role?: string,
   ) => FoundFile | undefined
-  /**
-   * Returns the path of a role's file for the given part, such as its tasks or defaults.
-   * Undefined if the role has no such file.
-   */
+  /** Returns the path of an Ansible role's tasks, handlers, defaults, vars or meta file, if the role has one. */
   readonly part: (role: string, part: RolePart, file?: string) => string | undefined
-  /** Returns undefined if the file is binary or unreadable. */
+  /** Reads a text file. Returns undefined if the file is binary or unreadable. */
   readonly read: (path: string) => string | undefined
 }
 
@@ -48,10 +43,7 @@ export interface TaskContext {
 }
 
 export interface ConvertedStep extends Partial<OwnStep> {
-  /**
-   * Describes an additional step generated for a task, and is used in that step's name.
-   * Absent for the task's main step.
-   */
+  /** Suffix for the step's name, such as 'permissions', when one Ansible task becomes several steps. */
   readonly purpose?: string
   /** True if the step runs only when the step before it has changed something. */
   readonly followsChange?: true
@@ -65,42 +57,36 @@ export type ModuleConverter = (args: ModuleArgs, task: TaskContext) => Converted
 
 export type ModuleTable = { readonly [name: string]: ModuleConverter }
 
-/**
- * Builds a command step that is skipped if a check succeeds.
- * In a handler it runs on every notification, so it must be safe to repeat.
- */
+/** Builds a command step that is skipped if `check` succeeds. Handlers get no check, because they run only when notified. */
 export function runUnless(
   task: TaskContext,
   argv: readonly string[],
   check: readonly string[],
-): ConvertedStep {
+): { readonly command: Exclude<OwnStep['command'], string | undefined> } {
   return { command: { argv: [...argv], ...(!task.isHandler && { unless: { argv: [...check] } }) } }
 }
 
-/** Makes a command step run as the task's user. */
-export function withUser(step: ConvertedStep, { user }: TaskContext): ConvertedStep {
-  return user === undefined || typeof step.command !== 'object'
-    ? step
-    : { ...step, command: { ...step.command, user } }
-}
-
-/**
- * Builds a step that blocks the plan on hosts where the condition holds, and does nothing on other hosts.
- * @param message a CEL expression for the error message
- */
+/** Builds a step that makes planning fail with `message` (a CEL expression) on hosts where the condition holds. */
 export function refuseWhere(condition: string, message: string): Pick<OwnStep, 'when' | 'command'> {
   const when = allOf([condition, `refuse(${message})`])
   return { when, command: { argv: ['false'], unless: { argv: ['false'] } } }
 }
 
 /** Returns the arguments that run a script, which sees the values as $1, $2 and so on. */
-export function shellScript(script: string, ...values: readonly string[]): readonly string[] {
+export function shellScript(script: string, ...values: readonly string[]): string[] {
   return ['sh', '-c', script, ...(values.length > 0 ? ['sh', ...values] : [])]
 }
 
-/** Leaves out the members that are undefined. */
-export function definedMembers<T extends object>(
+export function omitUndefined<T extends object>(
   members: T,
 ): { [Key in keyof T]?: Exclude<T[Key], undefined> } {
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as never
 }
+
+/** Rejects a task that needs root but becomes another user. Tasks that run as the login user are accepted. */
+export function requireRootUser({ user }: TaskContext): void {
+  if (user !== undefined && user !== LOGIN_USER)
+    throw new UnsupportedError('this task must run as root to be converted')
+}
+
+export const LOGIN_USER = '${{ host.user }}'

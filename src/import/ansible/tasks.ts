@@ -1,6 +1,6 @@
 import { canonicalJson } from '../../plan/canonical.ts'
 import type { OwnStep } from '../../playbook/schema.gen.ts'
-import { reportChanged, reportCopied, reportDropped } from '../outcome.ts'
+import { reportCopied, reportDropped } from '../outcome.ts'
 import { translateCondition } from './cel.ts'
 import { allOf, anyOf, negate, stringifyValue } from './celValue.ts'
 import {
@@ -10,7 +10,7 @@ import {
   isFirstFound,
   listCandidates,
   setFacts,
-  withCondition,
+  inheritVarsAndCondition,
 } from './includes.ts'
 import {
   hasNeverTag,
@@ -20,18 +20,18 @@ import {
   parseModuleCall,
   withTaskVariables,
 } from './keywords.ts'
-import { convertLoop, findLoopKey } from './loops.ts'
+import { convertLoop, findLoopKey, appendLoopLabel } from './loops.ts'
 import {
   type Conversion,
   convertModuleCall,
   splitChangeTrigger,
-  type TaskAtHand,
-  translateKnownTerms,
+  type LocatedTask,
+  translatePlanTimeConditions,
 } from './moduleCall.ts'
 import { getTaskTitle, refuseTask } from './refusals.ts'
 import { enterRole, listRoleCalls } from './roles.ts'
 import type { VariableMap } from './samples.ts'
-import { childLocation, loadSourceFile, type SourceLocation, valueAt } from './source.ts'
+import { childLocation, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
 import { refuseWhere } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
@@ -50,7 +50,6 @@ export class TaskConverter {
     this.#conversion = conversion
   }
 
-  /** Converts the list of tasks at this location. */
   convertList(location: SourceLocation, inherited: InheritedContext): readonly OwnStep[] {
     const tasks = valueAt(location)
     if (tasks === undefined || tasks === null) return []
@@ -59,12 +58,10 @@ export class TaskConverter {
     return tasks.flatMap((_, i) => this.convertTask(childLocation(location, i), inherited))
   }
 
-  /** Converts the handlers that were notified since the last flush. */
   flushHandlers(): readonly OwnStep[] {
     return this.#conversion.handlers.flush((location, inherited) => this.convertTask(location, inherited))
   }
 
-  /** @param task the task as written, or an equivalent task built from a `roles` entry */
   convertTask(
     location: SourceLocation,
     inherited: InheritedContext,
@@ -80,10 +77,10 @@ export class TaskConverter {
     const outerDifferences = store.differences
     const needed = new Map(store.undefined)
     store.differences = []
-    let around = 'true'
+    let outerWhen = 'true'
     try {
-      around = allOf(inherited.when.map(translate => translate(inherited.scope)))
-      const steps = this.#convertByKind({ location, task, title, around }, inherited)
+      outerWhen = allOf(inherited.when.map(translate => translate(inherited.scope)))
+      const steps = this.#convertByKind({ location, task, title, outerWhen }, inherited)
       for (const text of store.differences) report.addDifference(location, title, text)
       return steps
     } catch (error) {
@@ -91,33 +88,32 @@ export class TaskConverter {
       // The task is not converted, so the user need not supply the variables that only this task uses.
       for (const [name, use] of store.undefined)
         if (use === 'needed') store.undefined.set(name, needed.get(name) ?? 'optional')
-      return refuseTask({ location, task, title, around }, error.message, inherited, this.#conversion)
+      return refuseTask({ location, task, title, outerWhen }, error.message, inherited, this.#conversion)
     } finally {
       store.differences = outerDifferences
     }
   }
 
-  #convertByKind(at: TaskAtHand, inherited: InheritedContext): readonly OwnStep[] {
-    const { location, task, title, around } = at
-    if (task['block'] !== undefined) return this.#convertBlock(at, inherited)
+  #convertByKind(locatedTask: LocatedTask, inherited: InheritedContext): readonly OwnStep[] {
+    const { location, task, title, outerWhen } = locatedTask
+    if (task['block'] !== undefined) return this.#convertBlock(locatedTask, inherited)
     const call = parseModuleCall(task)
     if (/^(include|(include|import)_(tasks|role))$/.test(call.module))
-      return this.#convertInclude(at, call, inherited)
-    if (call.module === 'meta') return this.#convertMeta(at, call, inherited)
+      return this.#convertInclude(locatedTask, call, inherited)
+    if (call.module === 'meta') return this.#convertMeta(locatedTask, call, inherited)
     if (call.module !== 'set_fact' && call.module !== 'include_vars')
-      return convertModuleCall(at, call, inherited, this.#conversion)
+      return convertModuleCall(locatedTask, call, inherited, this.#conversion)
     if ((findLoopKey(task) !== undefined && !isFirstFound(task)) || inherited.scope.fields.loopVars.size > 0)
       throw new UnsupportedError(`'${call.module}' in a loop`)
     if (inherited.causes !== undefined) throw new UnsupportedError(`'${call.module}' in a handler`)
     const { scope } = inheritKeywords(task, { ...inherited, scope: withTaskVariables(task, inherited.scope) })
-    const onHosts = allOf([inherited.onHosts, around])
+    const onHosts = allOf([inherited.onHosts, outerWhen])
     const when =
       call.module === 'set_fact' ? 'false' : allOf([onHosts, translateCondition(task['when'], scope)])
     if (call.module === 'set_fact') setFacts(task, call.args, onHosts, scope.where(onHosts))
     const candidates =
       when === 'false' ? undefined : includeVariables(task, call.args, when, scope.where(when))
-    this.#conversion.report.add(location, title, reportCopied('vars'))
-    this.#conversion.report.count(location, true)
+    this.#conversion.report.addTranslated(location, title, 'vars')
     return candidates === undefined ? [] : this.#requireCandidate(title, when, candidates)
   }
 
@@ -132,61 +128,56 @@ export class TaskConverter {
   }
 
   #convertMeta(
-    { location, task, title, around }: TaskAtHand,
+    { location, task, title, outerWhen }: LocatedTask,
     { args }: ModuleCall,
     { scope }: InheritedContext,
   ): readonly OwnStep[] {
     const action = stringifyValue(args['_raw_params'])
     if (/^(noop|reset_connection|refresh_inventory|clear_host_errors)$/.test(action)) {
-      this.#conversion.report.add(location, title, reportChanged('no step is needed: it changes no host'))
+      this.#conversion.report.addUnneeded(location, title, 'it changes no host')
       return []
     }
     if (action !== 'flush_handlers') throw new UnsupportedError(`'meta: ${action}'`)
-    if (around !== 'true' || task['when'] !== undefined)
-      scope.remark('handlers run at this place also where the condition of the task does not hold')
+    if (outerWhen !== 'true' || task['when'] !== undefined)
+      scope.warn('handlers run at this place also where the condition of the task does not hold')
     return this.flushHandlers()
   }
 
   /** Flattens a block: each task inside inherits the block's keywords. */
-  #convertBlock({ location, task, title }: TaskAtHand, outer: InheritedContext): readonly OwnStep[] {
+  #convertBlock({ location, task, title }: LocatedTask, outer: InheritedContext): readonly OwnStep[] {
     const inherited = this.#enter(task, outer, false)
     const steps = this.convertList(childLocation(location, 'block'), inherited)
     if (task['rescue'] !== undefined) {
-      inherited.scope.remark("a failure stops the run here, so 'rescue' is left out")
+      inherited.scope.warn("a failure stops the run here, so 'rescue' is left out")
       this.#conversion.report.add(childLocation(location, 'rescue'), title, reportDropped("'rescue'"))
       this.#conversion.report.count(childLocation(location, 'rescue'), false)
     }
     if (task['always'] !== undefined)
-      inherited.scope.remark("a failure stops the run here before the tasks under 'always'")
+      inherited.scope.warn("a failure stops the run here before the tasks under 'always'")
     return [...steps, ...this.convertList(childLocation(location, 'always'), inherited)]
   }
 
-  /** Builds the context that tasks inherit from a block or an include. */
   #enter(task: VariableMap, outer: InheritedContext, isDynamic: boolean): InheritedContext {
     if (task['run_once'] === true) throw new UnsupportedError("'run_once' around other tasks")
     const { causes, rest } = splitChangeTrigger(task['when'], this.#conversion)
-    if (causes === undefined) return withCondition(task, inheritKeywords(task, outer), isDynamic)
+    if (causes === undefined) return inheritVarsAndCondition(task, inheritKeywords(task, outer), isDynamic)
     if (outer.causes !== undefined) throw new UnsupportedError('tasks that follow two changes')
-    return {
-      ...withCondition(
-        { ...task, when: causes.length === 0 ? false : rest },
-        inheritKeywords(task, outer),
-        isDynamic,
-      ),
-      causes,
-    }
+    const remainingTask = { ...task, when: causes.length === 0 ? false : rest }
+    return { ...inheritVarsAndCondition(remainingTask, inheritKeywords(task, outer), isDynamic), causes }
   }
 
-  #convertInclude(at: TaskAtHand, { module, args }: ModuleCall, outer: InheritedContext): readonly OwnStep[] {
-    const { location, task, title, around } = at
+  #convertInclude(
+    locatedTask: LocatedTask,
+    { module, args }: ModuleCall,
+    outer: InheritedContext,
+  ): readonly OwnStep[] {
+    const { location, task, title, outerWhen } = locatedTask
     const { report } = this.#conversion
     const taskScope = withTaskVariables(task, outer.scope)
-    const loop = isFirstFound(task)
-      ? undefined
-      : convertLoop(task, taskScope, () =>
-          allOf([around, translateKnownTerms(asList(task['when']), taskScope)]),
-        )
-    const { apply, ...own } = args
+    const buildGuard = (): string =>
+      allOf([outerWhen, translatePlanTimeConditions(asList(task['when']), taskScope)])
+    const loop = isFirstFound(task) ? undefined : convertLoop(task, taskScope, buildGuard)
+    const { apply, ...includeArgs } = args
     const entered = this.#enter(
       { ...task, ...asMap(apply) },
       { ...outer, scope: loop?.scope ?? outer.scope },
@@ -197,27 +188,19 @@ export class TaskConverter {
       ...(module.startsWith('include') && asMap(task['vars'])),
     }
     const inherited = { ...entered, scope: entered.scope.with({ params }) }
-    if (allOf([around, translateKnownTerms(asList(task['when']), taskScope)]) === 'false') {
-      report.add(location, title, reportChanged('no step is needed: its condition holds on no Linux host'))
+    if (buildGuard() === 'false') {
+      report.addUnneeded(location, title)
       return []
     }
     const steps = module.endsWith('role')
-      ? this.#convertRole(location, own, inherited)
-      : this.#convertFiles(at, own, inherited)
+      ? this.#convertRole(location, includeArgs, inherited)
+      : this.#convertFiles(locatedTask, includeArgs, inherited)
     if (loop === undefined || steps.length === 0) return steps
-    const name = report.takeName(title)
-    const label = loop.label ?? (/\bitem\b/.test(name) ? 'label(item)' : undefined)
-    return [
-      {
-        name: label === undefined ? name : `${name} \${{ ${label} }}`,
-        forEach: loop.forEach,
-        steps,
-      } as OwnStep,
-    ]
+    return [{ name: appendLoopLabel(report.takeName(title), loop), forEach: loop.forEach, steps } as OwnStep]
   }
 
   #convertFiles(
-    { location, task, title }: TaskAtHand,
+    { location, task, title }: LocatedTask,
     args: VariableMap,
     inherited: InheritedContext,
   ): readonly OwnStep[] {
@@ -225,14 +208,13 @@ export class TaskConverter {
     const [unsupported] = Object.keys(others)
     if (unsupported !== undefined || /\s\w+=/.test(stringifyValue(file).replaceAll(/\{\{.*?\}\}/g, '')))
       throw new UnsupportedError('an include with more than a file')
-    const around = allOf(inherited.when.map(translate => translate(inherited.scope)))
-    const scope = inherited.scope.where(around)
+    const outerWhen = allOf(inherited.when.map(translate => translate(inherited.scope)))
+    const scope = inherited.scope.where(outerWhen)
     const { files, isRequired } = listCandidates(task, file, scope, name =>
       findTaskFile(name, location, scope),
     )
     const steps = files.flatMap(({ path, when }, i) => {
-      // The files of one name pattern are mutually exclusive.
-      // Only `first_found` needs a condition that rules out the earlier files.
+      // Ansible's `first_found` loads only the first match, so each file also requires that no earlier file matched.
       const condition = allOf([
         ...(isFirstFound(task) ? files.slice(0, i).map(earlier => negate(earlier.when)) : []),
         when,
@@ -241,12 +223,12 @@ export class TaskConverter {
         ? []
         : this.#convertFile(path, { ...inherited, when: [...inherited.when, () => condition] })
     })
-    return [...this.#requireCandidate(title, around, { files, isRequired }), ...steps]
+    return [...this.#requireCandidate(title, outerWhen, { files, isRequired }), ...steps]
   }
 
   #convertFile(path: string, inherited: InheritedContext): readonly OwnStep[] {
-    const source = loadSourceFile(path, inherited.scope.fields.files)
-    return this.#descend(path, () => this.convertList({ source, path: [] }, inherited))
+    const root = loadSourceRoot(path, inherited.scope.fields.files)
+    return this.#descend(path, () => this.convertList(root, inherited))
   }
 
   #descend(name: string, convert: () => readonly OwnStep[]): readonly OwnStep[] {
@@ -267,12 +249,8 @@ export class TaskConverter {
       throw new UnsupportedError(`a role with '${unsupported ?? 'no name'}'`)
     const { inherited, tasks, meta } = enterRole(name, stringifyValue(from), outer, this.#conversion.handlers)
     const key = canonicalJson([name, once ?? null])
-    if (
-      once !== undefined &&
-      this.doneRoles.has(key) &&
-      asMap(meta && valueAt(meta))['allow_duplicates'] !== true
-    )
-      return []
+    const allowsDuplicates = asMap(meta && valueAt(meta))['allow_duplicates'] === true
+    if (once !== undefined && this.doneRoles.has(key) && !allowsDuplicates) return []
     this.doneRoles.add(key)
     const dependencies = this.#descend(name, () =>
       listRoleCalls(meta && childLocation(meta, 'dependencies')).flatMap(call =>

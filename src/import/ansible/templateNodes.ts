@@ -25,22 +25,23 @@ type Token =
   | { readonly tag: string; readonly rest: string }
 
 export interface WhitespaceOptions {
-  /** Drops the newline right after a statement or comment. This is Ansible's default. */
+  /** Jinja's `trim_blocks` option: drops the newline after a `{% … %}` tag. Ansible enables it by default. */
   readonly trimBlocks: boolean
-  /** Drops the blanks between the start of a line and a statement or comment. */
+  /** Jinja's `lstrip_blocks` option: drops the indentation before a `{% … %}` tag. */
   readonly lstripBlocks: boolean
 }
 
-export const DEFAULT_WHITESPACE: WhitespaceOptions = { trimBlocks: true, lstripBlocks: false }
+const DEFAULT_WHITESPACE: WhitespaceOptions = { trimBlocks: true, lstripBlocks: false }
 
 /** Returns the offset of the closing `}}`, skipping any inside string literals and maps. */
 function findExpressionEnd(text: string, from: number): number {
-  const token = /'(?:[^'\\]|\\[^])*'|"(?:[^"\\]|\\[^])*"|[{}]/g
-  token.lastIndex = from
+  const stringOrBrace = /'(?:[^'\\]|\\[^])*'|"(?:[^"\\]|\\[^])*"|[{}]/g
+  stringOrBrace.lastIndex = from
   let depth = 0
-  for (let found = token.exec(text); found !== null; found = token.exec(text)) {
-    if (depth === 0 && text.startsWith('}}', found.index)) return found.index
-    depth += Number(found[0] === '{') - Number(found[0] === '}')
+  for (let match = stringOrBrace.exec(text); match !== null; match = stringOrBrace.exec(text)) {
+    if (depth === 0 && text.startsWith('}}', match.index)) return match.index
+    if (match[0] === '{') depth += 1
+    if (match[0] === '}') depth -= 1
   }
   throw new UnsupportedError("a '{{' without '}}'")
 }
@@ -50,9 +51,9 @@ function tokenizeTemplate(source: string, { trimBlocks, lstripBlocks }: Whitespa
   let position = 0
   let isStripped = false
   const add = (text: string): void => {
-    const kept = isStripped ? text.trimStart() : text
+    const trimmed = isStripped ? text.trimStart() : text
     isStripped = false
-    if (kept !== '') tokens.push({ text: kept })
+    if (trimmed !== '') tokens.push({ text: trimmed })
   }
   /** Applies whitespace control after a tag and returns the offset at which the text continues. */
   const skipAfterTag = (end: number, mark: string | undefined, isStatement: boolean): number => {
@@ -60,9 +61,9 @@ function tokenizeTemplate(source: string, { trimBlocks, lstripBlocks }: Whitespa
     return isStatement && trimBlocks && mark === undefined && source[end] === '\n' ? end + 1 : end
   }
   while (position < source.length) {
-    const found = /\{([{%#])([-+]?)/g
-    found.lastIndex = position
-    const open = found.exec(source)
+    const tagOpening = /\{([{%#])([-+]?)/g
+    tagOpening.lastIndex = position
+    const open = tagOpening.exec(source)
     if (open === null) {
       add(source.slice(position))
       break
@@ -127,7 +128,7 @@ export function parseTemplate(source: string, options = DEFAULT_WHITESPACE): rea
         position -= 1
         return token.tag
       } else if (token.tag === 'block') {
-        // Without `extends`, a block only prints its body.
+        // Template inheritance is not supported, so a Jinja `block` tag simply prints its body.
         parseBody(nodes, ['endblock'])
         position += 1
       } else nodes.push(parseStatement(token.tag, token.rest))
@@ -173,4 +174,8 @@ export function parseTemplate(source: string, options = DEFAULT_WHITESPACE): rea
   const nodes: TemplateNode[] = []
   parseBody(nodes, [])
   return nodes
+}
+
+export function getTrailingNewlines(text: string): string {
+  return /\n*$/.exec(text)?.[0] ?? ''
 }

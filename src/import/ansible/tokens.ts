@@ -8,7 +8,6 @@ export interface Token {
   readonly text: string
 }
 
-/** Splits a Jinja expression into tokens. */
 export function tokenize(source: string, keepsBackslashes: boolean): readonly Token[] {
   const tokens: Token[] = []
   TOKEN.lastIndex = 0

@@ -1,12 +1,17 @@
 /** Thrown for an Ansible construct that has no exact runbook equivalent. The message is shown to the user. */
-export class UnsupportedError extends Error {
-  readonly isMissingFile: boolean = false
-}
+export class UnsupportedError extends Error {}
 
 export class MissingFileError extends UnsupportedError {
-  override readonly isMissingFile = true
-
   constructor(name: string) {
     super(`there is no '${name}'`)
+  }
+}
+
+export function fallBackIfUnsupported<Result>(fallback: Result, translate: () => Result): Result {
+  try {
+    return translate()
+  } catch (error) {
+    if (error instanceof UnsupportedError) return fallback
+    throw error
   }
 }

@@ -18,7 +18,6 @@ export interface IncludedVariables {
 
 /** Holds the variables of the generated playbook, and the values that tasks have set so far. */
 export class PlaybookVariables {
-  /** Converted playbook-level variables. */
   readonly all: { [name: string]: Json }
   readonly hosts: readonly SampleHost[]
   readonly facts = new PlaybookFacts()
@@ -26,11 +25,11 @@ export class PlaybookVariables {
   /** The inventory's variables as Ansible gives them to each host, not yet converted. */
   readonly inventory: ReadonlyMap<string, VariableMap>
   readonly included: IncludedVariables[] = []
-  /** Values from `set_fact` and `register`. A string entry is the reason why the value could not be converted. */
+  /** Variables set by Ansible's `set_fact` and `register`. For an unconvertible one, the entry is the error text. */
   readonly assigned = new Map<string, CelValue | string>()
   /** Variables that are used but not defined anywhere, with how each is used. */
   readonly undefined = new Map<string, 'needed' | 'optional' | 'tested'>()
-  /** True if a whole file is encrypted, so that any unknown name may be a secret. */
+  /** True if a variable file is encrypted with Ansible Vault. Any unknown variable may then be a secret. */
   hasVault = false
   /** Differences from Ansible that were found in the current task. */
   differences: string[] = []
@@ -58,11 +57,7 @@ export class PlaybookVariables {
     this.#inventoryNames = new Set([vars, ...this.hosts.map(host => host.vars)].flatMap(Object.keys))
   }
 
-  /**
-   * Stores a converted value and returns its variable name.
-   * If the name is taken by another value, a number is appended.
-   * @param yieldsToHosts true for a role's default, which a host variable overrides
-   */
+  /** Adds a playbook variable and returns its name, with a number appended on a clash. Hosts may override it if `yieldsToHosts`. */
   define(wanted: string, value: Json, yieldsToHosts = false): string {
     const base = wanted.replaceAll(/\W/g, '_')
     for (let i = 1; ; i++) {
@@ -83,12 +78,8 @@ export class PlaybookVariables {
           visit(JSON.stringify(this.all[name] ?? null))
         }
     }
-    for (const text of [
-      ...texts,
-      JSON.stringify(this.hosts),
-      ...[...used].map(name => JSON.stringify(this.all[name] ?? null)),
-    ])
-      visit(text)
+    const inventoryValues = [...used].map(name => JSON.stringify(this.all[name] ?? null))
+    for (const text of [...texts, JSON.stringify(this.hosts), ...inventoryValues]) visit(text)
     const needed = [...this.undefined].flatMap(([name, use]) =>
       use === 'needed' ? [[name, null] as const] : [],
     )
@@ -100,11 +91,7 @@ export function asMap(value: Json | undefined): VariableMap {
   return isObject(value) ? value : {}
 }
 
-/** Wraps a single value in a list. Null and undefined give an empty list. */
 export function asList(value: Json | undefined): readonly Json[] {
-  return Array.isArray(value)
-    ? (value as readonly Json[])
-    : value === undefined || value === null
-      ? []
-      : [value]
+  if (value === undefined || value === null) return []
+  return Array.isArray(value) ? (value as readonly Json[]) : [value]
 }

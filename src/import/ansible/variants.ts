@@ -1,13 +1,13 @@
 import type { Json } from '../../plan/step.ts'
-import { ModuleArgs, OpenChoice } from './args.ts'
+import { ModuleArgs, UndecidedArgumentError } from './args.ts'
 import { allOf, createLiteral, negate, stringifyValue } from './celValue.ts'
 import type { VariableMap } from './samples.ts'
 import type { ConvertedStep, ModuleConverter, TaskContext } from './task.ts'
-import { UnsupportedError } from './unsupported.ts'
+import { UnsupportedError, MissingFileError } from './unsupported.ts'
 
-/** The steps generated for a task whose kind depends on variables, for one combination of their values. */
+/** The steps for one value of a variable module argument, such as 'absent' for `state: "{{ item.state }}"`. */
 export interface Variant {
-  /** The variable values that distinguish this variant from the task's other variants. */
+  /** Argument values that are added to the step names, such as 'absent'. */
   readonly labels: readonly string[]
   readonly when: string
   readonly steps: readonly ConvertedStep[]
@@ -34,7 +34,7 @@ export function convertVariants(
     args.end()
     return [{ labels: [], when: 'true', steps: [converted].flat() }]
   } catch (error) {
-    if (!(error instanceof OpenChoice)) throw error
+    if (!(error instanceof UndecidedArgumentError)) throw error
     const variants = splitByValue(error, task, (value, scope) =>
       convertVariants(convert, values, { ...task, scope }, new Map(decided).set(error.key, value)),
     )
@@ -45,7 +45,7 @@ export function convertVariants(
 }
 
 function splitByValue(
-  { key, cel, usual }: OpenChoice,
+  { key, cel, usual }: UndecidedArgumentError,
   { scope }: TaskContext,
   convert: (value: Json, scope: TaskContext['scope']) => readonly Variant[],
 ): readonly Variant[] {
@@ -62,10 +62,9 @@ function splitByValue(
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
       const holders = samples.filter(sample => sample.value === value)
-      // A file that is missing only for another operating system is not an error here: hosts with that system are
-      // rejected at planning time.
+      // Ignore a file that is missing only for some operating systems. Planning later fails for hosts that run one of them.
       const isOfOtherSystem =
-        error.isMissingFile && holders.every(({ situation }) => situation.system !== undefined)
+        error instanceof MissingFileError && holders.every(({ situation }) => situation.system !== undefined)
       if (holders.length > 0 && !isOfOtherSystem) throw error
       differences.length = before
       failure = error
@@ -77,10 +76,9 @@ function splitByValue(
   const isTwoWay =
     allowed.length === 2 && allowed.includes(true) && allowed.includes(false) && !cel.includes('null')
   return converted.flatMap(({ value, variants }) => {
+    const asBoolean = value === true ? cel : negate(cel)
     const when = isTwoWay
-      ? value === true
-        ? cel
-        : negate(cel)
+      ? asBoolean
       : `oneOf(${cel}, ${createLiteral(allowed).cel}) == ${createLiteral(value).cel}`
     const label =
       typeof value === 'string' ? value : `${key} ${value === null ? 'not given' : stringifyValue(value)}`

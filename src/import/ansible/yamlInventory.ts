@@ -21,12 +21,17 @@ export function readYamlInventory(text: string): Inventory | ParseError {
   return typeof error === 'string' ? { line: 1, message: error } : (error ?? inventory)
 }
 
-function readGroups(groups: Json, at: Path, inventory: Inventory, yaml: ParsedYaml): ParseError | undefined {
+function readGroups(
+  groups: Json,
+  parentPath: Path,
+  inventory: Inventory,
+  yaml: ParsedYaml,
+): ParseError | undefined {
   for (const [name, group] of listEntries(groups)) {
-    const path = [...at, name]
-    if (name === '_meta' && at.length === 0) {
-      const known = isObject(group) ? group['hostvars'] : undefined
-      for (const [host, vars] of listEntries(known))
+    const path = [...parentPath, name]
+    if (name === '_meta' && parentPath.length === 0) {
+      const varsByHost = isObject(group) ? group['hostvars'] : undefined
+      for (const [host, vars] of listEntries(varsByHost))
         addVariables(getOrCreateHost(inventory, host), vars, [...path, 'hostvars', host], yaml)
       continue
     }

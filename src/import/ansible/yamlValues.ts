@@ -1,4 +1,5 @@
 import { type Document, parseDocument, type ScalarTag, type Tags } from 'yaml'
+import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
 import { type Path, findSourceRange } from '../../playbook/placed.ts'
@@ -9,7 +10,7 @@ import type { InventoryValues } from './inventory.ts'
 /** Placeholder for a vault-encrypted value, which is reported but never copied. */
 export const VAULTED = '\0vault'
 
-/** Prefix of a text that is marked `!unsafe`, whose braces are not Jinja. */
+/** Internal marker for strings tagged `!unsafe` in Ansible, whose braces must not be evaluated as Jinja. */
 export const UNSAFE = '\0unsafe'
 
 const ansibleTags: ScalarTag[] = [
@@ -17,21 +18,13 @@ const ansibleTags: ScalarTag[] = [
   { tag: '!unsafe', resolve: text => (/\{[{%#]/.test(text) ? UNSAFE + text : text) },
 ]
 
-const STRING_TAG = 'tag:yaml.org,2002:str'
-
-/** Keeps some scalars as strings to match Ansible: 'y' is not a boolean there, and 2.0 is not printed as 2. */
-const keepAsStringTags: ScalarTag[] = [
-  { tag: STRING_TAG, default: true, test: /^[yYnN]$/, resolve: text => text },
-  { tag: STRING_TAG, default: true, test: /^[-+]?\d+\.0$/, resolve: text => text },
-]
-
-/** Keeps file modes such as 0644 as strings. */
-const fileModeTag: ScalarTag = {
-  tag: STRING_TAG,
-  default: true,
-  test: /^0[0-7]{3,4}$/,
-  resolve: text => text,
+function keepAsString(test: RegExp): ScalarTag {
+  return { tag: 'tag:yaml.org,2002:str', default: true, test, resolve: text => text }
 }
+
+/** YAML scalars that must stay strings to match Ansible, which does not read 'y' as a boolean or print 2.0 as 2. */
+const keepAsStringTags = [keepAsString(/^[yYnN]$/), keepAsString(/^[-+]?\d+\.0$/)]
+const fileModeTag = keepAsString(/^0[0-7]{3,4}$/)
 
 export interface ParsedYaml {
   readonly value: Json
@@ -40,11 +33,7 @@ export interface ParsedYaml {
   readonly lineOf: (path: Path) => number
 }
 
-/**
- * Parses YAML 1.1 like Ansible, so `yes` is true. A first pass with `parseForeignYaml` enforces size limits and provides
- * line numbers.
- * @param areTasks true for task files, where numbers with a leading 0 are file modes
- */
+/** Parses YAML 1.1 as Ansible does, so `yes` is true. With `areTasks`, file modes such as 0644 stay strings. */
 export function parseAnsibleYaml(text: string, areTasks = false): ParsedYaml | ParseError {
   const placed = parseForeignYaml(text)
   if ('message' in placed) return placed
@@ -67,19 +56,14 @@ export function parseAnsibleYaml(text: string, areTasks = false): ParsedYaml | P
 
 /** Parses a file from `group_vars` or `host_vars`. */
 export function parseVarsFile(text: string, file?: string): InventoryValues | ParseError {
-  const from = file === undefined ? {} : { file }
-  if (text.startsWith('$ANSIBLE_VAULT')) return new Map([['*', { value: VAULTED, line: 1, ...from }]])
+  const origin = file === undefined ? {} : { file }
+  if (text.startsWith('$ANSIBLE_VAULT')) return new Map([['*', { value: VAULTED, line: 1, ...origin }]])
   const parsed = parseAnsibleYaml(text)
   if ('message' in parsed) return parsed
   if (parsed.value === null) return new Map()
-  if (typeof parsed.value !== 'object' || Array.isArray(parsed.value))
-    return { line: 1, message: 'expected a map of variable names to values' }
-  return new Map(
-    Object.entries(parsed.value).map(([name, value]) => [
-      name,
-      { value, line: parsed.lineOf([name]), ...from },
-    ]),
-  )
+  if (!isObject(parsed.value)) return { line: 1, message: 'expected a map of variable names to values' }
+  const variables = Object.entries(parsed.value)
+  return new Map(variables.map(([name, value]) => [name, { value, line: parsed.lineOf([name]), ...origin }]))
 }
 
 /** Converts parsed YAML to JSON, turning dates back into strings. */

@@ -1,35 +1,24 @@
 import type { ModuleArgs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
-import { requireRootUser } from '../privileges.ts'
 import { convertString } from '../strings.ts'
 import {
   type ConvertedStep,
-  definedMembers,
+  omitUndefined,
   type ModuleConverter,
   type ModuleTable,
   runUnless,
   shellScript,
   type TaskContext,
+  requireRootUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
-
-const STATES = ['present', 'absent']
-
-function isAbsent(args: ModuleArgs): boolean {
-  const state = args.choice('state', STATES) ?? 'present'
-  if (!STATES.includes(state)) throw new UnsupportedError(`'state: ${state}'`)
-  return state === 'absent'
-}
 
 function readId(args: ModuleArgs, key: string): number | string | undefined {
   const id = args.optionalText(key)
   return id !== undefined && /^\d+$/.test(id) ? Number(id) : id
 }
 
-/**
- * Script that creates a user. Arguments: name, options of useradd. Like the `user` step, it reuses an existing
- * group of the same name.
- */
+/** Shell script that runs useradd, reusing an existing group of the user's name. Arguments: user name, useradd options. */
 const ADD_USER_SCRIPT =
   'name=$1; shift; if getent group "$name" >/dev/null; then set -- --gid "$name" "$@"; fi; exec useradd "$@" "$name"'
 
@@ -41,7 +30,7 @@ const convertUser: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ non_unique: false, local: false })
   const name = args.requireText('name', 'user')
-  if (isAbsent(args)) {
+  if (args.isStateAbsent()) {
     const options = [
       ...(args.flag('force') === true ? ['--force'] : []),
       ...(args.flag('remove') === true ? ['--remove'] : []),
@@ -63,16 +52,16 @@ const convertUser: ModuleConverter = (args, task) => {
   const [group, shell, home, comment] = ['group', 'shell', 'home', 'comment'].map(key =>
     args.optionalText(key),
   )
-  const account = definedMembers({
+  const account = omitUndefined({
     uid: readId(args, 'uid'),
     group,
     shell,
     home,
     comment: comment === '' ? undefined : comment,
   })
-  if (hasHome) task.scope.remark('an existing account whose home folder is missing does not get one')
+  if (hasHome) task.scope.warn('an existing account whose home folder is missing does not get one')
   if (group === undefined || group.includes('null'))
-    task.scope.remark(
+    task.scope.warn(
       "if a group has the name of a new account, it becomes the account's group: Ansible takes 'users'",
     )
   const added = appends && groups !== undefined && groups.length > 0 ? { groups: [...groups] } : {}
@@ -83,7 +72,7 @@ const convertUser: ModuleConverter = (args, task) => {
       shellScript(HAS_GROUPS_SCRIPT, name, ...(groups ?? [])),
     )
   return [
-    // The `user` step creates a home folder except for system accounts. Other combinations need a useradd command.
+    // runbook's `user` step gives a home folder to normal accounts only. Any other combination needs a useradd command.
     ...(system === hasHome ? [addUser(name, account, system, task)] : []),
     { user: { name, ...(system && { system }), ...account, ...added, ...readPassword(args, task) } },
     ...(groups === undefined || appends ? [] : [{ purpose: 'groups', ...setGroups() }]),
@@ -96,14 +85,14 @@ function addUser(
   system: boolean,
   task: TaskContext,
 ): ConvertedStep {
-  const options = Object.entries(
-    definedMembers({ '--uid': uid, '--gid': group, '--home-dir': home }),
-  ).flatMap(([option, value]) => {
-    const { cel } = fromPlaybookValue(value)
-    return /\bnull\b/.test(cel)
-      ? [`\${{ dyn(${cel}) == null ? [] : ["${option}", toText(${cel})] }}`]
-      : [option, String(value)]
-  })
+  const options = Object.entries(omitUndefined({ '--uid': uid, '--gid': group, '--home-dir': home })).flatMap(
+    ([option, value]) => {
+      const { cel } = fromPlaybookValue(value)
+      return /\bnull\b/.test(cel)
+        ? [`\${{ dyn(${cel}) == null ? [] : ["${option}", toText(${cel})] }}`]
+        : [option, String(value)]
+    },
+  )
   const kind = system ? ['--system', '--create-home'] : ['--no-create-home']
   return {
     purpose: 'create',
@@ -119,7 +108,7 @@ function readPassword(args: ModuleArgs, { scope }: TaskContext): { readonly pass
     stringifyValue(given).includes('{{') || /^[!*]+$/.test(stringifyValue(given))
       ? convertString(stringifyValue(given), scope)
       : undefined
-  const values = password === undefined ? ['literal'] : scope.listValues(fromPlaybookValue(password).cel)
+  const values = password === undefined ? ['literal'] : scope.listValuesOf(password)
   const texts = values.filter(value => typeof value === 'string')
   if (
     password === undefined ||
@@ -128,10 +117,10 @@ function readPassword(args: ModuleArgs, { scope }: TaskContext): { readonly pass
   )
     throw new UnsupportedError("a password is not copied: name where its hash is, as in password: 'env:HASH'")
   if (texts.length > 0) {
-    scope.remark('a new account has no password, and that of an existing account is not locked')
+    scope.warn('a new account has no password, and that of an existing account is not locked')
     return {}
   }
-  if (update !== 'always') scope.remark('the password is also set on an existing account')
+  if (update !== 'always') scope.warn('the password is also set on an existing account')
   return password === '${{ null }}' ? {} : { password }
 }
 
@@ -139,23 +128,15 @@ const convertGroup: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ local: false, non_unique: false })
   const name = args.requireText('name')
-  if (isAbsent(args)) {
+  if (args.isStateAbsent()) {
     args.ignore('gid', 'system')
     return { group: { name, state: 'absent' } }
   }
-  return {
-    group: {
-      name,
-      ...definedMembers({ gid: readId(args, 'gid') }),
-      ...(args.flag('system') === true && { system: true }),
-    },
-  }
+  const id = omitUndefined({ gid: readId(args, 'gid') })
+  return { group: { name, ...id, ...(args.flag('system') === true && { system: true }) } }
 }
 
-/**
- * Shell code that sets $file and $keys. Arguments: user, key lines. Commands run as that user, who could replace
- * the path with a symlink.
- */
+/** Script prefix that finds a user's authorized_keys file. It must not run as root: the user could plant a symlink there. */
 const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys; shift; keys=$(printf '%s\\n' "$@" | grep -o 'AAAA[A-Za-z0-9+/=]*') || exit 3`
 
 const convertAuthorizedKey: ModuleConverter = (args, task) => {
@@ -167,41 +148,18 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
   if (texts.some(text => /^https?:/.test(text))) throw new UnsupportedError('keys from the web')
   const isKeyLine = (line: string): boolean => line !== '' && !line.startsWith('#')
   const mayBeSeveral = texts.length === 0 || texts.some(text => text.includes('\n'))
-  const keys =
-    constant === undefined
-      ? [
-          mayBeSeveral
-            ? `\${{ lines(toText(${cel})).filter(line, line.trim() != "" && !line.startsWith("#")) }}`
-            : key,
-        ]
-      : key
-          .split('\n')
-          .map(line => line.trim())
-          .filter(isKeyLine)
-  const edit = (grep: string): ConvertedStep => ({
-    command: {
-      argv: [
-        ...shellScript(
-          `${FIND_KEYS}; kept=$(grep ${grep} -e "$keys" "$file"); printf '%s' "\${kept:+$kept\n}" >"$file"`,
-          name,
-          ...keys,
-        ),
-      ],
-      unless: {
-        argv: [
-          ...shellScript(
-            `${FIND_KEYS}; [ ! -e "$file" ] || [ "$(grep ${grep} -e "$keys" "$file")" = "$(cat "$file")" ]`,
-            name,
-            ...keys,
-          ),
-        ],
-      },
-      user: name,
-    },
-  })
-  task.scope.remark('lines of keys stay as and where they are written: Ansible rewrites and reorders them')
+  const computedLines = `\${{ lines(toText(${cel})).filter(line, line.trim() != "" && !line.startsWith("#")) }}`
+  const literalLines = key.split('\n').map(line => line.trim())
+  const keys = constant === undefined ? [mayBeSeveral ? computedLines : key] : literalLines.filter(isKeyLine)
+  const edit = (grep: string): ConvertedStep => {
+    const filterKeys = `${FIND_KEYS}; kept=$(grep ${grep} -e "$keys" "$file"); printf '%s' "\${kept:+$kept\n}" >"$file"`
+    const isFiltered = `${FIND_KEYS}; [ ! -e "$file" ] || [ "$(grep ${grep} -e "$keys" "$file")" = "$(cat "$file")" ]`
+    const unless = { argv: shellScript(isFiltered, name, ...keys) }
+    return { command: { argv: shellScript(filterKeys, name, ...keys), unless, user: name } }
+  }
+  task.scope.warn('lines of keys stay as and where they are written: Ansible rewrites and reorders them')
   const isExclusive = args.flag('exclusive') === true
-  if (isAbsent(args)) return edit('-vF')
+  if (args.isStateAbsent()) return edit('-vF')
   return [
     { user: { name, authorizedKeys: keys } },
     ...(isExclusive ? [{ purpose: 'no other keys', ...edit('-F') }] : []),

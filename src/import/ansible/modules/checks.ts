@@ -2,22 +2,21 @@ import type { ModuleArgs } from '../args.ts'
 import { translateCondition } from '../cel.ts'
 import { createLiteral, negate, stringifyValue } from '../celValue.ts'
 import { redactLiteralSecrets } from '../secretValues.ts'
-import { definedMembers, type ModuleConverter, type ModuleTable, refuseWhere } from '../task.ts'
+import { omitUndefined, type ModuleConverter, type ModuleTable, refuseWhere } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
-function readMessage(args: ModuleArgs, fallback: string): string {
-  return createLiteral(
-    redactLiteralSecrets(stringifyValue(args.take('fail_msg', 'msg') ?? fallback))
-      .trim()
-      .slice(0, 500),
-  ).cel
+const MAX_MESSAGE_LENGTH = 500
+
+function readFailureMessageAsCel(args: ModuleArgs, fallback: string): string {
+  const message = redactLiteralSecrets(stringifyValue(args.take('fail_msg', 'msg') ?? fallback))
+  return createLiteral(message.trim().slice(0, MAX_MESSAGE_LENGTH)).cel
 }
 
 const convertAssert: ModuleConverter = (args, { scope }) => {
   args.ignore('success_msg', 'quiet')
   const that = args.take('that')
   const holds = translateCondition(that, scope.with({ isCertain: false }))
-  const message = readMessage(args, `this does not hold: ${stringifyValue(that)}`)
+  const message = readFailureMessageAsCel(args, `this does not hold: ${stringifyValue(that)}`)
   return holds === 'true' ? { unneeded: 'the assertion always holds' } : refuseWhere(negate(holds), message)
 }
 
@@ -37,13 +36,8 @@ const convertWaitFor: ModuleConverter = args => {
   if (port === undefined || !isWanted)
     throw new UnsupportedError(isWanted ? "there is no 'port'" : `'state: ${state}'`)
   const other = /^(127\.0\.0\.1|localhost)$/.test(address ?? '') ? undefined : address
-  return {
-    waitFor: {
-      port: /^\d+$/.test(port) ? Number(port) : port,
-      ...definedMembers({ address: other }),
-      ...limit,
-    },
-  }
+  const portValue = /^\d+$/.test(port) ? Number(port) : port
+  return { waitFor: { port: portValue, ...omitUndefined({ address: other }), ...limit } }
 }
 
 const convertUri: ModuleConverter = (args, { scope }) => {
@@ -56,7 +50,7 @@ const convertUri: ModuleConverter = (args, { scope }) => {
     status,
     ...(args.flag('validate_certs') === false && { insecure: true }),
   }
-  scope.remark(
+  scope.warn(
     'the address is asked when the plan is made, and until it answers with the status, so it must not change anything',
   )
   return { waitFor: { http } }
@@ -75,7 +69,7 @@ const skipWithReason =
 
 export const checkModules: ModuleTable = {
   assert: convertAssert,
-  fail: args => refuseWhere('true', readMessage(args, 'the playbook fails here on purpose')),
+  fail: args => refuseWhere('true', readFailureMessageAsCel(args, 'the playbook fails here on purpose')),
   wait_for: convertWaitFor,
   uri: convertUri,
   pause: convertPause,

@@ -1,16 +1,16 @@
 import { splitWordsBeforeComment } from '../../shellWords.ts'
 import { type ModuleArgs, parseKeyValuePairs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
-import { stripOwnFolder } from '../includes.ts'
-import { requireRootUser } from '../privileges.ts'
+import { stripRoleOrPlaybookFolder } from '../includes.ts'
 import { redactLiteralSecrets, SECRET_NOT_COPIED } from '../secretValues.ts'
 import { convertString } from '../strings.ts'
 import {
-  definedMembers,
+  omitUndefined,
   type ModuleConverter,
   type ModuleTable,
   shellScript,
   type TaskContext,
+  requireRootUser,
 } from '../task.ts'
 import { MissingFileError, UnsupportedError } from '../unsupported.ts'
 
@@ -27,34 +27,28 @@ const createCommandConverter =
       return inline === undefined ? args.text(key) : convertString(inline, task.scope)
     }
     args.ignore('warn', 'strip_empty_ends')
-    const [folder, creates, removes, program, stdin] = [
-      'chdir',
-      'creates',
-      'removes',
-      'executable',
-      'stdin',
-    ].map(readOption)
+    const optionNames = ['chdir', 'creates', 'removes', 'executable', 'stdin']
+    const [folder, creates, removes, program, stdin] = optionNames.map(readOption)
     const lineEnd = args.flag('stdin_add_newline') === false ? '' : '\n'
-    const [made, removed] = [creates, removes].map(path => path && resolveMarker(path, folder))
+    const [made, removed] = [creates, removes].map(path => path && resolveCreatesOrRemovesPath(path, folder))
     const line = rest === '' ? stringifyValue(args.take('cmd')) : rest
     const script = isShell ? convertString(line, task.scope) : undefined
-    const words = script === undefined ? readArguments(line, args, task) : [program ?? 'sh', '-c', script]
+    const words = script === undefined ? readCommandArgv(line, args, task) : [program ?? 'sh', '-c', script]
     if (words.length === 0 || script === '') throw new UnsupportedError('there is no command')
-    const options = definedMembers({
+    const options = omitUndefined({
       stdin: stdin && stdin + lineEnd,
       env: task.env && { ...task.env },
       user: task.user,
     })
     const argv = [...(folder === undefined ? [] : ['env', `--chdir=${folder}`]), ...words]
-    // A runbook step with `onChange` also runs whenever its check fails.
-    // So a handler tests `creates` and `removes` inside its command.
+    // In a handler, test `creates` and `removes` inside the command. As a step check they would trigger it without any change.
     if (task.isHandler && (made ?? removed) !== undefined) {
       const check = `[ ! -e "$1" ] && { [ -z "$2" ] || [ -e "$2" ]; } || exit 0; shift 2; exec "$@"`
-      return { command: { argv: [...shellScript(check, made ?? '', removed ?? '', ...argv)], ...options } }
+      return { command: { argv: shellScript(check, made ?? '', removed ?? '', ...argv), ...options } }
     }
     if (made !== undefined && removed !== undefined)
       throw new UnsupportedError("'creates' together with 'removes'")
-    const goal = definedMembers({
+    const goal = omitUndefined({
       creates: made,
       unless: removed === undefined ? undefined : { argv: ['test', '!', '-e', removed] },
     })
@@ -62,51 +56,51 @@ const createCommandConverter =
     return { command: { ...(isPlainShell ? { shell: script } : { argv }), ...goal, ...options } }
   }
 
-/** Returns the full path under `creates` or `removes`. */
-function resolveMarker(path: string, folder: string | undefined): string {
-  if (/[*?[~]|\$\w/.test(path.replaceAll(/\$\{\{.*?\}\}/g, '')))
-    throw new UnsupportedError("a pattern under 'creates' or 'removes'")
-  if (/^(\/|\$\{\{)/.test(path)) return path
+function resolveCreatesOrRemovesPath(path: string, folder: string | undefined): string {
+  const needsShellExpansion = /[*?[~]|\$\w/.test(path.replaceAll(/\$\{\{.*?\}\}/g, ''))
+  if (needsShellExpansion) throw new UnsupportedError("a pattern under 'creates' or 'removes'")
+  if (path.startsWith('/') || path.startsWith('${{')) return path
   if (folder === undefined) throw new UnsupportedError("'creates' or 'removes' from an unknown folder")
   return `${folder}/${path}`
 }
 
-function readArguments(line: string, args: ModuleArgs, task: TaskContext): readonly string[] {
-  const words = args.list('argv') ?? splitCommandLine(line, task)
-  const texts = task.scope.listValues(fromPlaybookValue(words).cel).flat(2).map(stringifyValue)
-  if ([...texts, ...words].some(word => /^~|\$(\w|\{\w)/.test(word)))
+function readCommandArgv(line: string, args: ModuleArgs, task: TaskContext): readonly string[] {
+  const argv = args.list('argv') ?? splitCommandLine(line, task)
+  const expandedWords = task.scope.listValuesOf(argv).flat(2).map(stringifyValue)
+  if ([...expandedWords, ...argv].some(word => /^~|\$(\w|\{\w)/.test(word)))
     throw new UnsupportedError("'$' or '~', which Ansible fills in on the host: write the path")
-  return words
+  return argv
 }
 
-/**
- * Splits a command into arguments.
- * Ansible splits after substituting variables, so one variable may yield several arguments.
- */
+/** Splits an Ansible command line into arguments. Ansible expands variables first, so one variable may give several. */
 function splitCommandLine(line: string, { scope }: TaskContext): readonly string[] {
   if (redactLiteralSecrets(line) !== line) throw new UnsupportedError(SECRET_NOT_COPIED)
   const expressions: { readonly text: string; readonly isQuoted: boolean }[] = []
-  const marked = line.replaceAll(/\{\{[^]*?\}\}|\{%[^]*%\}/g, (text, at: number) => {
-    const before = line.slice(0, at).replaceAll(/\{\{[^]*?\}\}|#/g, 'x')
+  const marked = line.replaceAll(/\{\{[^]*?\}\}|\{%[^]*%\}/g, (text, index: number) => {
+    const before = line.slice(0, index).replaceAll(/\{\{[^]*?\}\}|#/g, 'x')
     return `\u0001${expressions.push({ text, isQuoted: splitWordsBeforeComment(`${before}x`) === undefined }) - 1}\u0001`
   })
   const words = splitWordsBeforeComment(marked.replaceAll('#', '\u0002'))
   if (words === undefined) throw new UnsupportedError('a quote that is not closed')
   return words.map(word => {
-    const parts = [...word.matchAll(/\u0001(\d+)\u0001/g)].flatMap(([, at]) => expressions[Number(at)] ?? [])
+    const parts = [...word.matchAll(/\u0001(\d+)\u0001/g)].flatMap(
+      ([, index]) => expressions[Number(index)] ?? [],
+    )
     const text = convertString(
       word
         .replaceAll('\u0002', '#')
-        .replaceAll(/\u0001(\d+)\u0001/g, (_, at: string) => expressions[Number(at)]?.text ?? ''),
+        .replaceAll(/\u0001(\d+)\u0001/g, (_, index: string) => expressions[Number(index)]?.text ?? ''),
       scope,
     )
     const valuesOf = (part: (typeof parts)[number]): readonly string[] =>
       scope
-        .listValues(fromPlaybookValue(convertString(part.text, scope)).cel)
+        .listValuesOf(convertString(part.text, scope))
         .map(value => (typeof value === 'object' ? 'secret' : String(value)))
-    const odd = parts.find(part => valuesOf(part).some(value => /['"\\]/.test(value)))
-    if (odd !== undefined)
-      throw new UnsupportedError(`${odd.text} has quotes, which Ansible reads as part of the command line`)
+    const quotedPart = parts.find(part => valuesOf(part).some(value => /['"\\]/.test(value)))
+    if (quotedPart !== undefined)
+      throw new UnsupportedError(
+        `${quotedPart.text} has quotes, which Ansible reads as part of the command line`,
+      )
     const mayBeSplit = parts.some(
       part =>
         !part.isQuoted && (valuesOf(part).length === 0 || valuesOf(part).some(value => /^$|\s/.test(value))),
@@ -129,7 +123,7 @@ const convertScript: ModuleConverter = (args, task) => {
     stringifyValue(args.take('_raw_params', 'cmd')),
     key => key === 'creates',
   )
-  const [name = '', ...words] = splitCommandLine(stripOwnFolder(rest), task)
+  const [name = '', ...words] = splitCommandLine(stripRoleOrPlaybookFolder(rest), task)
   const found = files.find(name, 'files', role)
   const text = found && files.read(found.path)
   if (text === undefined) throw new MissingFileError(name)
@@ -139,34 +133,28 @@ const convertScript: ModuleConverter = (args, task) => {
     )
   const creates =
     pairs['creates'] === undefined ? args.text('creates') : convertString(pairs['creates'], task.scope)
-  const options = definedMembers({
-    creates: creates && resolveMarker(creates, undefined),
+  const options = omitUndefined({
+    creates: creates && resolveCreatesOrRemovesPath(creates, undefined),
     env: task.env && { ...task.env },
     user: task.user,
   })
-  return { command: { argv: [...shellScript(RUN_SCRIPT, ...words)], stdin: text, ...options } }
+  return { command: { argv: shellScript(RUN_SCRIPT, ...words), stdin: text, ...options } }
 }
 
 const convertGit: ModuleConverter = (args, task) => {
   args.ignore('depth', 'accept_hostkey', 'accept_newhostkey', 'single_branch')
   args.requireDefaults({ update: true, clone: true, bare: false, remote: 'origin', track_submodules: false })
   if (args.flag('force') === true)
-    task.scope.remark("'force' is left out: changes in the checkout are not thrown away")
-  if (args.flag('recursive') !== false) task.scope.remark('submodules are not checked out')
+    task.scope.warn("'force' is left out: changes in the checkout are not thrown away")
+  if (args.flag('recursive') !== false) task.scope.warn('submodules are not checked out')
   const url = args.requireText('repo', 'name')
   const path = args.requireText('dest')
   const version = args.text('version') ?? 'HEAD'
-  // Guess from the name whether this is a tag or a branch. A wrong guess is reported at planning time.
-  const names = task.scope.listValues(fromPlaybookValue(version).cel).map(stringifyValue)
+  // Guess from its name whether the git version is a tag or a branch. A wrong guess is reported at planning time.
+  const names = task.scope.listTextsOf(version)
   const isFixed = names.every(name => /^([0-9a-f]{40}|v?\d+(\.\d+)+[\w.-]*|refs\/tags\/.+)$/.test(name))
-  return {
-    git: {
-      url,
-      path,
-      ...(isFixed ? { version } : { branch: version }),
-      ...definedMembers({ owner: task.user }),
-    },
-  }
+  const revision = isFixed ? { version } : { branch: version }
+  return { git: { url, path, ...revision, ...omitUndefined({ owner: task.user }) } }
 }
 
 const convertReboot: ModuleConverter = (args, task) => {

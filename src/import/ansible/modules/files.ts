@@ -1,11 +1,11 @@
 import type { ModuleArgs } from '../args.ts'
 import { fromPlaybookValue, negate, stringifyValue } from '../celValue.ts'
-import { stripOwnFolder } from '../includes.ts'
+import { stripRoleOrPlaybookFolder } from '../includes.ts'
 import { convertTemplateToLiquid } from '../liquid.ts'
-import { convertString, translateWhole } from '../strings.ts'
+import { convertString, translateSingleExpression } from '../strings.ts'
 import {
   type ConvertedStep,
-  definedMembers,
+  omitUndefined,
   type FoundFile,
   type ModuleConverter,
   type ModuleTable,
@@ -17,9 +17,9 @@ import { MissingFileError, UnsupportedError } from '../unsupported.ts'
 import {
   type FileAttributes,
   readAttributes,
-  readNewAttributes,
+  readNewFileAttributes,
   readPath,
-  readValidation,
+  readValidateCommand,
   remarkOnBackup,
 } from './attributes.ts'
 
@@ -27,57 +27,50 @@ import {
 const SYSTEM_FOLDER =
   /^(|\/(bin|etc|home|mnt|opt|root|run|sbin|srv|tmp|usr|var)|\/usr(\/local)?\/(bin|etc|lib|sbin|share|src)|\/usr\/local|\/var\/(cache|lib|log|run|spool|tmp)|\/etc\/(default|systemd\/system|(cron|init|logrotate|profile|sudoers|sysctl)\.d|cron\.(hourly|daily|weekly|monthly)))$/
 
-function isKnownFolder(path: string, { folders, scope }: TaskContext): boolean {
-  const values = scope.listValues(fromPlaybookValue(path).cel).map(stringifyValue)
-  return (
-    folders.has(path) ||
-    (values.length > 0 && values.every(value => SYSTEM_FOLDER.test(value) || folders.has(value)))
-  )
+function isKnownFolder(path: string, { folders: createdFolders, scope }: TaskContext): boolean {
+  const possiblePaths = scope.listTextsOf(path)
+  const isFolder = (candidate: string): boolean =>
+    SYSTEM_FOLDER.test(candidate) || createdFolders.has(candidate)
+  return createdFolders.has(path) || (possiblePaths.length > 0 && possiblePaths.every(isFolder))
 }
 
-/**
- * Appends the source's file name if the destination is known to be a folder.
- * With any other folder as destination, the step fails.
- */
-function resolveDestination(path: string, source: string, task: TaskContext): string {
-  const endsWithSlash = task.scope
-    .listValues(fromPlaybookValue(path).cel)
-    .some(value => stringifyValue(value).endsWith('/'))
-  if (!endsWithSlash && !path.endsWith('/') && !isKnownFolder(path, task)) return path
-  const last = source.replace(/\/+$/, '').split('/').at(-1) ?? ''
-  const name = last.includes('${{')
+/** Appends the source's file name to the destination if the destination is known to be a folder. */
+function resolveCopyDestination(destination: string, source: string, task: TaskContext): string {
+  const endsWithSlash = [destination, ...task.scope.listTextsOf(destination)].some(text => text.endsWith('/'))
+  if (!endsWithSlash && !isKnownFolder(destination, task)) return destination
+  const lastSegment = source.replace(/\/+$/, '').split('/').at(-1) ?? ''
+  const fileName = lastSegment.includes('${{')
     ? `\${{ replaceMatches(${fromPlaybookValue(source).cel}, "^.*/", "") }}`
-    : last
-  return endsWithSlash || path.endsWith('/') ? `${path}${name}` : `${path}/${name}`
+    : lastSegment
+  return endsWithSlash ? `${destination}${fileName}` : `${destination}/${fileName}`
 }
 
-/** Finds the local file named by `src`. If the name contains a variable, one step is generated per matching file. */
-export function locateSource(
+/** Finds the local file named by the task's `src` argument. */
+function locateSource(
   args: ModuleArgs,
   kind: 'files' | 'templates',
   { scope }: TaskContext,
-  key = 'src',
 ): FoundFile & { readonly name: string } {
-  const name = args.choice(key, [], stripOwnFolder)
-  if (name === undefined) throw new UnsupportedError(`there is no '${key}'`)
-  const found = scope.fields.files.find(name, kind, scope.fields.role)
-  if (found === undefined) throw new MissingFileError(name)
-  return { ...found, name }
+  const name = args.choice('src', [], stripRoleOrPlaybookFolder)
+  if (name === undefined) throw new UnsupportedError("there is no 'src'")
+  const localFile = scope.fields.files.find(name, kind, scope.fields.role)
+  if (localFile === undefined) throw new MissingFileError(name)
+  return { ...localFile, name }
 }
 
-/** Adds `force: no`, with which Ansible writes only a file that is missing. */
-function applyForce(args: ModuleArgs, path: string, task: TaskContext): Pick<ConvertedStep, 'when'> {
+/** With `force: no`, Ansible writes the file only if it does not exist yet. */
+function skipExistingUnlessForced(
+  args: ModuleArgs,
+  path: string,
+  task: TaskContext,
+): Pick<ConvertedStep, 'when'> {
   return args.flag(['force', 'thirsty']) === false ? { when: negate(task.exists(path)) } : {}
 }
 
-/**
- * Keeps Ansible's default file mode.
- * Without this, runbook would make a file that contains a secret readable only by its owner.
- */
-function keepDefaultMode(text: string, { scope }: TaskContext): FileAttributes {
-  return JSON.stringify([text, scope.fields.store.selectUsed([text])]).includes('secret(')
-    ? { mode: '0644' }
-    : {}
+/** runbook makes files with secrets readable only by their owner. Ansible does not, so set mode 0644 explicitly. */
+function forceDefaultModeIfSecret(text: string, { scope }: TaskContext): FileAttributes {
+  const usesSecret = JSON.stringify([text, scope.fields.store.selectUsed([text])]).includes('secret(')
+  return usesSecret ? { mode: '0644' } : {}
 }
 
 const convertCopy: ModuleConverter = (args, task) => {
@@ -88,26 +81,29 @@ const convertCopy: ModuleConverter = (args, task) => {
   if (args.flag('remote_src') === true) return convertRemoteCopy(destination, args, task)
   const content = args.take('content')
   if (content !== undefined) {
-    const whole = typeof content === 'string' ? translateWhole(content, task.scope) : undefined
+    const whole = typeof content === 'string' ? translateSingleExpression(content, task.scope) : undefined
     const kind = whole && !whole.isSecret ? task.scope.kindOf(whole) : undefined
     if (typeof content === 'object' || kind === 'list' || kind === 'map')
       throw new UnsupportedError("'content' is a list or a map")
     const text = convertString(stringifyValue(content), task.scope)
-    const attributes = { ...keepDefaultMode(text, task), ...readNewAttributes(args, task, 'file') }
+    const attributes = {
+      ...forceDefaultModeIfSecret(text, task),
+      ...readNewFileAttributes(args, task, 'file'),
+    }
     return {
-      ...applyForce(args, destination, task),
-      file: { path: destination, content: text, ...attributes, ...readValidation(args) },
+      ...skipExistingUnlessForced(args, destination, task),
+      file: { path: destination, content: text, ...attributes, ...readValidateCommand(args) },
     }
   }
   const source = locateSource(args, 'files', task)
   if (source.isFolder) return convertFolderCopy(destination, source, args, task)
   if (task.scope.fields.files.read(source.path)?.startsWith('$ANSIBLE_VAULT') === true)
     throw new UnsupportedError(`'${source.name}' is encrypted, and is not opened`)
-  const path = resolveDestination(destination, source.name, task)
-  const attributes = readNewAttributes(args, task, 'file', source.mode)
+  const path = resolveCopyDestination(destination, source.name, task)
+  const attributes = readNewFileAttributes(args, task, 'file', source.mode)
   return {
-    ...applyForce(args, path, task),
-    file: { path, source: source.path, ...attributes, ...readValidation(args) },
+    ...skipExistingUnlessForced(args, path, task),
+    file: { path, source: source.path, ...attributes, ...readValidateCommand(args) },
   }
 }
 
@@ -120,12 +116,12 @@ function convertFolderCopy(
 ): ConvertedStep {
   args.requireDefaults({ force: true })
   const folder = destination.replace(/\/+$/, '')
-  const path = source.name.endsWith('/') ? folder : resolveDestination(`${folder}/`, source.name, task)
-  task.scope.remark(
+  const path = source.name.endsWith('/') ? folder : resolveCopyDestination(`${folder}/`, source.name, task)
+  task.scope.warn(
     'in a copied folder, links stay links, and folders get their mode and owner in another way than in Ansible',
   )
   // Set a fixed mode, because Ansible does not preserve executable bits by default.
-  return { file: { path, source: source.path, mode: '0644', ...readNewAttributes(args, task, 'file') } }
+  return { file: { path, source: source.path, mode: '0644', ...readNewFileAttributes(args, task, 'file') } }
 }
 
 function convertRemoteCopy(
@@ -135,20 +131,20 @@ function convertRemoteCopy(
 ): readonly ConvertedStep[] {
   const source = readPath(args, task, 'src')
   if (source.endsWith('/')) throw new UnsupportedError('a copy of a folder that is on the host')
-  const path = resolveDestination(destination, source, task)
+  const path = resolveCopyDestination(destination, source, task)
   const check = args.flag('force') === false ? ['test', '-e', path] : ['cmp', '-s', '--', source, path]
   const copy = runUnless(task, ['cp', '-T', '--no-preserve=mode', '--', source, path], check)
-  return [copy, ...setPermissions(path, readAttributes(args, task))]
+  return [copy, ...createPermissionSteps(path, readAttributes(args, task))]
 }
 
-function setPermissions(
+function createPermissionSteps(
   path: string,
   attributes: FileAttributes,
-  more: object = {},
+  extraSettings: object = {},
 ): readonly ConvertedStep[] {
   return Object.keys(attributes).length === 0
     ? []
-    : [{ purpose: 'permissions', permissions: { path, ...attributes, ...more } }]
+    : [{ purpose: 'permissions', permissions: { path, ...attributes, ...extraSettings } }]
 }
 
 const convertTemplate: ModuleConverter = (args, task) => {
@@ -159,18 +155,23 @@ const convertTemplate: ModuleConverter = (args, task) => {
     lstripBlocks: args.flag('lstrip_blocks') ?? false,
   }
   const source = locateSource(args, 'templates', task)
-  const path = resolveDestination(readPath(args, task, 'dest', 'path'), source.name, task)
+  const path = resolveCopyDestination(readPath(args, task, 'dest', 'path'), source.name, task)
   const text = task.scope.fields.files.read(source.path)
   if (text === undefined || text.startsWith('$ANSIBLE_VAULT'))
     throw new UnsupportedError(`'${source.path}' cannot be read`)
-  const keys = { ...readNewAttributes(args, task, 'file', source.mode), ...readValidation(args) }
-  const condition = applyForce(args, path, task)
+  const keys = { ...readNewFileAttributes(args, task, 'file', source.mode), ...readValidateCommand(args) }
+  const condition = skipExistingUnlessForced(args, path, task)
   const liquid = convertTemplateToLiquid(text, task.scope, whitespace)
   if (liquid === text && !/\{[{%]/.test(text))
     return { ...condition, file: { path, source: source.path, ...keys } }
   return {
     ...condition,
-    template: { source: task.write(source.name, liquid), path, ...keepDefaultMode(liquid, task), ...keys },
+    template: {
+      source: task.write(source.name, liquid),
+      path,
+      ...forceDefaultModeIfSecret(liquid, task),
+      ...keys,
+    },
   }
 }
 
@@ -190,18 +191,18 @@ const convertFile: ModuleConverter = (args, task) => {
     const attributes = readAttributes(args, task)
     if (!follows && Object.keys(attributes).length > 0)
       throw new UnsupportedError('the owner of a link itself')
-    // Ansible applies mode and owner to the link's target, so do the same.
-    return [link, ...setPermissions(path, attributes)]
+    // Like Ansible, apply the mode and owner to the target of the symbolic link.
+    return [link, ...createPermissionSteps(path, attributes)]
   }
   if ((state !== 'file' && state !== 'touch') || !follows)
     throw new UnsupportedError(follows ? `'state: ${state}'` : "'follow: false'")
   const attributes = {
-    ...definedMembers({ owner: state === 'touch' ? task.user : undefined }),
+    ...omitUndefined({ owner: state === 'touch' ? task.user : undefined }),
     ...readAttributes(args, task),
   }
   const times = ['modification_time', 'access_time'].map(key => args.choice(key) ?? 'now')
   if (state === 'touch' && times.some(time => time !== 'preserve'))
-    task.scope.remark('an existing file keeps its times, so the step changes nothing in a second run')
+    task.scope.warn('an existing file keeps its times, so the step changes nothing in a second run')
   if (state === 'file' && Object.keys(attributes).length === 0)
     return runUnless(task, ['test', '-e', path], ['test', '-e', path])
   return { permissions: { path, ...attributes, ...(state === 'touch' && { create: true }) } }
@@ -213,20 +214,19 @@ function convertDirectory(
   args: ModuleArgs,
   task: TaskContext,
 ): readonly ConvertedStep[] {
-  const attributes = readNewAttributes(args, task, 'folder')
+  const attributes = readNewFileAttributes(args, task, 'folder')
   const { mode = '0755', owner = 'root', group = 'root' } = attributes
   const folder = path.replace(/\/+$/, '')
   const parent = folder.replace(/\/[^/]*$/, '')
   const isLikeParents = /^0?755$/.test(mode) && owner === 'root' && group === 'root'
   if (!isLikeParents && (parent === folder || !isKnownFolder(parent, task)))
-    task.scope.remark(
+    task.scope.warn(
       "missing parents of the folder get mode 0755 and belong to root: Ansible gives them the folder's mode and owner",
     )
-  for (const name of [folder, ...task.scope.listValues(fromPlaybookValue(folder).cel)])
-    task.folders.add(stringifyValue(name))
+  for (const name of [folder, ...task.scope.listValuesOf(folder)]) task.folders.add(stringifyValue(name))
   return [
     { file: { path, state: 'directory', ...attributes } },
-    ...(isRecursive ? setPermissions(path, attributes, { recursive: true }) : []),
+    ...(isRecursive ? createPermissionSteps(path, attributes, { recursive: true }) : []),
   ]
 }
 
@@ -235,18 +235,17 @@ const convertGetUrl: ModuleConverter = (args, task) => {
   args.requireDefaults({ validate_certs: true, decompress: true, use_proxy: true, use_netrc: true })
   remarkOnBackup(args, task)
   const url = args.requireText('url')
-  const path = resolveDestination(
-    readPath(args, task, 'dest'),
-    url.replace(/\?(?![\w.]*\.(orValue|value)\b).*$/, ''),
-    task,
-  )
+  const urlWithoutQuery = url.replace(/\?(?![\w.]*\.(orValue|value)\b).*$/, '')
+  const path = resolveCopyDestination(readPath(args, task, 'dest'), urlWithoutQuery, task)
   const [, sha256, other] =
     /^(?:sha256:([0-9a-fA-F]{64}|\$\{\{[^}]*\}\})|([^]+))$/.exec(args.text('checksum') ?? '') ?? []
   if (other !== undefined)
     throw new UnsupportedError("a 'checksum' that is not a literal sha256 is not supported")
   args.ignore('force')
-  if (sha256 === undefined) task.scope.remark("without 'sha256', an existing file is never fetched again")
-  return { download: { url, path, ...definedMembers({ sha256 }), ...readNewAttributes(args, task, 'file') } }
+  if (sha256 === undefined) task.scope.warn("without 'sha256', an existing file is never fetched again")
+  return {
+    download: { url, path, ...omitUndefined({ sha256 }), ...readNewFileAttributes(args, task, 'file') },
+  }
 }
 
 /** Script that unpacks an archive. Arguments: path or URL of the archive, target folder, options for tar. */
@@ -259,13 +258,13 @@ const convertUnarchive: ModuleConverter = (args, task) => {
   const isOnHost = args.flag('remote_src') ?? args.flag('copy') === false
   const path = readPath(args, task, 'dest').replace(/\/+$/, '')
   const creates = args.text('creates')
-  const owners = definedMembers({
+  const owners = omitUndefined({
     owner: args.optionalText('owner') ?? task.user,
     group: args.optionalText('group'),
   })
   const source = isOnHost ? args.requireText('src') : locateSource(args, 'files', task).path
   if (!isOnHost) {
-    task.scope.remark(
+    task.scope.warn(
       'the archive is unpacked once: files that are changed afterwards are not put back, and owners in the archive are not kept',
     )
     return {
@@ -276,11 +275,11 @@ const convertUnarchive: ModuleConverter = (args, task) => {
   const options = args.list('extra_opts') ?? []
   if (Object.keys(owners).length > 0)
     throw new UnsupportedError('an owner for an archive that is on the host')
-  if (creates === undefined) task.scope.remark("without 'creates', the archive is unpacked in every run")
+  if (creates === undefined) task.scope.warn("without 'creates', the archive is unpacked in every run")
   return {
     command: {
-      argv: [...shellScript(UNPACK_SCRIPT, source, path, ...options)],
-      ...definedMembers({ creates: task.isHandler ? undefined : creates }),
+      argv: shellScript(UNPACK_SCRIPT, source, path, ...options),
+      ...omitUndefined({ creates: task.isHandler ? undefined : creates }),
     },
   }
 }

@@ -1,13 +1,13 @@
 import type { ModuleArgs } from '../args.ts'
-import { requireRootUser } from '../privileges.ts'
 import {
   type ConvertedStep,
-  definedMembers,
+  omitUndefined,
   type ModuleConverter,
   type ModuleTable,
   runUnless,
   shellScript,
   type TaskContext,
+  requireRootUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -77,22 +77,11 @@ function convertUfwRule(
     ['comment'],
   ].map(keys => args.text(...keys))
   const isPlain = [direction, to, application, device, comment].every(value => value === undefined)
-  if (
-    rule === 'allow' &&
-    isPlain &&
-    port !== undefined &&
-    !/[,:]/.test(port) &&
-    (protocol === 'tcp' || protocol === 'udp')
-  ) {
-    const source = definedMembers({ from: from === 'any' ? undefined : from })
-    return {
-      firewall: {
-        backend: 'ufw',
-        ports: [`${port}/${protocol}`],
-        ...source,
-        ...(deletes && { state: 'absent' }),
-      },
-    }
+  const isSinglePort = port !== undefined && !/[,:]/.test(port) && (protocol === 'tcp' || protocol === 'udp')
+  if (rule === 'allow' && isPlain && isSinglePort) {
+    const ports = [`${port}/${protocol}`]
+    const source = omitUndefined({ from: from === 'any' ? undefined : from })
+    return { firewall: { backend: 'ufw', ports, ...source, ...(deletes && { state: 'absent' }) } }
   }
   const option = (word: string, value: string | undefined): readonly string[] => (value ? [word, value] : [])
   const words = [
@@ -109,7 +98,7 @@ function convertUfwRule(
     ...option('app', application),
     ...option('comment', comment),
   ]
-  // Use ufw's dry run to check whether the rule exists: it prints either the new rules or that there is nothing to do.
+  // The firewall rule already exists if a dry run of ufw would leave the saved rules unchanged.
   const isDone = `out=$(LC_ALL=C ufw --dry-run "$@") && { ! echo "$out" | grep -q '^### tuple' || [ "$(echo "$out" | grep '^### tuple' | sort)" = "$(grep -h '^### tuple' /etc/ufw/user.rules /etc/ufw/user6.rules | sort)" ]; }`
   return runUnless(task, ['ufw', ...words], shellScript(isDone, ...words))
 }
@@ -122,7 +111,7 @@ const convertFirewalld: ModuleConverter = (args, task) => {
   const isImmediate = args.flag('immediate') === true || !isPermanent
   const zone = args.text('zone')
   const [entry, another] = Object.entries(
-    definedMembers({
+    omitUndefined({
       port: args.text('port'),
       service: args.text('service'),
       'rich-rule': args.text('rich_rule'),

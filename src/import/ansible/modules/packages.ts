@@ -1,6 +1,5 @@
 import type { ModuleArgs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
-import { requireRootUser } from '../privileges.ts'
 import {
   type ConvertedStep,
   type ConvertedTask,
@@ -9,7 +8,8 @@ import {
   runUnless,
   shellScript,
   type TaskContext,
-  withUser,
+  requireRootUser,
+  omitUndefined,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -20,6 +20,8 @@ const PACKAGE_STATES: { readonly [state: string]: 'present' | 'latest' | 'absent
   absent: 'absent',
   removed: 'absent',
 }
+
+const PACKAGE_NAME = /^[A-Za-z0-9][A-Za-z0-9.+:_-]*(=[A-Za-z0-9.+:~_-]+)?$/
 
 const APT_UPDATE: ConvertedStep = {
   purpose: 'read the source',
@@ -42,12 +44,12 @@ const createPackageConverter =
     })
     for (const key of ['force', 'allow_unauthenticated', 'allow_downgrade', 'disable_gpg_check'])
       if (args.flag(key) === true)
-        task.scope.remark(`'${key}' is left out: the step fails where it would be needed`)
+        task.scope.warn(`'${key}' is left out: the step fails where it would be needed`)
     for (const key of ['enablerepo', 'disablerepo', 'default_release'])
       if (args.choice(key))
-        task.scope.remark(`'${key}' is left out: packages come from the sources that the host prefers`)
+        task.scope.warn(`'${key}' is left out: packages come from the sources that the host prefers`)
     if (args.take('dpkg_options') !== undefined)
-      task.scope.remark("'dpkg_options' are left out: changed configuration files are kept")
+      task.scope.warn("'dpkg_options' are left out: changed configuration files are kept")
     const recommends = args.flag(['install_recommends', 'install-recommends'])
     const upgrade = args.choice('upgrade') ?? 'no'
     const names = args.list('name', 'package', 'pkg')
@@ -55,11 +57,11 @@ const createPackageConverter =
     const state = PACKAGE_STATES[given]
     if (state === undefined) throw new UnsupportedError(`'state: ${given}'`)
     const purges = args.flag('purge') === true
-    const cleanUp = args.flag('autoremove') === true ? [removeUnused(purges, task)] : []
+    const cleanUp = args.flag('autoremove') === true ? [createAutoremoveStep(purges, task)] : []
     if (!/^(no|false)$/i.test(upgrade) || (names?.join() === '*' && state === 'latest')) {
       if (names !== undefined && names.join() !== '*')
         throw new UnsupportedError("'upgrade' of some packages")
-      task.scope.remark('all packages are upgraded in one way, whichever kind of upgrade the task names')
+      task.scope.warn('all packages are upgraded in one way, whichever kind of upgrade the task names')
       return [{ package: { upgrade: 'all' } }, ...cleanUp]
     }
     if (names === undefined)
@@ -67,62 +69,45 @@ const createPackageConverter =
         ? cleanUp
         : { unneeded: 'package sources are read where something is installed' }
     if (state !== 'absent' && recommends !== false && mayBeApt)
-      task.scope.remark(
+      task.scope.warn(
         'packages that Debian only recommends are not installed here: name those that are needed',
       )
     if (state === 'absent' && purges)
-      task.scope.remark("'purge' is left out: the configuration files of the packages stay")
-    return [
-      {
-        ...skipEmptyList(names, task),
-        package: { names: [...names], ...(state !== 'present' && { state }) },
-      },
-      ...cleanUp,
-    ]
+      task.scope.warn("'purge' is left out: the configuration files of the packages stay")
+    const packages = { names: [...names], ...(state !== 'present' && { state }) }
+    return [{ ...buildNonEmptyPackagesCondition(names, task), package: packages }, ...cleanUp]
   }
 
 /** Skips the step if the package list is empty. Ansible accepts an empty list, but a runbook step does not. */
-function skipEmptyList(names: readonly string[], { scope }: TaskContext): Pick<ConvertedStep, 'when'> {
-  const { cel } = fromPlaybookValue(names)
-  const lists = scope.listValues(cel).map(value => [value].flat(2).map(stringifyValue))
-  const invalid = lists
-    .flat()
-    .find(name => !/^[A-Za-z0-9][A-Za-z0-9.+:_-]*(=[A-Za-z0-9.+:~_-]+)?$/.test(name))
+function buildNonEmptyPackagesCondition(
+  packageNames: readonly string[],
+  { scope }: TaskContext,
+): Pick<ConvertedStep, 'when'> {
+  const { cel } = fromPlaybookValue(packageNames)
+  const possibleLists = scope.listValues(cel).map(value => [value].flat(2).map(stringifyValue))
+  const invalid = possibleLists.flat().find(name => !PACKAGE_NAME.test(name))
   if (invalid !== undefined) throw new UnsupportedError(`'${invalid}' is not a valid package name`)
-  const mayBeEmpty = lists.length === 0 || lists.some(list => list.length === 0)
+  const mayBeEmpty = possibleLists.length === 0 || possibleLists.some(list => list.length === 0)
   return mayBeEmpty && !/\bitem\b/.test(cel) ? { when: `size(flatten(${cel}, 1)) > 0` } : {}
 }
 
-function removeUnused(purges: boolean, task: TaskContext): ConvertedStep {
-  const argv = [
-    'env',
-    'DEBIAN_FRONTEND=noninteractive',
-    'apt-get',
-    '-q',
-    '-y',
-    ...(purges ? ['--purge'] : []),
-    'autoremove',
-  ]
+function createAutoremoveStep(purges: boolean, task: TaskContext): ConvertedStep {
+  const aptGet = ['env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get', '-q', '-y']
+  const argv = [...aptGet, ...(purges ? ['--purge'] : []), 'autoremove']
   return {
     purpose: 'remove unused packages',
     ...runUnless(task, argv, shellScript('plan=$(apt-get -s autoremove) && ! echo "$plan" | grep -q ^Remv')),
   }
 }
 
-/**
- * Converts `apt_repository`.
- * Writes to the same file as Ansible, so that a host set up by Ansible does not get the source twice.
- */
+/** Uses the same sources.list.d file name as Ansible, so that hosts set up by Ansible do not get the apt source twice. */
 const convertAptRepository: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.ignore('validate_certs', 'update_cache_retries', 'install_python_apt')
   const state = args.choice('state', ['present', 'absent']) ?? 'present'
   const line = args.requireText('repo').trim().replaceAll(/\s+/g, ' ')
   const { cel } = fromPlaybookValue(line)
-  if (
-    line.startsWith('ppa:') ||
-    task.scope.listValues(cel).some(value => stringifyValue(value).startsWith('ppa:'))
-  )
+  if ([line, ...task.scope.listTextsOf(line)].some(text => text.startsWith('ppa:')))
     throw new UnsupportedError("a PPA: write a 'packageSource' with its address and key")
   const address = String.raw`^\S+ (?:\[[^\]]*\] )?(?:\w+://)?(?:\S*@)?[^A-Za-z0-9]*(\S*[A-Za-z0-9]).*`
   const fromAddress = `replaceMatches(replaceMatches(${cel}, ${JSON.stringify(address)}, "\\\\1"), "[^A-Za-z0-9]+", "_")`
@@ -134,7 +119,7 @@ const convertAptRepository: ModuleConverter = (args, task) => {
       : `\${{ ${fromAddress} }}`)
   const path = `/etc/apt/sources.list.d/${name || 'imported'}.list`
   const mode = args.text('mode') ?? '0644'
-  task.scope.remark('the source is looked for in its own file only, and not in the other files of apt')
+  task.scope.warn('the source is looked for in its own file only, and not in the other files of apt')
   const edit =
     state === 'absent' ? { path, line, state: 'absent' as const } : { path, line, create: true, mode }
   return [{ line: edit }, ...(args.flag(['update_cache', 'update-cache']) === false ? [] : [APT_UPDATE])]
@@ -143,14 +128,14 @@ const convertAptRepository: ModuleConverter = (args, task) => {
 const convertAptKey: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ state: 'present', validate_certs: true })
-  if (args.take('id') !== undefined) task.scope.remark("the 'id' of the key is not checked: add 'sha256'")
+  if (args.take('id') !== undefined) task.scope.warn("the 'id' of the key is not checked: add 'sha256'")
   const url = args.choice('url')
   if (url === undefined || args.take('keyring') !== undefined)
     throw new UnsupportedError(
       "a key that is not simply fetched from a 'url': write a 'packageSource' with its key",
     )
   const name = url.replace(/^\w+:\/\//, '').replaceAll(/[^A-Za-z0-9]+/g, '_')
-  task.scope.remark(
+  task.scope.warn(
     "the key gets a file in /etc/apt/trusted.gpg.d, and must be ASCII-armored: a 'packageSource' takes any key, for one source only",
   )
   return { download: { url, path: `/etc/apt/trusted.gpg.d/${name}.asc`, mode: '0644' } }
@@ -172,7 +157,7 @@ function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTas
     const value = flag === undefined ? text() : String(Number(flag))
     return value === undefined ? [] : [`${key} = ${value}\n`]
   })
-  task.scope.remark('the file holds this source alone: Ansible keeps other sources in it')
+  task.scope.warn('the file holds this source alone: Ansible keeps other sources in it')
   return {
     file:
       state === 'absent'
@@ -184,10 +169,8 @@ function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTas
 const convertDebconf: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ unseen: false })
-  const [name, question] = [
-    args.requireText('name', 'pkg'),
-    args.requireText('question', 'selection', 'setting'),
-  ]
+  const name = args.requireText('name', 'pkg')
+  const question = args.requireText('question', 'selection', 'setting')
   const type = args.choice('vtype')
   if (type === undefined || type === 'password')
     throw new UnsupportedError("'debconf' without a 'vtype', or with a password")
@@ -216,28 +199,23 @@ const convertDpkgSelections: ModuleConverter = (args, task) => {
 
 const convertPip: ModuleConverter = (args, task) => {
   args.requireDefaults({ state: 'present', editable: false })
-  const [version, environment, program] = [
-    args.text('version'),
-    args.text('virtualenv'),
-    args.text('executable') ?? 'pip3',
-  ]
+  const [version, environment, program = 'pip3'] = ['version', 'virtualenv', 'executable'].map(key =>
+    args.text(key),
+  )
   const [names, requirements] = [args.list('name'), args.text('requirements')]
   if (environment !== undefined || names === undefined || requirements !== undefined)
     throw new UnsupportedError("'pip' with a virtual environment or a file of requirements")
   const wanted = names.map(name => (version === undefined ? name : `${name}==${version}`))
-  // With the package index disabled, pip succeeds only if everything is already installed. That serves as the check.
-  const step = runUnless(
-    task,
-    [program, 'install', ...wanted],
-    [program, 'install', '--dry-run', '--no-index', ...wanted],
-  )
-  return withUser(step, task)
+  // `pip install --no-index` succeeds only if all packages are already installed, which makes it a usable check.
+  const check = [program, 'install', '--dry-run', '--no-index', ...wanted]
+  const { command } = runUnless(task, [program, 'install', ...wanted], check)
+  return { command: { ...command, ...omitUndefined({ user: task.user }) } }
 }
 
 const convertRpmKey: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ state: 'present', validate_certs: true })
-  task.scope.remark('the key is imported in every run')
+  task.scope.warn('the key is imported in every run')
   return { command: { argv: ['rpm', '--import', args.requireText('key')] } }
 }
 

@@ -1,13 +1,13 @@
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
-import { requireRootUser } from '../privileges.ts'
 import {
   type ConvertedStep,
-  definedMembers,
+  omitUndefined,
   type ModuleConverter,
   type ModuleTable,
   runUnless,
   shellScript,
   type TaskContext,
+  requireRootUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -15,10 +15,7 @@ const NO_UNIT_IS_STALE = shellScript(
   'units=$(systemctl show --property=NeedDaemonReload \'*\') && ! echo "$units" | grep -q =yes',
 )
 
-/**
- * Converts Ansible's `service` module. A runbook `service` step sets both the running state and the start at boot.
- * Ansible changes only what the task names, so a task that names just one of the two becomes a command.
- */
+/** A runbook `service` step sets both `state` and `enabled`, so an Ansible task that sets only one becomes a systemctl command. */
 const convertService: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.ignore('no_block', 'use', 'force', 'sleep', 'pattern')
@@ -34,36 +31,20 @@ const convertService: ModuleConverter = (args, task) => {
     : []
   if (name === undefined) return reloads ? reload : { unneeded: 'it names no service' }
   const isMasked = `[ "$(systemctl is-enabled "$1")" ${masked ? '=' : '!='} masked ]`
-  const first = [
-    ...reload.map(step => ({ purpose: 'read unit files', ...step })),
-    ...(masked === undefined
-      ? []
-      : [
-          {
-            purpose: 'mask',
-            ...runUnless(task, ['systemctl', masked ? 'mask' : 'unmask', name], shellScript(isMasked, name)),
-          },
-        ]),
-  ]
-  if (enabled !== undefined && (state === 'started' || state === 'stopped') && !task.isHandler)
-    return [
-      ...first,
-      {
-        service: {
-          name,
-          ...(state === 'stopped' && { state }),
-          ...(enabled !== (state === 'started') && { enabled }),
-        },
-      },
-    ]
+  const first: ConvertedStep[] = reload.map(step => ({ purpose: 'read unit files', ...step }))
+  if (masked !== undefined) {
+    const setMask = ['systemctl', masked ? 'mask' : 'unmask', name]
+    first.push({ purpose: 'mask', ...runUnless(task, setMask, shellScript(isMasked, name)) })
+  }
+  if (enabled !== undefined && (state === 'started' || state === 'stopped') && !task.isHandler) {
+    const bootOverride = enabled !== (state === 'started') && { enabled }
+    return [...first, { service: { name, ...(state === 'stopped' && { state }), ...bootOverride } }]
+  }
   const isEnabled = enabled
     ? 'systemctl is-enabled --quiet "$1"'
     : '[ "$(systemctl is-enabled "$1")" != enabled ]'
-  const atBoot = runUnless(
-    task,
-    ['systemctl', enabled ? 'enable' : 'disable', name],
-    shellScript(isEnabled, name),
-  )
+  const setEnabled = ['systemctl', enabled ? 'enable' : 'disable', name]
+  const atBoot = runUnless(task, setEnabled, shellScript(isEnabled, name))
   return [
     ...first,
     ...(enabled === undefined ? [] : [{ ...(state !== undefined && { purpose: 'at boot' }), ...atBoot }]),
@@ -75,15 +56,10 @@ function changeServiceState(name: string, state: string, task: TaskContext): Con
   switch (state) {
     case 'started':
       return runUnless(task, ['systemctl', 'start', name], ['systemctl', 'is-active', '--quiet', name])
-    case 'stopped':
-      return {
-        risk: 'interrupts',
-        ...runUnless(
-          task,
-          ['systemctl', 'stop', name],
-          shellScript('! systemctl is-active --quiet "$1"', name),
-        ),
-      }
+    case 'stopped': {
+      const isStopped = shellScript('! systemctl is-active --quiet "$1"', name)
+      return { risk: 'interrupts', ...runUnless(task, ['systemctl', 'stop', name], isStopped) }
+    }
     case 'restarted':
       return { risk: 'interrupts', command: { argv: ['systemctl', 'restart', name] } }
     case 'reloaded':
@@ -114,7 +90,7 @@ const convertCron: ModuleConverter = (args, task) => {
   const fields = [['minute'], ['hour'], ['day', 'dom'], ['month'], ['weekday', 'dow']].map(
     keys => args.text(...keys) ?? '*',
   )
-  task.scope.remark(
+  task.scope.warn(
     file === undefined
       ? "the job has a file in /etc/cron.d instead of a line in the user's crontab: where Ansible has run, take that line out"
       : "the file in /etc/cron.d holds this job alone, without Ansible's comment: other jobs in it are removed",
@@ -122,7 +98,7 @@ const convertCron: ModuleConverter = (args, task) => {
   if (state === 'absent') return { cron: { name, state } }
   if (job === undefined) throw new UnsupportedError("there is no 'job'")
   // Cron treats an unescaped '%' as a newline, whereas runbook passes it on literally.
-  if (task.scope.listValues(fromPlaybookValue(job).cel).some(value => /(?<!\\)%/.test(stringifyValue(value))))
+  if (task.scope.listValuesOf(job).some(value => /(?<!\\)%/.test(stringifyValue(value))))
     throw new UnsupportedError("a '%' in the job, which ends the line there")
   const schedule = special === undefined ? fields.join(' ') : `@${special}`
   return {
@@ -138,15 +114,11 @@ const convertSysctl: ModuleConverter = (args, task) => {
     .requireText('value', 'val')
     .replace(/^(true|yes|on)$/i, '1')
     .replace(/^(false|no|off)$/i, '0')
-  task.scope.remark(
+  task.scope.warn(
     'the parameter is set at once and gets a file of its own in /etc/sysctl.d, instead of a line in the file that Ansible edits',
   )
-  return {
-    sysctl: {
-      name: args.requireText('name', 'key').trim(),
-      value: /^\d{1,15}$/.test(value) ? Number(value) : value,
-    },
-  }
+  const name = args.requireText('name', 'key').trim()
+  return { sysctl: { name, value: /^\d{1,15}$/.test(value) ? Number(value) : value } }
 }
 
 const convertMount: ModuleConverter = (args, task) => {
@@ -156,13 +128,13 @@ const convertMount: ModuleConverter = (args, task) => {
   const state = args.choice('state')
   const [source, type, options] = [args.text('src'), args.text('fstype'), args.text('opts')]
   if (state === 'absent') {
-    task.scope.remark('the empty folder stays after the file system is unmounted')
+    task.scope.warn('the empty folder stays after the file system is unmounted')
     return { mount: { path, state } }
   }
   if (state !== 'mounted') throw new UnsupportedError(`'state: ${state ?? ''}'`)
   if (source === undefined || type === undefined)
     throw new UnsupportedError("there is no 'src' or no 'fstype'")
-  return { mount: { path, source, type, ...definedMembers({ options }) } }
+  return { mount: { path, source, type, ...omitUndefined({ options }) } }
 }
 
 const createSystemConverter =
@@ -176,29 +148,21 @@ const createSystemConverter =
 const convertModprobe: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ state: 'present', params: '' })
-  task.scope.remark('the kernel module is also loaded at every boot')
+  task.scope.warn('the kernel module is also loaded at every boot')
   return { system: { modules: [args.requireText('name')] } }
 }
 
 const convertAlternatives: ModuleConverter = (args, task) => {
   requireRootUser(task)
   args.requireDefaults({ state: 'selected' })
-  const [name, path, link, priority = '50'] = [
-    args.requireText('name'),
-    args.requireText('path'),
-    args.text('link'),
-    args.text('priority'),
-  ]
+  const [name, path] = [args.requireText('name'), args.requireText('path')]
+  const [link = '', priority = '50'] = [args.text('link'), args.text('priority')]
   const select = `update-alternatives --list "$1" 2>/dev/null | grep -qxF -e "$2" || update-alternatives --install "\${3:-$(update-alternatives --query "$1" | sed -n 's/^Link: //p')}" "$1" "$2" "$4"
 update-alternatives --set "$1" "$2"`
   const isSelected =
     'now=$(update-alternatives --query "$1") && echo "$now" | grep -qxF -e "Value: $2" && echo "$now" | grep -qx "Status: manual"'
-  task.scope.remark('an alternative that is installed already keeps its priority')
-  return runUnless(
-    task,
-    shellScript(select, name, path, link ?? '', priority),
-    shellScript(isSelected, name, path),
-  )
+  task.scope.warn('an alternative that is installed already keeps its priority')
+  return runUnless(task, shellScript(select, name, path, link, priority), shellScript(isSelected, name, path))
 }
 
 const convertSeBoolean: ModuleConverter = (args, task) => {
@@ -206,8 +170,7 @@ const convertSeBoolean: ModuleConverter = (args, task) => {
   const name = args.requireText('name')
   const value = args.flag('state', true) === true ? 'on' : 'off'
   const isPersistent = args.flag('persistent') === true
-  if (isPersistent)
-    task.scope.remark('a boolean that has the value now is not stored again for the next boot')
+  if (isPersistent) task.scope.warn('a boolean that has the value now is not stored again for the next boot')
   return runUnless(
     task,
     ['setsebool', ...(isPersistent ? ['-P'] : []), name, value],
@@ -224,11 +187,8 @@ const convertLocaleGen: ModuleConverter = (args, task) => {
     'plain() { tr -d - | tr A-Z a-z; }; locale -a | plain | grep -qxF -e "$(echo "$1" | plain)"',
     name,
   )
-  return runUnless(
-    task,
-    shellScript('sed -i "s/^# *\\($1 .*\\)/\\1/" /etc/locale.gen && locale-gen', name),
-    isGenerated,
-  )
+  const generate = shellScript('sed -i "s/^# *\\($1 .*\\)/\\1/" /etc/locale.gen && locale-gen', name)
+  return runUnless(task, generate, isGenerated)
 }
 
 const convertApacheModule: ModuleConverter = (args, task) => {
@@ -236,16 +196,8 @@ const convertApacheModule: ModuleConverter = (args, task) => {
   const name = args.requireText('name')
   const isWanted = args.choice('state', ['present', 'absent']) !== 'absent'
   const check = ['test', ...(isWanted ? [] : ['!']), '-e', `/etc/apache2/mods-enabled/${name}.load`]
-  return runUnless(
-    task,
-    [
-      isWanted ? 'a2enmod' : 'a2dismod',
-      '-q',
-      ...(args.flag('force') === true && !isWanted ? ['-f'] : []),
-      name,
-    ],
-    check,
-  )
+  const forceOption = args.flag('force') === true && !isWanted ? ['-f'] : []
+  return runUnless(task, [isWanted ? 'a2enmod' : 'a2dismod', '-q', ...forceOption, name], check)
 }
 
 export const systemModules: ModuleTable = {
