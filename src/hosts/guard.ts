@@ -4,36 +4,32 @@ import type { Session } from './session.ts'
 export interface EffectGuard {
   /** Awaited before each operation that changes the host. */
   readonly before?: () => Promise<void>
-  /** If set, the host rejects changes unless this lease is still current. */
+  /** The run's lock on the host. If set, the host rejects changes once another run has taken the lock. */
   readonly fence?: Fence
 }
 
 /** Session methods that only read from the host or store run records. */
 type UnguardedMethod = 'probe' | 'hold' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
-/** All other session methods. Adding a method to `Session` causes a compile error until the method is classified. */
+/** Session methods that change the host. A new `Session` method does not compile until it is guarded or exempted. */
 type GuardedMethods = { readonly [name in Exclude<keyof Session, UnguardedMethod>]: unknown }
 
-/** Wraps a session so that every method that changes the host applies the guard. */
 export function guardEffects(session: Session, { before, fence }: EffectGuard): Session {
   const guarded = async <Answer>(act: () => Promise<Answer>): Promise<Answer> => {
     await before?.()
     return act()
   }
   const fenceOption = fence && { fence }
-  const effects = {
+  const sendBatch = session.batch?.bind(session)
+  const writeChunk = session.take?.bind(session)
+  const { exec, write, batch, take } = {
     exec: (line, options) => guarded(() => session.exec(line, { ...options, ...fenceOption })),
     write: (path, content, mode, callerFence) =>
       guarded(() => session.write(path, content, mode, fence ?? callerFence)),
-    batch: session.batch && (steps => guarded(async () => session.batch?.({ ...steps, ...fenceOption }))),
+    batch: sendBatch && (steps => guarded(async () => sendBatch({ ...steps, ...fenceOption }))),
     take:
-      session.take &&
+      writeChunk &&
       ((path, from, bytes, mode, callerFence) =>
-        guarded(
-          () =>
-            session.take?.(path, from, bytes, mode, fence ?? callerFence) ??
-            Promise.reject(new Error('it takes no files')),
-        )),
+        guarded(() => writeChunk(path, from, bytes, mode, fence ?? callerFence))),
   } satisfies GuardedMethods & { readonly [name in keyof GuardedMethods]: Session[name] | undefined }
-  const { batch: batched, take: taken, ...always } = effects
-  return { ...session, ...always, ...(batched && { batch: batched }), ...(taken && { take: taken }) }
+  return { ...session, exec, write, ...(batch && { batch }), ...(take && { take }) }
 }

@@ -20,10 +20,8 @@ export function connectReadOnly(connect: Connect): Connect {
       write: path => Promise.resolve().then(() => refuse(`writing ${path}`)),
       ...(session.hold && { hold: session.hold.bind(session) }),
       ...(session.read && { read: session.read.bind(session) }),
-      ...(session.audit && { audit: (lines: number) => session.audit?.(lines) ?? Promise.resolve('') }),
-      ...(session.hostKey !== undefined && {
-        hostKey: () => session.hostKey?.() ?? Promise.resolve(undefined),
-      }),
+      ...(session.audit && { audit: session.audit.bind(session) }),
+      ...(session.hostKey && { hostKey: session.hostKey.bind(session) }),
       close: () => session.close(),
     } satisfies Session
   }

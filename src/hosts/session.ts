@@ -11,19 +11,18 @@ export interface CommandLine {
   readonly env: { readonly [name: string]: string }
   /** True if the command returns immediately, so the host does not need to enforce a timeout. */
   readonly quick?: true
-  /** HTTP requests that give the same result as this read-only command at less cost. A session may ignore them. */
+  /** An optional faster way to get this read-only command's result, by HTTP requests that share one curl call. */
   readonly shortcut?: Shortcut
 }
 
 export interface ExecOptions {
-  /**
-   * The job name, which makes the command idempotent. If the host already has a job with this name, the call attaches
-   * to that job or returns its stored result.
-   */
+  /** Idempotency key. If the host already has a job with this name, `exec` returns that job's result instead. */
   readonly job: string
-  /** Never start the job, only fetch the result of an earlier start. An unknown job yields `code: undefined`. */
+  /**
+   * If true, only fetches the result of a job that was started earlier. If there is no such job, `code` is undefined.
+   */
   readonly attachOnly?: true
-  /** Start the job only if this lease is still current. Otherwise `exec` throws Fenced. */
+  /** The run's lock on the host. If another run has taken the lock, the job does not start and `exec` throws Fenced. */
   readonly fence?: Fence
   readonly timeoutMs: number
   readonly onLine: (stream: 'out' | 'err', text: string) => void
@@ -37,6 +36,7 @@ export interface ProbeOptions {
 
 /** The exit code of `timeout`. A command can also exit with 124 by itself, so check `timedOut` to be sure. */
 export const TIMED_OUT = 124
+export const NOT_STARTED_CODE = 126
 
 /** An open session with one host. Methods may be called concurrently, and throw Unreachable if the host is lost. */
 export interface Session {
@@ -61,16 +61,12 @@ export interface Session {
   lease?(act: LeaseAction): Promise<LeaseStatus>
   /** Reads or writes run records stored on the host. Returns undefined if the file is missing or not writable. */
   keep?(act: RunStoreAction): Promise<Uint8Array | undefined>
-  /** Returns the last lines of the host's audit log. */
   audit?(lines: number): Promise<string>
   /** Returns the host key as 'ssh-ed25519 SHA256:…', or undefined if the transport has no host key. */
   hostKey?(): Promise<string | undefined>
-  /**
-   * Reads `blocks` blocks of BLOCK_BYTES from a file, starting at block `from`. Returns undefined if the file is
-   * missing.
-   */
+  /** Reads part of a file, measured in 64 KiB blocks. Returns undefined if the file is missing. */
   read?(path: string, from: number, blocks: number): Promise<FileChunk | undefined>
-  /** Truncates the file after `from` blocks and appends the bytes. Creates the file if `from` is 0. Safe to retry. */
+  /** Writes one chunk of a large file at block offset `from`, discarding anything after that offset. Safe to retry. */
   take?(
     path: string,
     from: number,

@@ -5,11 +5,11 @@ export interface Fence {
 }
 
 /**
- * An operation on a host's lease. `record` and `audit` are single lines of JSON.
- * - look: reads the lease.
- * - take: acquires the lease if the newest epoch is still `over` (0 if there was no lease).
- * - beat: sends a heartbeat if `epoch` is still the newest.
- * - end: releases the lease if `epoch` is still the newest.
+ * A request about a host's lock (lease). Each new lease gets the next sequence number (`epoch`).
+ * - look: reads the newest lease.
+ * - take: acquires a new lease if the newest epoch is still `over` (0 if there was no lease).
+ * - beat, end: sends a heartbeat for lease `epoch`, or releases it, if that lease is still the newest.
+ * `record` and `audit` are single lines of JSON.
  */
 export type LeaseAction =
   | { readonly verb: 'look' }
@@ -23,14 +23,13 @@ export type LeaseAction =
   | { readonly verb: 'beat'; readonly epoch: number }
   | { readonly verb: 'end'; readonly epoch: number; readonly record: string; readonly audit: string }
 
-/** The newest lease on a host, as reported after a lease operation. */
 export interface LeaseStatus {
   /** Sequence number of the lease, or 0 if the host never had a lease. */
   readonly epoch: number
   readonly nonce: string
   /** Seconds since the last heartbeat, by the host's clock. Undefined if the host has rebooted since. */
   readonly ageSeconds: number | undefined
-  /** The host's uptime, set after a reboot as a lower bound for the age of the lease. */
+  /** The host's uptime. Set only after a reboot, when the lease is known to be at least this old. */
   readonly upSeconds?: number
   /** One line of JSON that describes the lease holder. Empty for epoch 0. */
   readonly record: string
@@ -65,25 +64,27 @@ export class Fenced extends Error {
   }
 }
 
-/** The exit code with which a host rejects an operation under an outdated lease. */
+/** The exit code with which a host rejects a command from a run that no longer holds the host's lock. */
 export const FENCED_CODE = 97
 
-/** Formats a lease the way the shell function `rb_lease` prints it. */
+/** Formats a host's lock (lease) as the remote shell function `rb_lease` prints it. */
 export function formatLease({ epoch, nonce, ageSeconds, record, ended }: LeaseStatus): string {
-  const head = `${String(epoch)} ${ageSeconds === undefined ? 'boot' : String(ageSeconds)}\n`
+  const head = `${epoch} ${ageSeconds === undefined ? 'boot' : String(ageSeconds)}\n`
   return head + (epoch === 0 ? '' : `${nonce}\n${record}\n`) + (ended === undefined ? '' : `${ended}\n`)
 }
 
-/** Parses the output of the shell function `rb_lease`. @throws SyntaxError */
+const LEASE_HEADER = /^(\d+) (-?\d+|boot)(?: (\d+))?$/
+
 export function parseLease(text: string, trouble?: string): LeaseStatus {
-  const [head = '', nonce = '', record = '', ended] = text.replace(/\n$/, '').split('\n')
-  const [, epoch, age = '', up] = /^(\d+) (-?\d+|boot)(?: (\d+))?$/.exec(head) ?? []
-  if (epoch === undefined) throw new SyntaxError(`not what a host says about its lease: ${head.slice(0, 80)}`)
+  const [header = '', nonce = '', record = '', ended] = text.replace(/\n$/, '').split('\n')
+  const [, epoch, age = '', uptime] = LEASE_HEADER.exec(header) ?? []
+  if (epoch === undefined)
+    throw new SyntaxError(`not what a host says about its lease: ${header.slice(0, 80)}`)
   return {
     epoch: Number(epoch),
     nonce,
     ageSeconds: age === 'boot' ? undefined : Number(age),
-    ...(up !== undefined && { upSeconds: Number(up) }),
+    ...(uptime !== undefined && { upSeconds: Number(uptime) }),
     record,
     ...(ended !== undefined && { ended }),
     ...(trouble !== undefined && { trouble }),

@@ -10,8 +10,8 @@ function scriptOf(name: string): string {
 export const BASE_SCRIPT = scriptOf('base.sh') + scriptOf('lease.sh')
 
 /**
- * Shell functions for batches (first entry) and jobs (second entry, which needs the first).
- * They are sent only when needed, so that a connection's first query fits into TCP's initial window.
+ * Remote shell functions for running batches of steps (first entry) and background jobs (second entry).
+ * They are sent only when needed, so that a connection's first query is small enough for one TCP round trip.
  */
 export const ON_DEMAND_SCRIPTS: readonly string[] = [
   scriptOf('jobState.sh') + scriptOf('batch.sh'),

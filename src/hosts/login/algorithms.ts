@@ -33,8 +33,8 @@ const MODERN_ALGORITHMS = {
 } as const satisfies ssh2.Algorithms
 
 /**
- * Returns the algorithms to offer. For the host key, prefers the pinned type, then the types in known_hosts. The order
- * of known_hosts is ignored, so that every machine gets the same key from a host.
+ * Returns the SSH algorithms to offer. Prefers the host key type saved in the plan, then the types in known_hosts.
+ * The order of lines in known_hosts is ignored, so that a host presents the same key to every client machine.
  */
 export function selectAlgorithms(
   knownAlgorithms: readonly string[],
@@ -42,7 +42,8 @@ export function selectAlgorithms(
 ): ssh2.Algorithms {
   const priority = (algorithm: string): number => {
     const keyType = algorithm.startsWith('rsa-') ? 'ssh-rsa' : algorithm
-    return knownAlgorithms.includes(algorithm) ? (keyType === pinnedKeyType ? 2 : 1) : 0
+    if (!knownAlgorithms.includes(algorithm)) return 0
+    return keyType === pinnedKeyType ? 2 : 1
   }
   return {
     kex: [...MODERN_ALGORITHMS.kex],

@@ -27,7 +27,7 @@ export interface AskpassSession {
 const exitHandlers = new Set<() => void>()
 
 function runExitHandlers(): void {
-  for (const end of exitHandlers) end()
+  for (const handler of exitHandlers) handler()
 }
 
 /** Node emits no 'exit' event when a signal kills the process, so clean up here unless another handler exists. */
@@ -41,7 +41,6 @@ function cleanUpOnSignal(signal: 'SIGINT' | 'SIGTERM'): void {
 /** macOS limits socket paths to 103 bytes, and `ssh` appends 17 characters while it creates its socket. */
 const MAX_BASE_PATH_LENGTH = 65
 
-/** Creates a folder with mode 0700 in the first base folder that is writable and passes `isUsable`. */
 function createTempFolder(
   bases: readonly (string | undefined)[],
   isUsable: (folder: string) => boolean,
@@ -60,18 +59,15 @@ function createTempFolder(
   return undefined
 }
 
-/** Creates the folder. Secrets are passed through a socket in the folder and never written to a file. */
-export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
-  const common = ['/tmp', '/var/tmp', process.env['XDG_RUNTIME_DIR']]
-  const short = [temporary, ...common].filter(
-    base => base !== undefined && base.length <= MAX_BASE_PATH_LENGTH,
-  )
-  const folder = createTempFolder(short, () => true) ?? mkdtempSync(join(temporary, 'rb-'))
+const standardTempFolders = () => ['/tmp', '/var/tmp', process.env['XDG_RUNTIME_DIR']]
+
+/** Writes the program that `ssh` runs to ask for a password. Returns a fallback folder if one had to be used. */
+function installAskpassProgram(folder: string): string | undefined {
   const script = join(folder, 'askpass.cjs')
   writeFileSync(script, ASKPASS_SCRIPT, { mode: 0o600 })
   const command = [process.execPath, isSea() ? ASKPASS_FLAG : script].map(word => quote(word)).join(' ')
-  const isExecutable = (place: string): boolean => {
-    const path = join(place, 'askpass')
+  const isExecutable = (candidate: string): boolean => {
+    const path = join(candidate, 'askpass')
     writeFileSync(path, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o700 })
     try {
       accessSync(path, constants.X_OK)
@@ -81,12 +77,21 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
     }
   }
   // /tmp is often mounted noexec, so the askpass program may need a second folder.
-  const elsewhere = isExecutable(folder)
+  return isExecutable(folder)
     ? undefined
-    : createTempFolder([...common, homeFolder(process.env), '/dev/shm'], isExecutable)
-  const program = join(elsewhere ?? folder, 'askpass')
+    : createTempFolder([...standardTempFolders(), homeFolder(process.env), '/dev/shm'], isExecutable)
+}
+
+/** Passwords reach `ssh` through a socket in this folder, and are never written to a file. */
+export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
+  const shortBases = [temporary, ...standardTempFolders()].filter(
+    base => base !== undefined && base.length <= MAX_BASE_PATH_LENGTH,
+  )
+  const folder = createTempFolder(shortBases, () => true) ?? mkdtempSync(join(temporary, 'rb-'))
+  const executableFolder = installAskpassProgram(folder)
+  const program = join(executableFolder ?? folder, 'askpass')
   const remove = (): void => {
-    for (const path of [folder, elsewhere])
+    for (const path of [folder, executableFolder])
       if (path !== undefined) rmSync(path, { recursive: true, force: true })
   }
   const servers = new Set<Server>()
@@ -99,7 +104,7 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
   if (exitHandlers.size === 0)
     process.on('exit', runExitHandlers).on('SIGINT', cleanUpOnSignal).on('SIGTERM', cleanUpOnSignal)
   exitHandlers.add(onExit)
-  const file = (kind: string): string => join(folder, `${kind}${String(count++)}`)
+  const file = (kind: string): string => join(folder, `${kind}${count++}`)
   return {
     file,
     async asking(answer) {
@@ -110,7 +115,7 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
         socket.on('data', chunk => (text += chunk.toString('utf8')))
         socket.on('end', () => {
           const [kind = '', prompt = ''] = JSON.parse(text) as string[]
-          // Kind 'none' is a notice such as "touch the token", which needs no answer.
+          // `ssh` sends the prompt kind 'none' for notices, such as "touch your security key", which need no answer.
           if (kind === 'none') return
           answer(prompt).then(
             reply => socket.end(reply === undefined ? '' : `=${reply}`),

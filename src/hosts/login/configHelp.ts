@@ -1,4 +1,3 @@
-/** Returns advice for a known startup error of `ssh`, or undefined for any other error. */
 export function helpForSshConfigError(stderr: string): string | undefined {
   const [, option] = /Bad configuration option: (\S+)/i.exec(stderr) ?? []
   if (option !== undefined)

@@ -21,19 +21,18 @@ import { openShell, type Shell, ShellLost } from '../protocol/shell.ts'
 import { answerSudoPrompt, shellStartCommand } from './sudo.ts'
 import type { HostKeyRejection, HostKeyStore } from './trust.ts'
 import type { SshRoute } from './route.ts'
+import { errorMessage, toError } from '../errors.ts'
 
-/** An authenticated SSH connection. */
 export interface SshConnection {
   /** Opens a remote shell. @throws ChannelRefused, ShellLost or Unreachable ('sudo') */
   shell(): Promise<Shell>
-  /** Opens a TCP tunnel through this host, for use as a jump host. */
   forward(address: string, port: number): Promise<Duplex>
   readonly closed: () => boolean
-  /** Drops the connection immediately, because an orderly shutdown would cost a round trip. */
+  /** Drops the SSH connection immediately, because an orderly shutdown would cost a round trip. */
   close(): void | Promise<void>
   /** The key that the host presented, in the form 'ssh-ed25519 SHA256:…'. */
   readonly hostKey?: string
-  /** A ProxyCommand that tunnels through this connection. Set only by the OpenSSH transport. */
+  /** An OpenSSH ProxyCommand for using this host as a jump host. Set only when the system's `ssh` is the client. */
   readonly proxyCommand?: string
 }
 
@@ -44,7 +43,7 @@ export interface ConnectContext {
   readonly through?: Duplex
   /** A ProxyCommand process, used instead of a direct TCP connection. */
   readonly proxy?: ProxyProcess
-  /** True for a jump host. No shell is opened in advance, because many jump hosts allow none (MaxSessions 0). */
+  /** True for a jump host, on which no shell is opened in advance, because many jump hosts forbid shells. */
   readonly isJumpHost?: boolean
 }
 
@@ -68,8 +67,8 @@ export async function connectWithSsh2(
     return await logIn(target, context, unencrypted, refused)
   } catch (error) {
     if (!(error instanceof Unreachable) || error.reason !== 'auth' || unencrypted.locked === 0) throw error
-    const all = await listAuthAttempts(host, route, options, context.home, lib, true)
-    return logIn(target, await createContext(), all, refused)
+    const withEncrypted = await listAuthAttempts(host, route, options, context.home, lib, true)
+    return logIn(target, await createContext(), withEncrypted, refused)
   }
 }
 
@@ -89,14 +88,14 @@ async function logIn(
   const { lib, host, route, options } = target
   const { connectTimeoutSeconds } = options
   const sudoPassword = typeof host.sudo === 'object' ? await options.secret(host.sudo.secret) : undefined
-  const where = `${host.name} (${route.user}@${route.address}:${String(route.port)})`
+  const where = `${host.name} (${route.user}@${route.address}:${route.port})`
   const auth = createAuthSequence(attempts, refused)
   const knownAlgorithms = readKnownKeyAlgorithms(host, route, trust)
   const tunnel = through ?? proxy?.stream
 
   return new Promise((resolve, reject) => {
     const client = new lib.Client()
-    const socket = tunnel ?? (options.dial ?? createTcpDialer(route))(route.address, route.port)
+    const socket = tunnel ?? options.dial?.(route.address, route.port) ?? connectTcp(route)
     let phase: ConnectPhase
     let timer: NodeJS.Timeout | undefined
     let distrust: HostKeyRejection | undefined
@@ -164,15 +163,14 @@ async function logIn(
 
 async function createProxyCommandError(
   { host, route }: LoginTarget,
-  where: string,
+  hostLabel: string,
   proxy: ProxyProcess,
   cause: Error,
 ): Promise<Unreachable> {
-  const message = `${where}: the ProxyCommand failed: ${(await proxy.failure()) ?? cause.message}`
+  const message = `${hostLabel}: the ProxyCommand failed: ${(await proxy.failure()) ?? cause.message}`
   return new Unreachable(host.name, 'connect', message, `Try "ssh ${route.address}" on this machine.`)
 }
 
-/** Wraps a logged-in client. Except on jump hosts, starts opening the first shell right away. */
 function wrapClient(
   client: ssh2.Client,
   socket: Duplex,
@@ -223,7 +221,7 @@ function openClientShell(
         () => resolve(openShell(channel, randomBytes(16).toString('hex'), options.env)),
         (cause: unknown) => {
           channel.destroy()
-          reject(cause instanceof Error ? cause : new Error(String(cause)))
+          reject(toError(cause))
         },
       )
     }
@@ -237,38 +235,29 @@ function openClientShell(
   })
 }
 
-function readKnownKeyAlgorithms(host: Host, route: SshRoute, trust: HostKeyStore): readonly string[] {
+function readKnownKeyAlgorithms(host: Host, route: SshRoute, hostKeyStore: HostKeyStore): readonly string[] {
   try {
-    return trust.algorithms(route)
+    return hostKeyStore.algorithms(route)
   } catch (error) {
-    const message = `${host.name}: the known host keys cannot be read: ${error instanceof Error ? error.message : String(error)}`
-    throw new Unreachable(
-      host.name,
-      'hostkey',
-      message,
-      'Make the file readable, or take it out of the list.',
-    )
+    const message = `${host.name}: the known host keys cannot be read: ${errorMessage(error)}`
+    const help = 'Make the file readable, or take it out of the list.'
+    throw new Unreachable(host.name, 'hostkey', message, help)
   }
 }
 
-/**
- * How long to try one address of a host name before trying the next. Node's default of 250 ms is too short for distant
- * hosts and for lost packets, which TCP resends after one and three seconds.
- */
+/** Timeout per IP address of a host. Node's default of 250 ms is too short for distant hosts and lost packets. */
 const ADDRESS_ATTEMPT_TIMEOUT_MS = 4000
 
-function createTcpDialer({ family, bindAddress }: SshRoute): (address: string, port: number) => net.Socket {
-  return (address, port) =>
-    coalesceWrites(
-      net.connect({
-        host: address,
-        port,
-        noDelay: true,
-        autoSelectFamilyAttemptTimeout: ADDRESS_ATTEMPT_TIMEOUT_MS,
-        ...(family !== undefined && { family }),
-        ...(bindAddress !== undefined && { localAddress: bindAddress }),
-      }),
-    )
+function connectTcp({ address, port, family, bindAddress }: SshRoute): net.Socket {
+  const socket = net.connect({
+    host: address,
+    port,
+    noDelay: true,
+    autoSelectFamilyAttemptTimeout: ADDRESS_ATTEMPT_TIMEOUT_MS,
+    ...(family !== undefined && { family }),
+    ...(bindAddress !== undefined && { localAddress: bindAddress }),
+  })
+  return coalesceWrites(socket)
 }
 
 /** Merges all writes of one tick into one TCP segment, because ssh2 writes each packet in three parts. */
@@ -278,9 +267,7 @@ function coalesceWrites(socket: net.Socket): net.Socket {
     write(...args: readonly unknown[]): boolean {
       if (socket.writableCorked === 0) {
         socket.cork()
-        process.nextTick(() => {
-          socket.uncork()
-        })
+        process.nextTick(() => socket.uncork())
       }
       return write(...args)
     },

@@ -11,9 +11,11 @@ function getAccountHomeFolder(): string | undefined {
   }
 }
 
-/** Returns HOME, or else the home folder of the user's account, or undefined if neither is set. */
-export function homeFolder(env: NodeJS.ProcessEnv, account = getAccountHomeFolder): string | undefined {
-  return keepIfAbsolute(env['HOME']) ?? account()
+export function homeFolder(
+  env: NodeJS.ProcessEnv,
+  getAccountHome = getAccountHomeFolder,
+): string | undefined {
+  return keepIfAbsolute(env['HOME']) ?? getAccountHome()
 }
 
 /**
@@ -23,19 +25,16 @@ export function homeFolder(env: NodeJS.ProcessEnv, account = getAccountHomeFolde
 export function userFolder(
   kind: 'cache' | 'config',
   env: NodeJS.ProcessEnv,
-  account = getAccountHomeFolder,
+  getAccountHome = getAccountHomeFolder,
 ): string | undefined {
   const configured = keepIfAbsolute(env[kind === 'cache' ? 'XDG_CACHE_HOME' : 'XDG_CONFIG_HOME'])
-  const home = homeFolder(env, account)
+  const home = homeFolder(env, getAccountHome)
   return configured ?? (home && join(home, `.${kind}`))
 }
 
-/**
- * Returns the home folder that contains `.ssh`. Like OpenSSH, prefers the account's home folder over HOME. The two
- * differ in GitHub's container jobs.
- */
-export function sshHome(env: NodeJS.ProcessEnv, account = getAccountHomeFolder): string {
-  const homes = [account(), keepIfAbsolute(env['HOME'])].filter(home => home !== undefined)
+/** Like OpenSSH, prefers the home folder in /etc/passwd over $HOME. The two differ in GitHub's container jobs. */
+export function sshHome(env: NodeJS.ProcessEnv, getAccountHome = getAccountHomeFolder): string {
+  const homes = [getAccountHome(), keepIfAbsolute(env['HOME'])].filter(home => home !== undefined)
   return homes.find(home => existsSync(join(home, '.ssh'))) ?? homes[0] ?? '/'
 }
 

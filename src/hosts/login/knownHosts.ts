@@ -5,7 +5,6 @@ export interface KnownHost {
   /** Comma-separated host patterns, or one hashed host name. */
   readonly names: string
   readonly type: string
-  /** The public key in base64. */
   readonly key: string
   readonly file: string
   readonly line: number
@@ -35,13 +34,8 @@ export function parseKnownHosts(text: string, file: string): KnownHost[] {
     const marked = words[0]?.startsWith('@') === true
     const marker = marked ? words.shift()?.slice(1) : undefined
     const [names, type, key] = words
-    if (
-      names === undefined ||
-      type === undefined ||
-      key === undefined ||
-      keyType(Buffer.from(key, 'base64')) !== type
-    )
-      return []
+    if (names === undefined || key === undefined) return []
+    if (keyType(Buffer.from(key, 'base64')) !== type) return []
     const line = { names, type, key, file, line: index + 1 }
     if (marker === undefined) return [line]
     return marker === 'revoked' || marker === 'cert-authority' ? [{ ...line, marker }] : []
@@ -59,23 +53,22 @@ export function findKnownHostLines(
 
 export function knownHostsName(address: string, port: number): string {
   const host = address.toLowerCase()
-  return port === 22 ? host : `[${host}]:${String(port)}`
+  return port === 22 ? host : `[${host}]:${port}`
 }
 
-/** Checks a host key, given in SSH wire format, against the known_hosts lines. */
 export function verifyHostKey(
   knownHosts: readonly KnownHost[],
   address: string,
   port: number,
   key: Uint8Array,
 ): HostKeyVerdict {
-  const text = Buffer.from(key).toString('base64')
+  const base64Key = Buffer.from(key).toString('base64')
   const lines = findKnownHostLines(knownHosts, address, port)
-  const revoked = lines.filter(line => line.marker === 'revoked' && line.key === text)
+  const revoked = lines.filter(line => line.marker === 'revoked' && line.key === base64Key)
   if (revoked.length > 0) return { ok: false, why: 'revoked', expected: revoked }
-  const plain = lines.filter(line => line.marker === undefined)
-  if (plain.some(line => line.key === text)) return { ok: true }
-  if (plain.length > 0) return { ok: false, why: 'changed', expected: plain }
+  const unmarked = lines.filter(line => line.marker === undefined)
+  if (unmarked.some(line => line.key === base64Key)) return { ok: true }
+  if (unmarked.length > 0) return { ok: false, why: 'changed', expected: unmarked }
   // Like OpenSSH, also accept a key that is recorded for the same host on port 22.
   if (port !== 22 && verifyHostKey(knownHosts, address, 22, key).ok) return { ok: true }
   const authority = lines.filter(line => line.marker === 'cert-authority')
@@ -83,7 +76,7 @@ export function verifyHostKey(
   return { ok: false, why: 'unknown' }
 }
 
-/** Returns the algorithms of the host's recorded keys. Requesting these first makes the server present a known key. */
+/** Returns the algorithms of the host's keys in known_hosts. Asking for these makes the server present a known key. */
 export function knownKeyAlgorithms(
   knownHosts: readonly KnownHost[],
   address: string,
@@ -102,54 +95,61 @@ export function fingerprint(key: Uint8Array): string {
 }
 
 /** Returns the type of a key in SSH wire format, such as 'ssh-ed25519', or '' if the key is invalid. */
-export function keyType(key: Uint8Array): string {
-  if (key.length < 4) return ''
-  const length = Buffer.from(key.buffer, key.byteOffset, 4).readUInt32BE()
-  return length > 64 || key.length < 4 + length ? '' : Buffer.from(key).toString('latin1', 4, 4 + length)
+export function keyType(wireKey: Uint8Array): string {
+  const [prefixBytes, maxNameLength] = [4, 64]
+  if (wireKey.length < prefixBytes) return ''
+  const key = Buffer.from(wireKey)
+  const nameLength = key.readUInt32BE()
+  const nameEnd = prefixBytes + nameLength
+  return nameLength > maxNameLength || key.length < nameEnd
+    ? ''
+    : key.toString('latin1', prefixBytes, nameEnd)
 }
 
 export function formatKnownHostsLine(address: string, port: number, key: Uint8Array): string {
   return `${knownHostsName(address, port)} ${keyType(key)} ${Buffer.from(key).toString('base64')}\n`
 }
 
-function matchesHostPatterns(patterns: string, name: string): boolean {
-  if (patterns.startsWith('|1|')) {
+function matchesHostPatterns(patterns: string, hostName: string): boolean {
+  const isHashed = patterns.startsWith('|1|')
+  if (isHashed) {
     const [, , salt = '', hash = ''] = patterns.split('|')
-    return createHmac('sha1', Buffer.from(salt, 'base64')).update(name).digest('base64') === hash
+    return createHmac('sha1', Buffer.from(salt, 'base64')).update(hostName).digest('base64') === hash
   }
   // Fast path for the common case of a single host name without wildcards.
-  if (!/[*?!,]/.test(patterns)) return patterns.length === name.length && patterns.toLowerCase() === name
-  let found = false
+  if (!/[*?!,]/.test(patterns))
+    return patterns.length === hostName.length && patterns.toLowerCase() === hostName
+  let hasMatched = false
   for (const pattern of patterns.toLowerCase().split(',')) {
     const negated = pattern.startsWith('!')
-    if (!matchesWildcard(negated ? pattern.slice(1) : pattern, name)) continue
+    if (!matchesWildcard(negated ? pattern.slice(1) : pattern, hostName)) continue
     if (negated) return false
-    found = true
+    hasMatched = true
   }
-  return found
+  return hasMatched
 }
 
-/**
- * Matches a pattern with `*` and `?` wildcards.
- * Avoids regular expressions, which untrusted patterns could make very slow.
- */
+/** Matches shell-style wildcards without a regular expression, which an untrusted pattern could make very slow. */
 export function matchesWildcard(pattern: string, text: string): boolean {
-  let p = 0
-  let t = 0
-  let star = -1
-  let mark = 0
-  while (t < text.length) {
-    if (p < pattern.length && pattern[p] === '*') {
-      star = p++
-      mark = t
-    } else if (p < pattern.length && (pattern[p] === '?' || pattern[p] === text[t])) {
-      p++
-      t++
-    } else if (star >= 0) {
-      p = star + 1
-      t = ++mark
+  let patternIndex = 0
+  let textIndex = 0
+  let lastStarIndex = -1
+  let starMatchEnd = 0
+  while (textIndex < text.length) {
+    if (patternIndex < pattern.length && pattern[patternIndex] === '*') {
+      lastStarIndex = patternIndex++
+      starMatchEnd = textIndex
+    } else if (
+      patternIndex < pattern.length &&
+      (pattern[patternIndex] === '?' || pattern[patternIndex] === text[textIndex])
+    ) {
+      patternIndex++
+      textIndex++
+    } else if (lastStarIndex >= 0) {
+      patternIndex = lastStarIndex + 1
+      textIndex = ++starMatchEnd
     } else return false
   }
-  while (pattern[p] === '*') p++
-  return p === pattern.length
+  while (pattern[patternIndex] === '*') patternIndex++
+  return patternIndex === pattern.length
 }

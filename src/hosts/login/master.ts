@@ -14,16 +14,15 @@ import { checkPinnedHostKey } from './pins.ts'
 import { openShell, type Shell, type ShellChannel, ShellLost } from '../protocol/shell.ts'
 import type { SshConfig } from './sshConfig.ts'
 import { answerSudoPrompt, shellStartCommand } from './sudo.ts'
-import { expandHome } from './route.ts'
+import { expandHome, stripIpv6Brackets } from './route.ts'
 
 /** How long an idle ControlMaster process stays alive if runbook is killed with SIGKILL. */
 const PERSIST_SECONDS = 60
 
 export interface MasterContext {
-  readonly room: PrivateFolder
+  readonly privateFolder: PrivateFolder
   readonly home: string
   readonly config: SshConfig | undefined
-  /** The connection to the jump host, if the playbook names a jump host. */
   readonly through?: SshConnection
 }
 
@@ -37,43 +36,33 @@ export async function openControlMaster(
   options: SshOptions,
   context: MasterContext,
 ): Promise<SshConnection> {
-  const { room, config } = context
+  const { privateFolder, config } = context
   const program = options.openssh?.program ?? 'ssh'
-  const control = room.file('c')
-  const log = room.file('l')
+  const controlSocket = privateFolder.file('c')
+  const logFile = privateFolder.file('l')
   const unsetFields = options.open?.[host.name] ?? []
   const user = (unsetFields.includes('user') ? config?.user : undefined) ?? host.user
   const where = `${host.name} (${user}@${config?.hostname ?? host.address}, by ssh)`
   const sudoPassword = typeof host.sudo === 'object' ? await options.secret(host.sudo.secret) : undefined
-  const { code, late } = await startMasterProcess(program, host, user, options, context, [
-    '-S',
-    control,
-    '-v',
-    '-E',
-    log,
-  ])
-  const logText = readLogOrEmpty(log)
-  if (code !== 0)
-    throw explainMasterFailure({
-      host: host.name,
-      where,
-      code,
-      late,
-      said: logText,
-      seconds: options.connectTimeoutSeconds,
-    })
+  const extraArgs = ['-S', controlSocket, '-v', '-E', logFile]
+  const { code, late } = await startMasterProcess(program, host, user, options, context, extraArgs)
+  const logText = readLogOrEmpty(logFile)
+  const seconds = options.connectTimeoutSeconds
+  if (code !== 0) throw explainMasterFailure({ host: host.name, where, code, late, said: logText, seconds })
   const { hostKey } = parseHostKeyFromLog(logText)
-  const socketArgs = ['-F', 'none', '-S', control]
-  const mux = [...socketArgs, '-o', 'ControlMaster=no', '-o', 'ProxyCommand=false', '-o', 'LogLevel=ERROR']
+  const socketArgs = ['-F', 'none', '-S', controlSocket]
+  const sessionOptions = ['-o', 'ControlMaster=no', '-o', 'ProxyCommand=false', '-o', 'LogLevel=ERROR']
+  const sessionArgs = [...socketArgs, ...sessionOptions]
   let closed = false
-  const exit = [...socketArgs, '-O', 'exit', 'master']
-  // Stop the ControlMaster when this process exits.
-  const cancelExitTask = room.atExit(() => spawnSync(program, exit, { stdio: 'ignore', timeout: 1000 }))
+  const exitArgs = [...socketArgs, '-O', 'exit', 'master']
+  const cancelExitTask = privateFolder.atExit(() =>
+    spawnSync(program, exitArgs, { stdio: 'ignore', timeout: 1000 }),
+  )
   const close = async (): Promise<void> => {
     if (closed) return
     closed = true
     cancelExitTask()
-    await promisify(execFile)(program, exit, { timeout: 5000 }).catch(() => undefined)
+    await promisify(execFile)(program, exitArgs, { timeout: 5000 }).catch(() => undefined)
   }
   const pinError = checkPinnedHostKey(host.name, where, hostKey, options.pins)
   if (pinError !== undefined) {
@@ -82,31 +71,31 @@ export async function openControlMaster(
   }
 
   const shell = (): Promise<Shell> => {
-    const channel = spawnChannel(program, [...mux, '-T', 'master', shellStartCommand(host.sudo)])
+    const channel = spawnChannel(program, [...sessionArgs, '-T', 'master', shellStartCommand(host.sudo)])
     return openShellOnChannel(channel, { ...host, user }, sudoPassword, options, stderr => {
       if (/refused by peer|open failed/i.test(stderr)) return new ChannelRefused(stderr)
       if (!isAlive()) closed = true
       return new ShellLost(false, closed ? '' : stderr)
     })
   }
+  const checkArgs = [...socketArgs, '-O', 'check', 'master']
   const isAlive = (): boolean =>
-    spawnSync(program, [...socketArgs, '-O', 'check', 'master'], {
-      stdio: 'ignore',
-      timeout: 2000,
-    }).status === 0
+    spawnSync(program, checkArgs, { stdio: 'ignore', timeout: 2000 }).status === 0
 
   return {
     shell,
     forward: (to, port) =>
-      Promise.resolve(spawnChannel(program, [...mux, '-W', `[${to}]:${String(port)}`, 'master'])),
-    proxyCommand: [program, ...mux, '-W', '[%h]:%p', 'master'].map(quote).join(' '),
+      Promise.resolve(spawnChannel(program, [...sessionArgs, '-W', `[${to}]:${port}`, 'master'])),
+    proxyCommand: [program, ...sessionArgs, '-W', '[%h]:%p', 'master'].map(quote).join(' '),
     closed: () => closed,
     close,
     ...(hostKey !== undefined && { hostKey }),
   }
 }
 
-/** Runs `ssh -f` until it has logged in or failed. The timeout is paused while a prompt waits for its answer. */
+/**
+ * Starts `ssh` and waits until it has logged in or failed. Time spent on password prompts does not count as a timeout.
+ */
 async function startMasterProcess(
   program: string,
   host: Host,
@@ -115,7 +104,7 @@ async function startMasterProcess(
   context: MasterContext,
   extraArgs: readonly string[],
 ): Promise<{ code: number | string; late: boolean }> {
-  const { room, config } = context
+  const { privateFolder, config } = context
   const limitMs = 3000 * options.connectTimeoutSeconds
   let late = false
   let child: ChildProcess | undefined
@@ -127,7 +116,7 @@ async function startMasterProcess(
       child?.kill()
     }, limitMs)
   }
-  const askpass = await room.asking(async prompt => {
+  const askpass = await privateFolder.asking(async prompt => {
     clearTimeout(timer)
     try {
       return await answerSshPrompt(prompt, host, user, options, config)
@@ -137,23 +126,24 @@ async function startMasterProcess(
   })
   restartTimer()
   const args = [...buildMasterArgs(host, user, options, context), ...extraArgs, '-N', '-f']
-  const address = host.address.replace(/^\[(.*)\]$/, '$1')
+  const address = stripIpv6Brackets(host.address)
   const code = await new Promise<number | string>(resolve => {
     // Detach `ssh` from the terminal, so that it neither receives Ctrl-C nor prompts there.
     child = spawn(program, [...args, '--', address], { stdio: 'ignore', detached: true, env: askpass.env })
     child.once('error', error => {
       resolve((error as NodeJS.ErrnoException).code === 'ENOENT' ? `there is no "${program}"` : error.message)
     })
-    child.once('exit', (ended, signal) => {
-      resolve(ended ?? signal ?? '')
-    })
+    child.once('exit', (ended, signal) => resolve(ended ?? signal ?? ''))
   })
   clearTimeout(timer)
   askpass.end()
   return { code, late }
 }
 
-/** Waits for the remote shell's first output. If the channel closes first, rejects with `explainClose(stderr)`. */
+/**
+ * Resolves once the remote shell prints something. If the channel closes first, rejects with an error built from
+ * stderr.
+ */
 async function openShellOnChannel(
   channel: ShellChannel,
   host: Host,
@@ -161,15 +151,16 @@ async function openShellOnChannel(
   options: SshOptions,
   explainClose: (stderr: string) => Error,
 ): Promise<Shell> {
-  let noise = ''
-  const collectStderr = (chunk: Buffer): void => void (noise = (noise + chunk.toString('utf8')).slice(-2000))
+  let stderr = ''
+  const collectStderr = (chunk: Buffer): void =>
+    void (stderr = (stderr + chunk.toString('utf8')).slice(-2000))
   channel.stderr.on('data', collectStderr)
   const ended = new Promise<never>((_, reject) => {
     channel.once('close', () => {
       const rejectAsLost = (): void => {
         clearTimeout(timer)
         channel.stderr.off('end', rejectAsLost)
-        reject(explainClose(noise.trim()))
+        reject(explainClose(stderr.trim()))
       }
       // The error text on stderr often arrives after the close event, so wait up to a second for the text.
       const timer = setTimeout(rejectAsLost, 1000)
@@ -190,7 +181,7 @@ function buildMasterArgs(
   host: Host,
   user: string,
   options: SshOptions,
-  { room, home, config, through }: MasterContext,
+  { privateFolder, home, config, through }: MasterContext,
 ): string[] {
   const set = (name: string, value: string): string[] => ['-o', `${name}=${value}`]
   const unsetFields = options.open?.[host.name] ?? []
@@ -218,7 +209,7 @@ function buildMasterArgs(
     args.push(...set('UserKnownHostsFile', shown === '' ? 'none' : shown))
   }
   if (options.knownHosts !== undefined) {
-    const file = room.file('k')
+    const file = privateFolder.file('k')
     writeFileSync(file, options.knownHosts, { mode: 0o600 })
     args.push(...set('GlobalKnownHostsFile', file))
   }
@@ -240,8 +231,8 @@ async function answerSshPrompt(
   options: SshOptions,
   config: SshConfig | undefined,
 ): Promise<string | undefined> {
-  const key = /^Enter passphrase for (?:key )?'?(.+?)'?: ?$/.exec(prompt)?.[1]
-  if (key !== undefined) return options.passphrase?.(key)
+  const [, keyFile] = /^Enter passphrase for (?:key )?'?(.+?)'?: ?$/.exec(prompt) ?? []
+  if (keyFile !== undefined) return options.passphrase?.(keyFile)
   if (!/password/i.test(prompt) || host.password === undefined) return undefined
   const names = [host.address, config?.hostname, config?.hostKeyAlias].filter(name => name !== undefined)
   const isForThisHost = names.some(name => prompt.toLowerCase().includes(`${user}@${name}`.toLowerCase()))
@@ -250,14 +241,13 @@ async function answerSshPrompt(
   return options.secret(host.password.secret)
 }
 
-/** Starts `ssh` with the given arguments and wraps its standard streams as a channel. */
 function spawnChannel(program: string, args: readonly string[]): ShellChannel {
   const child = spawn(program, args, { stdio: 'pipe', detached: true })
   child.stdin.on('error', () => undefined)
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })
   stream.on('error', () => undefined)
   child.once('error', () => stream.destroy())
-  // Destroy the stream only after pending output has been read.
+  // Destroy the stream one tick after `ssh` exits, so that its last output is still delivered.
   child.once('close', () => setImmediate(() => stream.destroy()))
   stream.once('close', () => {
     if (child.exitCode === null && child.signalCode === null) child.kill()
@@ -274,8 +264,8 @@ function readLogOrEmpty(file: string): string {
 }
 
 /** Extracts the host key from the output of `ssh -v`. For a certificate, returns the underlying key. */
-export function parseHostKeyFromLog(text: string): { readonly hostKey?: string } {
-  const [, type, fingerprint] = /^debug1: Server host key: (\S+) (\S+)\r?$/m.exec(text) ?? []
+export function parseHostKeyFromLog(sshLog: string): { readonly hostKey?: string } {
+  const [, type, fingerprint] = /^debug1: Server host key: (\S+) (\S+)\r?$/m.exec(sshLog) ?? []
   return type === undefined || fingerprint === undefined
     ? {}
     : { hostKey: `${type.replace(/-cert-v01@openssh\.com$/, '')} ${fingerprint}` }

@@ -3,7 +3,6 @@ import type { Host, HostName } from '../../plan/step.ts'
 import type { PinnedHostKeys } from './pins.ts'
 import type { ReadSshConfig } from './sshConfig.ts'
 
-/** A setting that the playbook may omit, so that OpenSSH's configuration supplies the value. */
 export type UnsetSshField = 'user' | 'port'
 
 export interface SshOptions {
@@ -11,25 +10,18 @@ export interface SshOptions {
   readonly transport?: 'ssh2' | 'openssh'
   /** For tests: the path of the `ssh` program, and a configuration file that replaces the default files. */
   readonly openssh?: { readonly program?: string; readonly file?: string }
-  /** Host keys recorded earlier. A host must present its pinned key in addition to matching known_hosts. */
+  /** The SSH host keys seen when the plan was made. Each host must present the same key again. */
   readonly pins?: PinnedHostKeys
-  /**
-   * Paths of known_hosts files. New keys are appended to the first file. Defaults to the files from OpenSSH's
-   * configuration, or else `~/.ssh/known_hosts`.
-   */
+  /** Defaults to the known_hosts files in OpenSSH's configuration. New host keys are appended to the first file. */
   readonly knownHostsFiles?: readonly string[]
   /** Additional known_hosts lines, passed as text. */
   readonly knownHosts?: string
-  /**
-   * `strict` rejects unknown hosts. `accept-new` records their keys but still rejects changed keys. Defaults to
-   * OpenSSH's configuration, or else `strict`.
-   */
+  /** Whether unknown host keys are rejected or recorded. Defaults to OpenSSH's configuration, or else `strict`. */
   readonly hostKeys?: 'strict' | 'accept-new'
   /** Timeout for each phase of connecting: TCP connection, key exchange and authentication. */
   readonly connectTimeoutSeconds: number
   /** How long to keep reconnecting after a lost connection. Defaults to 60. */
   readonly reconnectSeconds?: number
-  /** Looks up a host by name, to resolve jump hosts. */
   readonly host: (name: HostName) => Host | undefined
   /** Reads OpenSSH's configuration. If absent, that configuration is ignored. */
   readonly config?: ReadSshConfig

@@ -4,27 +4,29 @@ import { Unreachable } from '../session.ts'
 /** The key that each host presented earlier, in the form 'ssh-ed25519 SHA256:…'. */
 export type PinnedHostKeys = { readonly [host: HostName]: string }
 
-/** Returns an error if the host presents a key other than the pinned key, even if known_hosts trusts the new key. */
+/**
+ * Returns an error if the host's key differs from the key saved in the plan, even if known_hosts trusts the new key.
+ */
 export function checkPinnedHostKey(
   host: HostName,
-  where: string,
+  hostLabel: string,
   presented: string | undefined,
   pins: PinnedHostKeys | undefined,
 ): Unreachable | undefined {
   const pinned = pins?.[host]
   if (pinned === undefined || pinned === presented) return undefined
-  const [kind = ''] = pinned.split(' ')
-  if (presented !== undefined && !presented.startsWith(`${kind} `))
+  const [keyType = ''] = pinned.split(' ')
+  if (presented !== undefined && !presented.startsWith(`${keyType} `))
     return new Unreachable(
       host,
       'hostkey',
-      `${where}: cannot verify that this is the host that the plan was made with: it shows ${presented}, the plan saw a key of another kind, ${pinned}`,
+      `${hostLabel}: cannot verify that this is the host that the plan was made with: it shows ${presented}, the plan saw a key of another kind, ${pinned}`,
       'ssh-keyscan shows all its keys. If the key from the plan is among them, add it to known_hosts on this machine. If not, the host was rebuilt or this is a man-in-the-middle attack.',
     )
   return new Unreachable(
     host,
     'hostkey',
-    `${where}: this is not the host that the plan was made with: it shows ${presented ?? 'a key that could not be read'}, the plan saw ${pinned}`,
+    `${hostLabel}: this is not the host that the plan was made with: it shows ${presented ?? 'a key that could not be read'}, the plan saw ${pinned}`,
     'If the host was rebuilt, or has a new key, make a new plan. If not, this may be a man-in-the-middle attack.',
   )
 }

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
+import { resultWithinTimeout } from '../timeout.ts'
 
 /** A running ProxyCommand whose stdin and stdout carry the SSH connection. */
 export interface ProxyProcess {
@@ -16,14 +17,9 @@ export function startProxyCommand(command: string, env: NodeJS.ProcessEnv = proc
   // A separate process group can be killed as a whole and does not receive Ctrl-C from the terminal.
   const child = spawn(shell, ['-c', `exec ${command}`], { stdio: 'pipe', detached: true, env })
   let stderr = ''
-  child.stderr.on(
-    'data',
-    (chunk: Buffer) => (stderr = (stderr + chunk.toString('utf8')).slice(-MAX_STDERR_CHARS)),
-  )
+  child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-MAX_STDERR_CHARS)))
   const ended = new Promise<string>(resolve => {
-    child.once('error', error => {
-      resolve(error.message)
-    })
+    child.once('error', error => resolve(error.message))
     child.once('close', (code, signal) => {
       resolve(`it ended with ${signal ?? String(code)}${stderr.trim() === '' ? '' : `: ${stderr.trim()}`}`)
     })
@@ -31,18 +27,10 @@ export function startProxyCommand(command: string, env: NodeJS.ProcessEnv = proc
   child.stdin.on('error', () => undefined)
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })
   stream.on('error', () => undefined)
-  stream.once('close', () => {
-    killProcessGroup(child)
-  })
+  stream.once('close', () => killProcessGroup(child))
   return {
     stream,
-    failure: async () => {
-      let timer: NodeJS.Timeout | undefined
-      const timeout = new Promise<undefined>(resolve => (timer = setTimeout(resolve, 1000, undefined)))
-      const description = await Promise.race([ended, timeout])
-      clearTimeout(timer)
-      return description
-    },
+    failure: () => resultWithinTimeout(ended, 1000),
   }
 }
 

@@ -1,10 +1,9 @@
 import { Unreachable } from '../session.ts'
 import type { HostKeyRejection } from './trust.ts'
 
-/** The server closed the connection before its SSH banner, as sshd does above MaxStartups. Safe to retry. */
+/** The SSH server hung up before its greeting, as sshd does when too many clients log in at once. Safe to retry. */
 export class DroppedBeforeBanner extends Unreachable {}
 
-/** The phases of connecting, in order: TCP connection, banner and key exchange, authentication, ready. */
 export type ConnectPhase = 'connect' | 'banner' | 'auth' | 'ready'
 
 /** The state of a connection attempt, used to build error messages. */
@@ -25,23 +24,16 @@ export interface ConnectAttempt {
   readonly greeting?: string
 }
 
-export function connectTimeoutError({
-  host,
-  where,
-  phase,
-  connectTimeoutSeconds,
-}: ConnectAttempt): Unreachable {
-  const after = `within ${String(connectTimeoutSeconds)} s`
-  const [reason, help] =
-    phase === 'connect'
-      ? [`no TCP connection ${after}`, CONNECT_HELP.connect]
-      : phase === 'banner'
-        ? [`connected, but the SSH server did not finish its greeting ${after}`, CONNECT_HELP.banner]
-        : [`the login did not end ${after}`, CONNECT_HELP.slowLogin]
-  return new Unreachable(host, 'timeout', `${where}: ${reason}`, help)
+export function connectTimeoutError(attempt: ConnectAttempt): Unreachable {
+  const { host, where: hostLabel, phase, connectTimeoutSeconds } = attempt
+  const timeoutError = (problem: string, help: string): Unreachable =>
+    new Unreachable(host, 'timeout', `${hostLabel}: ${problem} within ${connectTimeoutSeconds} s`, help)
+  if (phase === 'connect') return timeoutError('no TCP connection', CONNECT_HELP.connect)
+  if (phase === 'banner')
+    return timeoutError('connected, but the SSH server did not finish its greeting', CONNECT_HELP.banner)
+  return timeoutError('the login did not end', CONNECT_HELP.slowLogin)
 }
 
-/** Converts a connection error into a message with advice, depending on the phase in which the error occurred. */
 export function explainConnectError(
   error: Error & { readonly level?: string; readonly code?: string | number },
   attempt: ConnectAttempt,
@@ -49,89 +41,46 @@ export function explainConnectError(
   const { host, where, phase, distrust } = attempt
   if (distrust !== undefined)
     return new Unreachable(host, 'hostkey', `${where}: ${distrust.message}`, distrust.help)
-  if (
-    error.level === 'client-authentication' ||
-    (phase === 'auth' && /authentication/i.test(error.message))
-  ) {
-    return loginRefusedError(attempt, error.level === 'client-authentication' ? '' : error.message)
-  }
+  if (error.level === 'client-authentication') return loginRefusedError(attempt, '')
+  if (phase === 'auth' && /authentication/i.test(error.message))
+    return loginRefusedError(attempt, error.message)
+  const connectError = (problem: string, help: string): Unreachable =>
+    new Unreachable(host, 'connect', `${where}: ${problem}`, help)
   if (phase === 'connect') {
-    const why = CONNECT_ERRORS[String(error.code)] ?? error.message
-    return new Unreachable(host, 'connect', `${where}: no connection: ${why}`, CONNECT_HELP.connect)
+    const reason = CONNECT_ERRORS[String(error.code)] ?? error.message
+    return connectError(`no connection: ${reason}`, CONNECT_HELP.connect)
   }
-  if (phase === 'auth') {
-    const reason = `the connection broke during the login: ${error.message}`
-    return new Unreachable(host, 'connect', `${where}: ${reason}`, CONNECT_HELP.brokenLogin)
-  }
+  if (phase === 'auth')
+    return connectError(`the connection broke during the login: ${error.message}`, CONNECT_HELP.brokenLogin)
   if (/no matching/i.test(error.message))
-    return new Unreachable(
-      host,
-      'connect',
-      `${where}: no SSH connection: ${error.message}`,
-      CONNECT_HELP.algorithms,
-    )
-  if (
-    hasNotAllowedNotice(attempt.greeting) ||
-    /before handshake/.test(error.message) ||
-    error.code === 'ECONNRESET'
-  )
+    return connectError(`no SSH connection: ${error.message}`, CONNECT_HELP.algorithms)
+  const wasDropped = /before handshake/.test(error.message) || error.code === 'ECONNRESET'
+  if (wasDropped || hasNotAllowedNotice(attempt.greeting))
     return droppedBeforeBannerError(host, where, attempt.greeting)
-  return new Unreachable(
-    host,
-    'connect',
-    `${where}: no SSH connection: ${error.message}`,
-    CONNECT_HELP.banner,
-  )
+  return connectError(`no SSH connection: ${error.message}`, CONNECT_HELP.banner)
 }
 
 export function loginRefusedError(
-  {
-    host,
-    where,
-    tried,
-    offered,
-    wantsMore,
-    unusable,
-  }: Pick<ConnectAttempt, 'host' | 'where' | 'tried' | 'offered' | 'wantsMore' | 'unusable'>,
+  attempt: Omit<ConnectAttempt, 'phase' | 'connectTimeoutSeconds'>,
   serverText: string,
 ): Unreachable {
+  const { host, where, tried, offered, wantsMore, unusable } = attempt
   const ways = tried.length === 0 ? 'no key or password was available' : `tried ${tried.join(', ')}`
   const takes = offered.length === 0 ? '' : `; the server takes ${offered.join(', ')}`
   const notes = unusable.length === 0 ? '' : `; not usable: ${unusable.join('; ')}`
   const why = serverText === '' ? '' : ` (${serverText})`
-  if (wantsMore === true)
-    return new Unreachable(
-      host,
-      'auth',
-      `${where}: the server accepted the first authentication method and requires a second one (${offered.join(', ')})${why}: ${ways}${notes}`,
-      CONNECT_HELP.secondWay,
-    )
-  return new Unreachable(
-    host,
-    'auth',
-    `${where}: the login was refused${why}: ${ways}${takes}${notes}`,
-    CONNECT_HELP.auth,
-  )
+  const problem = wantsMore
+    ? `the server accepted the first authentication method and requires a second one (${offered.join(', ')})${why}: ${ways}${notes}`
+    : `the login was refused${why}: ${ways}${takes}${notes}`
+  const help = wantsMore ? CONNECT_HELP.secondWay : CONNECT_HELP.auth
+  return new Unreachable(host, 'auth', `${where}: ${problem}`, help)
 }
 
-export function droppedBeforeBannerError(
-  host: string,
-  where: string,
-  serverText?: string,
-): DroppedBeforeBanner {
-  return hasNotAllowedNotice(serverText)
-    ? new DroppedBeforeBanner(
-        host,
-        'connect',
-        `${where}: the server says "Not allowed at this time"`,
-        CONNECT_HELP.penalty,
-      )
-    : new DroppedBeforeBanner(
-        host,
-        'connect',
-        `${where}: the server hung up before its greeting`,
-        CONNECT_HELP.turnedAway,
-      )
+export function droppedBeforeBannerError(host: string, hostLabel: string, serverText?: string): Unreachable {
+  const [problem, help] = hasNotAllowedNotice(serverText)
+    ? ['the server says "Not allowed at this time"', CONNECT_HELP.penalty]
+    : ['the server hung up before its greeting', CONNECT_HELP.turnedAway]
+  return new DroppedBeforeBanner(host, 'connect', `${hostLabel}: ${problem}`, help)
 }
 
 /** OpenSSH 9.8 and later send this text instead of a banner when dropping a connection (sshd.c, drop_connection). */

@@ -3,20 +3,19 @@ import type { Host } from '../../plan/step.ts'
 import { helpForSshConfigError } from './configHelp.ts'
 import type { SshOptions } from './options.ts'
 import { Unreachable } from '../session.ts'
-import { expandTokens, SshConfigError, type SshConfig } from './sshConfig.ts'
+import { expandTokens, SshConfigError, type SshConfig, type TokenValues } from './sshConfig.ts'
 
 /** The resolved SSH settings of one host. The playbook overrides OpenSSH's configuration, which overrides defaults. */
 export interface SshRoute {
   readonly address: string
   readonly port: number
   readonly user: string
-  /** The address and port to look up in known_hosts. A HostKeyAlias is paired with port 22. */
+  /** The address and port to look up in known_hosts. If HostKeyAlias is set, these are the alias and port 22. */
   readonly known: { readonly address: string; readonly port: number }
   readonly knownHostsFiles: readonly string[]
   readonly hostKeys: 'strict' | 'accept-new'
   /** Private key files in the order to try. `wanted` is true for a key that the playbook names. */
   readonly identities: readonly { readonly file: string; readonly wanted: boolean }[]
-  /** True if the agent may offer only the keys listed in `identities`. */
   readonly identitiesOnly: boolean
   readonly agent: string | undefined
   /** The ProxyCommand or the jump hosts, in connection order. Absent for a direct connection. */
@@ -33,9 +32,14 @@ export interface JumpHop {
   readonly port?: number
 }
 
-/** Advice for features that only the system's `ssh` supports. */
 export const USE_OPENSSH = 'set ssh.transport: openssh'
 
+export function describeUnusableCertificate(file: string): string {
+  return `${file}: a user certificate, which the built-in SSH client does not support; ${USE_OPENSSH}`
+}
+
+const SHELL_SAFE_WORD = /^[\w.:%@][\w.:%@-]*$/
+const HOST_AND_PORT = /^(?:\[([^\]]+)\]|([^:]+|.*:.*:.*?))(?::(\d+))?$/
 const DEFAULT_KEYS = ['~/.ssh/id_ed25519', '~/.ssh/id_ecdsa', '~/.ssh/id_rsa']
 
 /** @throws Unreachable if OpenSSH's configuration is unreadable or has settings that ssh2 does not support */
@@ -63,9 +67,7 @@ export async function resolveRoute(host: Host, options: SshOptions, home: string
       ? [{ file: host.identityFile, wanted: true }]
       : (config?.identityFiles ?? DEFAULT_KEYS).flatMap(expand).map(file => ({ file, wanted: false }))
   for (const file of host.identityFile === undefined ? (config?.certificateFiles ?? []) : [])
-    unusable.push(
-      `${file}: a user certificate, which the built-in SSH client does not support; ${USE_OPENSSH}`,
-    )
+    unusable.push(describeUnusableCertificate(file))
   const proxy = resolveProxy(host, config, tokens)
   return {
     address,
@@ -109,7 +111,7 @@ export async function readHostSshConfig(host: Host, options: SshOptions): Promis
   }
 }
 
-function stripIpv6Brackets(address: string): string {
+export function stripIpv6Brackets(address: string): string {
   return address.replace(/^\[(.*)\]$/, '$1')
 }
 
@@ -135,10 +137,7 @@ function resolveAgentSocket(
   expand: (text: string) => string[],
   home: string,
 ): string | undefined {
-  const fromEnv = (name: string): string | undefined => {
-    const value = process.env[name]
-    return value === '' ? undefined : value
-  }
+  const fromEnv = (name: string): string | undefined => process.env[name] || undefined
   if (options.agent === false) return undefined
   if (options.agent !== undefined) return options.agent
   const configured = config?.identityAgent
@@ -149,44 +148,31 @@ function resolveAgentSocket(
   return path === undefined ? undefined : expandHome(path, home)
 }
 
-function resolveProxy(
-  host: Host,
-  config: SshConfig | undefined,
-  tokens: Parameters<typeof expandTokens>[1],
-): SshRoute['proxy'] {
+function resolveProxy(host: Host, config: SshConfig | undefined, tokens: TokenValues): SshRoute['proxy'] {
   // A jump host in the playbook overrides any proxy in OpenSSH's configuration.
   if (config === undefined || host.jump !== undefined) return undefined
   if (config.proxyJump !== undefined) return { hops: config.proxyJump.split(',').map(parseJumpHop) }
   if (config.proxyCommand === undefined) return undefined
-  const unsafeValue = [tokens.asked, tokens.hostname, tokens.user].find(
-    word => !/^[\w.:%@][\w.:%@-]*$/.test(word),
-  )
-  const command = unsafeValue === undefined ? expandTokens(config.proxyCommand, tokens) : undefined
+  const unsafeValue = [tokens.asked, tokens.hostname, tokens.user].find(word => !SHELL_SAFE_WORD.test(word))
+  if (unsafeValue !== undefined) {
+    const message = `${host.name}: ${JSON.stringify(unsafeValue)} contains characters that are unsafe in a ProxyCommand`
+    throw new Unreachable(host.name, 'connect', message, 'Give the host a plain name and user.')
+  }
+  const command = expandTokens(config.proxyCommand, tokens)
   if (command !== undefined) return { command }
-  throw new Unreachable(
-    host.name,
-    'connect',
-    unsafeValue === undefined
-      ? `${host.name}: a token in ProxyCommand "${config.proxyCommand}" is not known here`
-      : `${host.name}: ${JSON.stringify(unsafeValue)} contains characters that are unsafe in a ProxyCommand`,
-    unsafeValue === undefined ? `In the playbook, ${USE_OPENSSH}.` : 'Give the host a plain name and user.',
-  )
+  const message = `${host.name}: a token in ProxyCommand "${config.proxyCommand}" is not known here`
+  throw new Unreachable(host.name, 'connect', message, `In the playbook, ${USE_OPENSSH}.`)
 }
 
 /** Parses one ProxyJump entry: `[user@]host[:port]` or an ssh:// URI. */
-export function parseJumpHop(text: string): JumpHop {
-  const plain = text
-    .trim()
-    .replace(/^ssh:\/\//, '')
-    .replace(/\/$/, '')
-  const at = plain.lastIndexOf('@')
-  const user = at > 0 ? plain.slice(0, at) : undefined
-  const rest = plain.slice(at + 1)
-  const [, bracketed, name, digits] = /^(?:\[([^\]]+)\]|([^:]+|.*:.*:.*?))(?::(\d+))?$/.exec(rest) ?? []
-  const address = bracketed ?? name ?? rest
+export function parseJumpHop(entry: string): JumpHop {
+  const authority = entry.trim().replaceAll(/^ssh:\/\/|\/$/g, '')
+  const atSignIndex = authority.lastIndexOf('@')
+  const hostAndPort = authority.slice(atSignIndex + 1)
+  const [, bracketedAddress, hostName, port] = HOST_AND_PORT.exec(hostAndPort) ?? []
   return {
-    address,
-    ...(user !== undefined && { user }),
-    ...(digits !== undefined && { port: Number(digits) }),
+    address: bracketedAddress ?? hostName ?? hostAndPort,
+    ...(atSignIndex > 0 && { user: authority.slice(0, atSignIndex) }),
+    ...(port !== undefined && { port: Number(port) }),
   }
 }

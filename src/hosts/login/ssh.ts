@@ -14,6 +14,9 @@ import { type Connect, Unreachable } from '../session.ts'
 import { sudoRefusedError } from './sudo.ts'
 import { type HostKeyStore, createHostKeyStore } from './trust.ts'
 import { readHostSshConfig, type JumpHop, type SshRoute, resolveRoute } from './route.ts'
+import { getOrCompute } from '../../plan/cached.ts'
+import { errorMessage } from '../errors.ts'
+import { resultWithinTimeout } from '../timeout.ts'
 
 /**
  * Creates the function that opens SSH sessions. All sessions of a host share one connection, which is re-established
@@ -23,25 +26,22 @@ import { readHostSshConfig, type JumpHop, type SshRoute, resolveRoute } from './
 export function connectSsh(options: SshOptions): Connect {
   const links = new Map<string, { readonly link: HostLink; users: number }>()
 
-  /** @param via the hosts already on the jump chain, used to detect cycles */
-  const acquire = (target: SshTarget, via: readonly string[]): AcquiredLink => {
-    let entry = links.get(target.key)
-    if (entry === undefined) {
-      entry = { link: createTargetLink(target, via, shared), users: 0 }
-      links.set(target.key, entry)
-    }
-    const held = entry
-    held.users += 1
+  const acquire = (target: SshTarget, jumpChain: readonly string[]): AcquiredLink => {
+    const entry = getOrCompute(links, target.key, () => ({
+      link: createTargetLink(target, jumpChain, shared),
+      users: 0,
+    }))
+    entry.users += 1
     let released = false
     return {
-      link: held.link,
+      link: entry.link,
       release() {
         if (released) return undefined
         released = true
-        held.users -= 1
-        if (held.users > 0) return undefined
-        if (links.get(target.key) === held) links.delete(target.key)
-        return held.link.close()
+        entry.users -= 1
+        if (entry.users > 0) return undefined
+        if (links.get(target.key) === entry) links.delete(target.key)
+        return entry.link.close()
       },
     }
   }
@@ -53,7 +53,7 @@ export function connectSsh(options: SshOptions): Connect {
     trust: createHostKeyStore(options.knownHosts),
     acquire,
     isAnyLinkOpen: () => links.size > 0,
-    room: undefined,
+    privateFolder: undefined,
   }
   return async host => {
     const { link, release } = acquire({ key: host.name, host }, [])
@@ -72,53 +72,49 @@ interface SharedSshState {
   readonly home: string
   readonly limitHandshakes: HandshakeLimiter
   readonly trust: HostKeyStore
-  readonly acquire: (target: SshTarget, via: readonly string[]) => AcquiredLink
+  readonly acquire: (target: SshTarget, jumpChain: readonly string[]) => AcquiredLink
   readonly isAnyLinkOpen: () => boolean
-  /** The folder for OpenSSH's control sockets. Created on first use and removed with the last link. */
-  room: PrivateFolder | undefined
+  /** The folder for OpenSSH's control sockets. Created on first use and removed when the last connection closes. */
+  privateFolder: PrivateFolder | undefined
 }
 
-/** Creates the link to one host. Connecting acquires the link to its jump host, and closing releases that link. */
-function createTargetLink(target: SshTarget, via: readonly string[], shared: SharedSshState): HostLink {
+/** Creates a reconnecting link to one host. The link keeps the connection to its jump host open until it is closed. */
+function createTargetLink(target: SshTarget, jumpChain: readonly string[], shared: SharedSshState): HostLink {
   const { options, home, limitHandshakes, trust, acquire } = shared
   const { host } = target
-  const config = target.open === undefined ? options : { ...options, open: { [host.name]: target.open } }
+  const targetOptions =
+    target.open === undefined ? options : { ...options, open: { [host.name]: target.open } }
   let jumpLink: AcquiredLink | undefined
   let route: SshRoute | undefined
   const connectWithOpenSsh = async (): Promise<SshConnection> => {
-    const room = (shared.room ??= createPrivateFolder())
-    const next = host.jump === undefined ? undefined : findPreviousHop(target, undefined, via, options)
-    if (next !== undefined) jumpLink ??= acquire(next, [...via, target.key])
+    const privateFolder = (shared.privateFolder ??= createPrivateFolder())
+    const jumpHost =
+      host.jump === undefined ? undefined : findPreviousHop(target, undefined, jumpChain, options)
+    if (jumpHost !== undefined) jumpLink ??= acquire(jumpHost, [...jumpChain, target.key])
     const through = await jumpLink?.link.connection()
-    const ssh = await readHostSshConfig(host, options)
-    return limitHandshakes(next === undefined ? host.address : `through ${next.host.name}`, () =>
-      openControlMaster(host, options, {
-        room,
-        home,
-        config: ssh,
-        ...(through !== undefined && { through }),
-      }),
+    const config = await readHostSshConfig(host, options)
+    return limitHandshakes(jumpHost === undefined ? host.address : `through ${jumpHost.host.name}`, () =>
+      openControlMaster(host, options, { privateFolder, home, config, ...(through && { through }) }),
     )
   }
   const connect = async (): Promise<SshConnection> => {
     if (options.transport === 'openssh') return connectWithOpenSsh()
     // Start loading ssh2 now, while `ssh -G` runs in another process.
     void import('ssh2').catch(() => undefined)
-    route ??= await resolveRoute(host, config, home)
-    const { proxy, ...found } = route
-    const decided: SshRoute = found
-    const next = findPreviousHop(target, proxy, via, options)
-    const name = next?.host.name ?? route.address
-    if (next !== undefined) {
-      jumpLink ??= acquire(next, [...via, target.key])
+    route ??= await resolveRoute(host, targetOptions, home)
+    const { proxy, ...directRoute } = route
+    const jumpHost = findPreviousHop(target, proxy, jumpChain, options)
+    const name = jumpHost?.host.name ?? route.address
+    if (jumpHost !== undefined) {
+      jumpLink ??= acquire(jumpHost, [...jumpChain, target.key])
       // Connect to the jump host before taking a handshake slot. Otherwise waiting hosts could occupy all slots.
       await jumpLink.link.connection()
     }
-    return limitHandshakes(next === undefined ? name : `through ${name}`, () =>
-      connectWithSsh2(host, decided, config, async () => {
-        const common = { trust, home, isJumpHost: via.length > 0 }
+    return limitHandshakes(jumpHost === undefined ? name : `through ${name}`, () =>
+      connectWithSsh2(host, directRoute, targetOptions, async () => {
+        const common = { trust, home, isJumpHost: jumpChain.length > 0 }
         if (jumpLink !== undefined)
-          return { ...common, through: await openTunnel(host, decided, name, jumpLink.link, options) }
+          return { ...common, through: await openTunnel(host, directRoute, name, jumpLink.link, options) }
         const command = proxy !== undefined && 'command' in proxy ? proxy.command : undefined
         return { ...common, ...(command !== undefined && { proxy: startProxyCommand(command) }) }
       }),
@@ -132,8 +128,8 @@ function createTargetLink(target: SshTarget, via: readonly string[], shared: Sha
     await link.close()
     await jumpLink?.release()
     if (shared.isAnyLinkOpen()) return
-    shared.room?.end()
-    shared.room = undefined
+    shared.privateFolder?.end()
+    shared.privateFolder = undefined
   }
   return { ...link, close }
 }
@@ -149,19 +145,18 @@ interface SshTarget {
   readonly host: Host
   /** For a jump host: the settings that its ProxyJump entry omits. */
   readonly open?: readonly UnsetSshField[]
-  /** For a jump host: the preceding jump hosts, which override its own proxy configuration. */
+  /** For a jump host: the jump hosts before it in the ProxyJump list, which override its own proxy settings. */
   readonly hops?: readonly JumpHop[]
 }
 
-/** Returns the jump host through which the target is reached, or undefined for a direct connection. */
 function findPreviousHop(
   target: SshTarget,
   proxy: SshRoute['proxy'],
-  via: readonly string[],
+  jumpChain: readonly string[],
   options: SshOptions,
 ): SshTarget | undefined {
   if (target.host.jump !== undefined) {
-    const jump = resolveJumpHost(target.host, via, options)
+    const jump = resolveJumpHost(target.host, jumpChain, options)
     return { key: jump.name, host: jump }
   }
   const hops = target.hops ?? (proxy !== undefined && 'hops' in proxy ? proxy.hops : [])
@@ -171,12 +166,12 @@ function findPreviousHop(
     .map(({ user, address, port }) => `${user ?? ''}@${address}:${String(port ?? '')}`)
     .join(',')
   const key = `ProxyJump ${text}`
-  if (via.includes(key)) throw jumpCycleError(target.host.name, [...via, target.key, key])
+  if (jumpChain.includes(key)) throw jumpCycleError(target.host.name, [...jumpChain, target.key, key])
   const earlier = hops.slice(0, -1)
   return {
     key,
     host: {
-      name: `${last.address} (ProxyJump of ${via[0] ?? target.key})`,
+      name: `${last.address} (ProxyJump of ${jumpChain[0] ?? target.key})`,
       address: last.address,
       port: last.port ?? 22,
       user: last.user ?? localUserName(),
@@ -187,29 +182,25 @@ function findPreviousHop(
       ...(last.user === undefined ? ['user' as const] : []),
       ...(last.port === undefined ? ['port' as const] : []),
     ],
-    // As with `ssh -J`, the first jump host uses its own configuration and later jump hosts use the preceding hops.
+    // As with `ssh -J`, each jump host is reached through the jump hosts listed before it.
     ...(earlier.length > 0 && { hops: earlier }),
   }
 }
 
 function resolveJumpHost(host: Host, visitedHosts: readonly string[], options: SshOptions): Host {
-  const name = host.jump ?? ''
-  const jump = options.host(name)
-  if (jump === undefined) {
-    throw new Unreachable(
-      host.name,
-      'connect',
-      `${host.name} is to be reached through ${name}, which is not a host of the playbook`,
-      'Name a host of the playbook in "jump".',
-    )
+  const jumpName = host.jump ?? ''
+  const jumpHost = options.host(jumpName)
+  if (jumpHost === undefined) {
+    const message = `${host.name} is to be reached through ${jumpName}, which is not a host of the playbook`
+    throw new Unreachable(host.name, 'connect', message, 'Name a host of the playbook in "jump".')
   }
-  if (name === host.name || visitedHosts.includes(name))
-    throw jumpCycleError(host.name, [...visitedHosts, host.name, name])
-  return jump
+  if (jumpName === host.name || visitedHosts.includes(jumpName))
+    throw jumpCycleError(host.name, [...visitedHosts, host.name, jumpName])
+  return jumpHost
 }
 
-function jumpCycleError(host: string, via: readonly string[]): Unreachable {
-  const text = `the jump hosts form a cycle: ${via.join(' through ')}`
+function jumpCycleError(host: string, jumpChain: readonly string[]): Unreachable {
+  const text = `the jump hosts form a cycle: ${jumpChain.join(' through ')}`
   return new Unreachable(host, 'connect', text, 'Take one "jump" (or ProxyJump) away.')
 }
 
@@ -222,31 +213,24 @@ async function openTunnel(
 ): Promise<Duplex> {
   const connection = await jump.connection()
   const opening = connection.forward(route.address, route.port)
-  let timer: NodeJS.Timeout | undefined
-  // Use a timeout, because the jump host would otherwise keep trying to connect for two minutes.
-  const timeout = new Promise<undefined>(resolve => (timer = setTimeout(resolve, seconds * 1000, undefined)))
   try {
-    const stream = await Promise.race([opening, timeout])
+    // Without a timeout, the jump host would keep trying to reach the target for two minutes.
+    const stream = await resultWithinTimeout(opening, seconds * 1000)
     if (stream !== undefined) return stream
-    opening.then(
-      lateStream => lateStream.destroy(),
-      () => undefined,
-    )
-    throw new Error(`no answer within ${String(seconds)} s`)
+    opening.then(lateStream => lateStream.destroy()).catch(() => undefined)
+    throw new Error(`no answer within ${seconds} s`)
   } catch (error) {
     throw new Unreachable(
       host.name,
       'connect',
-      `${host.name}: ${jumpName} could not connect to ${route.address}:${String(route.port)}: ${error instanceof Error ? error.message : String(error)}`,
+      `${host.name}: ${jumpName} could not connect to ${route.address}:${route.port}: ${errorMessage(error)}`,
       `Check the address as ${jumpName} sees it, and that its SSH server allows forwarding (AllowTcpForwarding).`,
     )
-  } finally {
-    clearTimeout(timer)
   }
 }
 
 function createShellStartError(host: Host, output: string): Unreachable {
-  // sudo always prints a message when it refuses. Without that message, the cause is a login script or forced command.
+  // sudo always prints a message when it refuses. If sudo is not mentioned, a login script probably ended the shell.
   if (host.sudo !== 'no' && /sudo/i.test(output)) return sudoRefusedError(host, output)
   return new Unreachable(
     host.name,

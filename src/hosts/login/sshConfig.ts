@@ -3,8 +3,9 @@ import { createHash } from 'node:crypto'
 import { hostname, networkInterfaces } from 'node:os'
 import { isPlainHostName, isConfigSameForAllHosts } from './uniformConfig.ts'
 import { localUserName } from './localUser.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 
-/** The settings from `ssh -G` for one host that the ssh2 transport understands. */
+/** The OpenSSH settings for one host, as printed by `ssh -G`, that the built-in SSH client uses. */
 export interface SshConfig {
   /** The host name that was passed to `ssh -G`. */
   readonly asked: string
@@ -32,7 +33,7 @@ export interface SshConfig {
   readonly beyond: readonly string[]
 }
 
-/** The user and port from the playbook. Passed to `ssh -G` so that `Match user` and %p work. */
+/** The user and port from the playbook. Passed to `ssh -G`, because OpenSSH's configuration may depend on them. */
 export interface PlaybookSshSettings {
   readonly user?: string | undefined
   readonly port?: number | undefined
@@ -53,7 +54,6 @@ interface ProcessOutput {
 
 interface ConfigResult {
   readonly config: SshConfig
-  /** True if the configuration is the same for every host. */
   readonly appliesToAll: boolean
 }
 
@@ -78,12 +78,12 @@ export function createSshConfigReader(
   const firstReads = new Map<string, Promise<ConfigResult | undefined>>()
   const program = options.program ?? 'ssh'
   const me = options.me ?? localUserName()
-  const from = options.file === undefined ? [] : ['-F', options.file]
+  const fileArgs = options.file === undefined ? [] : ['-F', options.file]
   let isWarned = false
   let running = 0
   const waiting: (() => void)[] = []
 
-  const ask = async (args: readonly string[]): Promise<ProcessOutput | undefined> => {
+  const runSsh = async (args: readonly string[]): Promise<ProcessOutput | undefined> => {
     if (running >= MAX_CONCURRENT_READS) await new Promise<void>(start => waiting.push(start))
     running += 1
     try {
@@ -104,18 +104,19 @@ export function createSshConfigReader(
     host: string,
     { user, port }: PlaybookSshSettings,
   ): Promise<ConfigResult | undefined> => {
-    const words = [
+    const loginArgs = [
       ...(user === undefined ? [] : ['-l', user]),
       ...(port === undefined ? [] : ['-p', `${port}`]),
     ]
-    const answer = await ask(['-v', ...from, ...words, '-G', '--', host])
-    if (answer === undefined) return undefined
-    const { user: shown, ...config } = parseSshConfig(answer.out, host)
+    const output = await runSsh(['-v', ...fileArgs, ...loginArgs, '-G', '--', host])
+    if (output === undefined) return undefined
+    const { user: printedUser, ...config } = parseSshConfig(output.out, host)
     // `ssh -G` prints the local user name even if no User is configured, so check whether User is really set.
-    const named = user ?? (shown === me && !(await isUserConfigured(host)) ? undefined : shown)
+    const configuredUser =
+      user ?? (printedUser === me && !(await isUserConfigured(host)) ? undefined : printedUser)
     return {
-      config: { ...config, ...(named !== undefined && { user: named }) },
-      appliesToAll: isPlainHostName(host) && isConfigSameForAllHosts(answer.err),
+      config: { ...config, ...(configuredUser !== undefined && { user: configuredUser }) },
+      appliesToAll: isPlainHostName(host) && isConfigSameForAllHosts(output.err),
     }
   }
   const readOrShare = async (host: string, settings: PlaybookSshSettings): Promise<SshConfig | undefined> => {
@@ -126,9 +127,9 @@ export function createSshConfigReader(
       firstReads.set(key, reading)
       return (await reading)?.config
     }
-    const other = await first.catch(() => undefined)
-    if (other?.appliesToAll === true && isPlainHostName(host))
-      return { ...other.config, asked: host, hostname: host }
+    const sharedResult = await first.catch(() => undefined)
+    if (sharedResult?.appliesToAll === true && isPlainHostName(host))
+      return { ...sharedResult.config, asked: host, hostname: host }
     return (await read(host, settings))?.config
   }
   const isUserConfigured = async (host: string): Promise<boolean> => {
@@ -141,76 +142,70 @@ export function createSshConfigReader(
   }
   return (host, settings) => {
     const key = JSON.stringify([host, settings.user, settings.port])
-    let found = cache.get(key)
-    if (found === undefined) cache.set(key, (found = readOrShare(host, settings)))
-    return found
+    return getOrCompute(cache, key, () => readOrShare(host, settings))
   }
 }
 
 /** Runs `ssh -G` on the given configuration text. Uses a pipe because there may be no writable folder. */
 function runSshWithConfigText(
-  program: string,
-  text: string,
+  sshProgram: string,
+  configText: string,
   host: string,
 ): Promise<ProcessOutput | undefined> {
-  const line = 'printf "%s\\n" "$1" | "$2" -F /dev/stdin -G -- "$3"'
-  return runProgram('sh', ['-c', line, 'runbook-ssh', text, program, host])
+  const script = 'printf "%s\\n" "$1" | "$2" -F /dev/stdin -G -- "$3"'
+  return runProgram('sh', ['-c', script, 'runbook-ssh', configText, sshProgram, host])
 }
 
 function runProgram(program: string, args: readonly string[]): Promise<ProcessOutput | undefined> {
   return new Promise((resolve, reject) => {
-    const child = execFile(
-      program,
-      [...args],
-      { timeout: TIMEOUT_MS, encoding: 'utf8' },
-      (error, out, err) => {
-        if (error === null) resolve({ out, err })
-        else if (error.code === 'ENOENT') resolve(undefined)
-        else if (error.killed === true)
-          reject(new SshConfigError(`"${program} -G" gave no answer within ${TIMEOUT_MS / 1000} s`))
-        else {
-          const errorLines = err
-            .split('\n')
-            .filter(line => line.trim() !== '' && !line.startsWith('debug1: '))
-          reject(new SshConfigError(errorLines.slice(-3).join('; ') || error.message))
-        }
-      },
-    )
+    const child = execFile(program, [...args], { timeout: TIMEOUT_MS }, (error, out, err) => {
+      if (error === null) resolve({ out, err })
+      else if (error.code === 'ENOENT') resolve(undefined)
+      else if (error.killed === true)
+        reject(new SshConfigError(`"${program} -G" gave no answer within ${TIMEOUT_MS / 1000} s`))
+      else {
+        const errorLines = err.split('\n').filter(line => line.trim() !== '' && !line.startsWith('debug1: '))
+        reject(new SshConfigError(errorLines.slice(-3).join('; ') || error.message))
+      }
+    })
     child.stdin?.end()
   })
 }
 
 /** Parses the `name value` lines that `ssh -G` prints. Unknown settings are ignored. */
 export function parseSshConfig(text: string, asked: string): SshConfig {
-  const all = new Map<string, string[]>()
+  const valuesByName = new Map<string, string[]>()
   for (const line of text.split('\n')) {
-    const at = line.indexOf(' ')
-    if (at <= 0) continue
-    const name = line.slice(0, at).toLowerCase()
-    const value = line.slice(at + 1).trim()
-    if (value === '') continue
-    const values = all.get(name)
-    if (values === undefined) all.set(name, [value])
-    else values.push(value)
+    const spaceIndex = line.indexOf(' ')
+    if (spaceIndex <= 0) continue
+    const name = line.slice(0, spaceIndex).toLowerCase()
+    const value = line.slice(spaceIndex + 1).trim()
+    if (value !== '') getOrCompute(valuesByName, name, () => []).push(value)
   }
   const firstValue = (name: string): string | undefined => {
-    const value = all.get(name)?.[0]
+    const value = valuesByName.get(name)?.[0]
     return value === 'none' ? undefined : value
   }
-  // Paths are unquoted and may contain spaces, so split only where the next word starts like a path.
+  // `ssh -G` prints paths unquoted, even with spaces, so split only where the next word starts like a path.
   const files = (name: string): string[] =>
-    (all.get(name) ?? []).flatMap(value => value.split(/ +(?=[/~%$]|none$)/)).filter(file => file !== 'none')
+    (valuesByName.get(name) ?? [])
+      .flatMap(value => value.split(/ +(?=[/~%$]|none$)/))
+      .filter(file => file !== 'none')
   const port = Number(firstValue('port') ?? 22)
   const strict = firstValue('stricthostkeychecking') ?? 'ask'
   const family = firstValue('addressfamily')
-  const boundTo = firstValue('bindinterface')
-  const bound =
-    boundTo === undefined ? undefined : findInterfaceAddress(boundTo, family === 'inet6' ? 'IPv6' : 'IPv4')
+  const bindInterface = firstValue('bindinterface')
+  const interfaceAddress =
+    bindInterface === undefined
+      ? undefined
+      : findInterfaceAddress(bindInterface, family === 'inet6' ? 'IPv6' : 'IPv4')
   const beyond = [
-    ...(boundTo !== undefined && bound === undefined ? [`BindInterface ${boundTo}`] : []),
-    ...['revokedhostkeys', 'knownhostscommand'].flatMap(name => {
-      const value = firstValue(name)
-      return value === undefined ? [] : [`${OPTION_SPELLINGS[name] ?? name} ${value}`]
+    ...(bindInterface !== undefined && interfaceAddress === undefined
+      ? [`BindInterface ${bindInterface}`]
+      : []),
+    ...['RevokedHostKeys', 'KnownHostsCommand'].flatMap(name => {
+      const value = firstValue(name.toLowerCase())
+      return value === undefined ? [] : [`${name} ${value}`]
     }),
     ...(firstValue('proxyusefdpass') === 'yes' && firstValue('proxycommand') !== undefined
       ? ['ProxyUseFdpass yes']
@@ -218,21 +213,21 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
   ]
   const optional = {
     user: firstValue('user'),
-    // Keep the value 'none' here, because it disables the agent.
-    identityAgent: all.get('identityagent')?.[0],
+    // Unlike for other settings, 'none' is kept for IdentityAgent, where it means that no ssh-agent may be used.
+    identityAgent: valuesByName.get('identityagent')?.[0],
     proxyJump: firstValue('proxyjump'),
     proxyCommand: firstValue('proxycommand'),
     hostKeyAlias: firstValue('hostkeyalias'),
     family: family === 'inet' ? (4 as const) : family === 'inet6' ? (6 as const) : undefined,
-    bindAddress: firstValue('bindaddress') ?? bound,
+    bindAddress: firstValue('bindaddress') ?? interfaceAddress,
   }
   return {
     asked,
     hostname: firstValue('hostname') ?? asked,
     port: Number.isInteger(port) && port > 0 && port < 65_536 ? port : 22,
-    identityFiles: all.get('identityfile')?.filter(file => file !== 'none') ?? [],
+    identityFiles: valuesByName.get('identityfile')?.filter(file => file !== 'none') ?? [],
     identitiesOnly: firstValue('identitiesonly') === 'yes',
-    certificateFiles: all.get('certificatefile')?.filter(file => file !== 'none') ?? [],
+    certificateFiles: valuesByName.get('certificatefile')?.filter(file => file !== 'none') ?? [],
     userKnownHostsFiles: files('userknownhostsfile'),
     globalKnownHostsFiles: files('globalknownhostsfile'),
     hostKeys: ['accept-new', 'false', 'no', 'off'].includes(strict) ? 'accept-new' : 'strict',
@@ -247,11 +242,6 @@ function findInterfaceAddress(name: string, family: 'IPv4' | 'IPv6'): string | u
   return networkInterfaces()[name]?.find(entry => entry.family === family)?.address
 }
 
-const OPTION_SPELLINGS: { readonly [name: string]: string } = {
-  revokedhostkeys: 'RevokedHostKeys',
-  knownhostscommand: 'KnownHostsCommand',
-}
-
 export interface TokenValues {
   readonly asked: string
   readonly hostname: string
@@ -262,22 +252,22 @@ export interface TokenValues {
 }
 
 /** Expands tokens such as %h (see TOKENS in ssh_config(5)). Returns undefined if a token is unknown. */
-export function expandTokens(text: string, at: TokenValues): string | undefined {
-  const local = hostname()
+export function expandTokens(text: string, target: TokenValues): string | undefined {
+  const localHostname = hostname()
   const values: { readonly [token: string]: string } = {
     '%': '%',
-    d: at.home,
-    h: at.hostname,
+    d: target.home,
+    h: target.hostname,
     i: String(process.getuid?.()),
-    k: at.keyName,
-    L: local.split('.')[0] ?? local,
-    l: local,
-    n: at.asked,
-    p: String(at.port),
-    r: at.user,
+    k: target.keyName,
+    L: localHostname.split('.')[0] ?? localHostname,
+    l: localHostname,
+    n: target.asked,
+    p: String(target.port),
+    r: target.user,
     u: localUserName(),
     C: createHash('sha1')
-      .update(`${local}${at.hostname}${String(at.port)}${at.user}`)
+      .update(`${localHostname}${target.hostname}${target.port}${target.user}`)
       .digest('hex'),
   }
   const tokens = [...text.matchAll(/%(.?)/gs)].map(([, token = '']) => token)

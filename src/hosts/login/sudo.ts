@@ -2,8 +2,8 @@ import type { Host } from '../../plan/step.ts'
 import { Unreachable } from '../session.ts'
 import { type ShellChannel, ShellLost } from '../protocol/shell.ts'
 
-const PROMPT = 'runbook-sudo-password:'
-const READY = 'runbook-sudo-ready'
+const SUDO_PROMPT = 'runbook-sudo-password:'
+const READY_MARKER = 'runbook-sudo-ready'
 
 /**
  * Returns the command that starts `sh` on a channel, with sudo if configured. Valid in sh, bash, fish and csh. The
@@ -12,19 +12,16 @@ const READY = 'runbook-sudo-ready'
 export function shellStartCommand(sudo: Host['sudo']): string {
   if (sudo === 'no') return 'exec sh'
   if (sudo === 'nopasswd') return 'exec sudo -H -n sh'
-  return `exec sudo -H -S -p ${PROMPT} sh -c 'echo ${READY};exec sh'`
+  return `exec sudo -H -S -p ${SUDO_PROMPT} sh -c 'echo ${READY_MARKER};exec sh'`
 }
 
 /** Exported so that the simulated SSH server can imitate sudo. */
-export const SUDO_MARKERS = { prompt: PROMPT, ready: READY }
+export const SUDO_MARKERS = { prompt: SUDO_PROMPT, ready: READY_MARKER }
 
-/** Allows for slow DNS or a second-factor confirmation. Some sudo setups would wait forever. */
+/** How long sudo may take: long enough for slow DNS or two-factor confirmation. Some setups would wait forever. */
 const SUDO_TIMEOUT_MS = 60_000
 
-/**
- * Sends the password when sudo prompts, and resolves once the shell has started.
- * @throws Unreachable ('sudo'), ShellLost
- */
+/** Sends the password when sudo prompts for it, and resolves once the root shell has started. */
 export function answerSudoPrompt(
   host: Host,
   channel: ShellChannel,
@@ -38,42 +35,33 @@ export function answerSudoPrompt(
     let promptCount = 0
     const onOut = (chunk: Buffer): void => {
       out += chunk.toString('latin1')
-      if (out.includes(`${READY}\n`)) settle(resolve)
+      if (out.includes(`${READY_MARKER}\n`)) settle()
     }
     const onErr = (chunk: Buffer): void => {
       err += chunk.toString('utf8')
-      while (err.includes(PROMPT)) {
-        err = err.replace(PROMPT, '')
+      while (err.includes(SUDO_PROMPT)) {
+        err = err.replace(SUDO_PROMPT, '')
         promptCount += 1
         if (promptCount === 1) channel.write(`${password}\n`)
-        else
-          settle(() => {
-            reject(sudoRefusedError(host, 'sudo refused the password'))
-          })
+        else settle(sudoRefusedError(host, 'sudo refused the password'))
       }
     }
     const onClose = (): void => {
-      settle(() => {
-        reject(
-          promptCount > 0 || /sudo/.test(err)
-            ? sudoRefusedError(host, err.trim())
-            : new ShellLost(false, (out + err).trim()),
-        )
-      })
+      const isSudoFailure = promptCount > 0 || /sudo/.test(err)
+      settle(isSudoFailure ? sudoRefusedError(host, err.trim()) : new ShellLost(false, (out + err).trim()))
     }
     const timer = setTimeout(() => {
       const last = err.trim() === '' ? 'it said nothing' : `its last words: ${err.trim().slice(-200)}`
-      const reason = `sudo did not finish within ${String(limitMs / 1000)} s (${last}); it may ask for something else than the password, or wait for a name service`
-      settle(() => {
-        reject(sudoRefusedError(host, reason))
-      })
+      const reason = `sudo did not finish within ${limitMs / 1000} s (${last}); it may ask for something else than the password, or wait for a name service`
+      settle(sudoRefusedError(host, reason))
     }, limitMs)
-    const settle = (finish: () => void): void => {
+    const settle = (error?: Error): void => {
       clearTimeout(timer)
       channel.removeListener('data', onOut)
       channel.stderr.removeListener('data', onErr)
       channel.removeListener('close', onClose)
-      finish()
+      if (error) reject(error)
+      else resolve()
     }
     channel.on('data', onOut)
     channel.stderr.on('data', onErr)

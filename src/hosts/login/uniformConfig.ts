@@ -1,14 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { isIPv4 } from 'node:net'
 
+const CONFIG_FILE_LOG_LINE = /^debug1: Reading configuration data (.+?)\r?$/gm
+
 /**
  * True if OpenSSH's configuration is the same for every host, so that one `ssh -G` result can be reused.
- * @param log the output of `ssh -v -G`, which lists the configuration files that were read
+ * @param sshDebugLog the output of `ssh -v -G`, which lists the configuration files that were read
  */
-export function isConfigSameForAllHosts(log: string): boolean {
-  const files = [...log.matchAll(/^debug1: Reading configuration data (.+?)\r?$/gm)].map(([, file]) => file)
+export function isConfigSameForAllHosts(sshDebugLog: string): boolean {
+  const files = [...sshDebugLog.matchAll(CONFIG_FILE_LOG_LINE)].map(([, file = '']) => file)
   try {
-    return files.length > 0 && files.every(file => readConfigLines(file ?? '').every(appliesToAllHosts))
+    return files.length > 0 && files.every(file => readConfigLines(file).every(appliesToAllHosts))
   } catch {
     return false
   }

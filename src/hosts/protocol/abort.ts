@@ -1,12 +1,10 @@
-import type { CommandLine, Session } from '../session.ts'
+import { NOT_STARTED_CODE, type Session } from '../session.ts'
 import { jobFolderName } from './calls.ts'
 
 /**
- * Aborts a job on the host. Arguments: job folder, audit line, message.
- * 1. Leaves a finished job alone.
- * 2. Writes the `aborted` marker, so that the job's exit code is not taken as a real result.
- * 3. Sends TERM to the process group, then KILL after ten seconds. Under systemd, also kills the unit.
- * A batched command has no process group of its own. Its shell's watcher sees the marker and kills the command.
+ * Shell script that aborts a running job. Arguments: job folder, audit log line, message.
+ * Writes the `aborted` marker file, then sends SIGTERM to the job's process group, and SIGKILL after ten seconds.
+ * A command in a batch has no process group. A watcher in its shell sees the marker file and kills the command.
  */
 const ABORT_SCRIPT = `if [ "$(id -u)" = 0 ]; then home=/var/lib/runbook log=/var/log/runbook; else home=$HOME/.runbook log=$HOME/.runbook; fi
 dir=$home/jobs/$1
@@ -48,8 +46,6 @@ if [ -d /run/systemd/system ]; then
 fi
 echo aborted`
 
-const NOT_STARTED_CODE = 126
-
 /** Leaves enough time for SIGTERM, the ten-second grace period and SIGKILL. */
 const ABORT_TIMEOUT_MS = 60_000
 
@@ -75,38 +71,21 @@ export async function abortJob(
   abortJobName: string,
   notes: { readonly audit: object; readonly words: string },
 ): Promise<AbortResult | undefined> {
-  const line: CommandLine = {
-    argv: [
-      'sh',
-      '-c',
-      ABORT_SCRIPT,
-      'runbook-abort',
-      jobFolderName(job),
-      JSON.stringify(notes.audit),
-      notes.words,
-    ],
-    env: {},
-  }
-  let end = await session.exec(line, {
-    job: abortJobName,
-    timeoutMs: ABORT_TIMEOUT_MS,
-    onLine: () => undefined,
-  })
+  const scriptArgs = [jobFolderName(job), JSON.stringify(notes.audit), notes.words]
+  const line = { argv: ['sh', '-c', ABORT_SCRIPT, 'runbook-abort', ...scriptArgs], env: {} }
+  const timeoutMs = ABORT_TIMEOUT_MS
+  let exit = await session.exec(line, { job: abortJobName, timeoutMs, onLine: () => undefined })
   // Starting a job fails on a full disk. Retry as a plain command without a job record, which needs no disk space.
-  if (end.code === NOT_STARTED_CODE)
-    [end = end] = await session.probe([line], { timeoutMs: ABORT_TIMEOUT_MS })
-  const { code, stdout } = end
-  const [, state, ended] = /^(aborted|gone|unknown|ended)(?: (\d+))?$/m.exec(stdout) ?? []
+  if (exit.code === NOT_STARTED_CODE) [exit = exit] = await session.probe([line], { timeoutMs })
+  const { code, stdout } = exit
+  const [, state, exitCode] = /^(aborted|gone|unknown|ended)(?: (\d+))?$/m.exec(stdout) ?? []
   if (code !== 0 || state === undefined) return undefined
   return state === 'ended'
-    ? { state, code: Number(ended) }
+    ? { state, code: Number(exitCode) }
     : { state: state as Exclude<AbortResult['state'], 'ended'> }
 }
 
-/**
- * Prevents a job from starting by creating its file `sup` first.
- * A job starts only if its launcher can create that file.
- */
+/** Prevents a job from starting. A job's launcher must create the file `sup`, and gives up if that file exists. */
 const CANCEL_SCRIPT = `home=/var/lib/runbook
 [ "$(id -u)" = 0 ] || home=$HOME/.runbook
 set -C
@@ -114,7 +93,7 @@ true >"$home/jobs/$1/sup"`
 
 /** Prevents a submitted job from starting. Returns false if the job has started or the outcome is unknown. */
 export async function cancelUnstartedJob(session: Pick<Session, 'probe'>, job: string): Promise<boolean> {
-  const line = { argv: ['sh', '-c', CANCEL_SCRIPT, 'runbook-call-off', jobFolderName(job)], env: {} }
-  const [exit] = await session.probe([line], { timeoutMs: 10_000 })
+  const command = { argv: ['sh', '-c', CANCEL_SCRIPT, 'runbook-call-off', jobFolderName(job)], env: {} }
+  const [exit] = await session.probe([command], { timeoutMs: 10_000 })
   return exit?.code === 0
 }

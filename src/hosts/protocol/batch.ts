@@ -1,5 +1,5 @@
 import type { Exit } from '../../plan/fact.ts'
-import { judgeAnswer, type ShellCheck, type ShellVerdict } from '../../plan/shellCheck.ts'
+import { judgeAnswer, type ShellCheck } from '../../plan/shellCheck.ts'
 import type { Fence } from '../agent/lease.ts'
 import type { CommandLine, Session } from '../session.ts'
 
@@ -9,16 +9,12 @@ export interface BatchCheck {
   readonly check: ShellCheck
 }
 
-/** A short command or a file write. A host never starts the same job name twice. */
+/** A change that a batch makes on a host: a short command or a file write. */
 export type BatchEffect =
   | { readonly exec: CommandLine; readonly job: string; readonly timeoutSeconds: number }
   | { readonly write: string; readonly content: Uint8Array; readonly mode: string }
 
-/**
- * One step of a batch.
- * Its commands run if all `needs` checks pass and the `goal` checks do not all pass yet (or there are none).
- * The `goal` checks are run again afterwards.
- */
+/** A step whose commands run only if its preconditions (`needs`) pass and its desired state (`goal`) is not met yet. */
 export interface BatchStep {
   readonly needs: readonly BatchCheck[]
   readonly goal: readonly BatchCheck[]
@@ -26,10 +22,8 @@ export interface BatchStep {
 }
 
 /**
- * Receives the progress of a batch. `results` are the latest results of the goal checks.
- * - already: the goal was met beforehand. If `lost` is true, an earlier, disconnected attempt may have met the goal.
- * - begun, line, ended: start, output and exit of the effects.
- * - done: all effects succeeded and the goal is met.
+ * Callbacks for the progress of each step in a batch. `results` are the outputs of the step's success checks.
+ * `already` means that the step had nothing to do. If `lost` is true, an attempt before a reconnect may have done it.
  */
 export interface BatchListener {
   already(index: number, results: readonly Exit[], lost: boolean): void
@@ -49,8 +43,8 @@ export interface Batch {
 }
 
 /**
- * Where a batch stopped: in a step's initial checks ('look'), in an effect, or in the final check ('goal'). 'unable'
- * means that the host does not support batches.
+ * The step at which a batch stopped, and the phase: checks before the change ('look'), the change itself ('effect'), or
+ * checks after it ('goal'). 'unable' means that the host cannot run batches.
  */
 export interface BatchStop {
   readonly index: number
@@ -61,18 +55,14 @@ export interface BatchStop {
 
 export const CHECK_TIMEOUT_SECONDS = 30
 
-/** Runs a batch through ordinary session calls. Simulated hosts use this in place of agent/batch.sh. */
+/** Runs a batch of steps with one call per check and command. Used for simulated hosts, which have no real shell. */
 export async function runBatchSequentially(
   session: Pick<Session, 'probe' | 'exec' | 'write'>,
   { steps, fence, listener }: Batch,
 ): Promise<BatchStop | undefined> {
-  const runChecks = async (
-    checks: readonly BatchCheck[],
-  ): Promise<{ readonly results: readonly Exit[]; readonly verdicts: readonly ShellVerdict[] }> => {
-    const results = await session.probe(
-      checks.map(({ line }) => line),
-      { timeoutMs: CHECK_TIMEOUT_SECONDS * 1000 },
-    )
+  const runChecks = async (checks: readonly BatchCheck[]) => {
+    const lines = checks.map(({ line }) => line)
+    const results = await session.probe(lines, { timeoutMs: CHECK_TIMEOUT_SECONDS * 1000 })
     const verdicts = checks.map(({ check }, i) =>
       judgeAnswer(check, results[i] ?? { code: undefined, stdout: '', stderr: '' }),
     )
@@ -80,28 +70,26 @@ export async function runBatchSequentially(
   }
   for (const [index, { needs, goal, effects }] of steps.entries()) {
     const before = await runChecks([...needs, ...goal])
-    const needed = before.verdicts.slice(0, needs.length)
-    const wanted = before.verdicts.slice(needs.length)
-    if (needed.some(verdict => verdict !== 'holds') || wanted.includes('unknown'))
+    const preconditionVerdicts = before.verdicts.slice(0, needs.length)
+    const goalVerdicts = before.verdicts.slice(needs.length)
+    if (preconditionVerdicts.some(verdict => verdict !== 'holds') || goalVerdicts.includes('unknown'))
       return { index, at: 'look' }
-    if (goal.length > 0 && wanted.every(verdict => verdict === 'holds')) {
+    if (goal.length > 0 && goalVerdicts.every(verdict => verdict === 'holds')) {
       listener.already(index, before.results.slice(needs.length), false)
       continue
     }
     listener.begun(index)
-    for (const [at, effect] of effects.entries()) {
+    for (const [effectIndex, effect] of effects.entries()) {
       const exit =
         'write' in effect
           ? await session.write(effect.write, effect.content, effect.mode, fence)
           : await session.exec(effect.exec, {
               job: effect.job,
               timeoutMs: effect.timeoutSeconds * 1000,
-              onLine: (stream, text) => {
-                listener.line(index, stream, text)
-              },
+              onLine: (stream, text) => listener.line(index, stream, text),
               ...(fence && { fence }),
             })
-      listener.ended(index, at, exit)
+      listener.ended(index, effectIndex, exit)
       if (exit.code !== 0 || exit.timedOut) return { index, at: 'effect' }
     }
     const after = await runChecks(goal)

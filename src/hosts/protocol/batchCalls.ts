@@ -2,10 +2,7 @@ import { parsePathProbe } from '../../plan/pathProbe.ts'
 import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_TIMEOUT_SECONDS } from './batch.ts'
 import type { CommandLine } from '../session.ts'
 
-/**
- * When a check runs: as a precondition, before the step's commands to see if they are needed, or after them to
- * verify the result.
- */
+/** The purpose of a check: a precondition, a test of whether the step is needed, or verification after the step. */
 export type CheckRole = 'needs' | 'goal' | 'after'
 
 /** The remote calls that make up a batch. The host answers with a stream of progress events, not once per call. */
@@ -40,11 +37,11 @@ export type BatchCall =
   | { readonly call: 'over' }
 
 /**
- * The progress events that a host prints during a batch:
- * - `there`, `seen CODE`: a goal check passed. Stdout follows `seen`; the first line of stderr follows `noted`.
- * - `already`: the step had nothing to do.
- * - `begun`, then `out`, `err` and `ended STATE [CODE]` for each effect, then `done`.
- * - `halt look|goal`, `fenced`, `unable`: the batch stopped (failed check, lost lease, or batches unsupported).
+ * The progress events that a host prints while it runs a batch of steps:
+ * - `there`, `seen`, `noted`: a check passed. The check's stdout follows `seen`, and its stderr follows `noted`.
+ * - `already`, `begun`, `done`: a step had nothing to do, started, or finished.
+ * - `out`, `err`, `ended`: the output and exit of one command.
+ * - `halt`, `fenced`, `unable`: the batch stopped, because of a failed check, a lost lock, or an unsupported host.
  */
 export type BatchEventWord =
   | 'there'
@@ -71,23 +68,26 @@ export function buildBatchCalls(
     { call: 'batch', names: [...names, ...upcomingJobs] },
     ...steps.flatMap(({ needs, goal, effects }): readonly BatchCall[] => [
       { call: 'step' },
-      ...needs.map(check => toAgentCallForCheck('needs', check)),
-      ...goal.map(check => toAgentCallForCheck('goal', check)),
+      ...needs.map(check => checkToRemoteCall('needs', check)),
+      ...goal.map(check => checkToRemoteCall('goal', check)),
       { call: 'act', ...(goal.length === 0 && { always: true }) },
       ...effects.map(toEffectCall),
-      ...goal.map(check => toAgentCallForCheck('after', check)),
+      ...goal.map(check => checkToRemoteCall('after', check)),
     ]),
     { call: 'over' },
   ]
 }
 
-function toAgentCallForCheck(role: CheckRole, { line, check }: BatchCheck): BatchCall {
+function checkToRemoteCall(role: CheckRole, { line, check }: BatchCheck): BatchCall {
   const pathQuery = parsePathProbe(line.argv)
-  if (pathQuery?.asks === 'there') return { call: 'there', role, path: pathQuery.path }
-  const { holds, known } = check
-  if (pathQuery !== undefined)
-    return { call: 'see', role, asks: pathQuery.asks, holds, known, path: pathQuery.path }
-  return { call: 'glance', role, seconds: check.quick ? 0 : CHECK_TIMEOUT_SECONDS, holds, known, line }
+  const resultPatterns = { holds: check.holds, known: check.known }
+  if (pathQuery === undefined) {
+    const timeoutSeconds = check.quick ? 0 : CHECK_TIMEOUT_SECONDS
+    return { call: 'glance', role, seconds: timeoutSeconds, ...resultPatterns, line }
+  }
+  const { asks: queryKind, path } = pathQuery
+  if (queryKind === 'there') return { call: 'there', role, path }
+  return { call: 'see', role, asks: queryKind, ...resultPatterns, path }
 }
 
 function toEffectCall(effect: BatchEffect): BatchCall {

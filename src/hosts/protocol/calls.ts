@@ -11,12 +11,9 @@ import type { CommandLine, ByteSource } from '../session.ts'
  */
 export type AgentCall =
   | BatchCall
-  /** Starts the session. `env` overrides the login environment for all commands. */
+  /** Initializes the remote shell. `env` overrides the login environment for all commands. */
   | { readonly call: 'hello'; readonly nonce: string; readonly env?: CommandLine['env'] }
-  /**
-   * Runs a read-only command. A 'joint' call answers several queries at once, and a 'fallback' call runs only if
-   * the preceding 'joint' call failed.
-   */
+  /** Runs a read-only command. 'joint' combines several queries; 'fallback' runs only if that combined call failed. */
   | {
       readonly call: 'probe' | 'joint' | 'fallback'
       readonly id: number
@@ -28,7 +25,7 @@ export type AgentCall =
       readonly call: 'paths'
       readonly id: number
       readonly seconds: number
-      /** Number of paths, counted from the start of the list, that also need a checksum. */
+      /** The first `files` entries of `paths` also get a checksum. */
       readonly files: number
       readonly paths: readonly string[]
     }
@@ -57,7 +54,6 @@ export type AgentCall =
   /** Makes the host reject the remaining calls of this message unless this lock (lease) is still the current one. */
   | { readonly call: 'fence'; readonly epoch: number; readonly nonce: string }
   | { readonly call: 'lease'; readonly id: number; readonly act: LeaseAction }
-  /** Fetches the last lines of the host's audit log. */
   | { readonly call: 'audit'; readonly id: number; readonly lines: number }
   | { readonly call: 'keep'; readonly id: number; readonly act: RunStoreAction }
   /** Prints `blocks` blocks of a file to stdout, starting at block `from`. */
@@ -68,7 +64,7 @@ export type AgentCall =
       readonly from: number
       readonly blocks: number
     }
-  /** Truncates a file after `from` blocks and appends `bytes`, which are sent unescaped on stdin. */
+  /** Writes one chunk of a large file, starting at block `from`. The bytes follow unescaped on stdin. */
   | {
       readonly call: 'take'
       readonly id: number
@@ -91,7 +87,7 @@ export function fenceCalls(fence: Fence | undefined): AgentCall[] {
 /** @throws RangeError if an argument contains NUL, a variable name is invalid, or the command is empty */
 export function encodeCall(call: AgentCall): string {
   const name = shellFunctionName(call)
-  return `{ rb_${name} ${callArguments(call).map(quote).join(' ')}; }\n`
+  return `{ rb_${name} ${callArguments(call).map(String).map(quote).join(' ')}; }\n`
 }
 
 function shellFunctionName(call: AgentCall): string {
@@ -99,7 +95,7 @@ function shellFunctionName(call: AgentCall): string {
   return call.call === 'effect' && isSimpleCommand(call.line) ? 'plain' : call.call
 }
 
-function callArguments(call: AgentCall): string[] {
+function callArguments(call: AgentCall): (string | number)[] {
   switch (call.call) {
     case 'hello':
       return [call.nonce, ...Object.entries(call.env ?? {}).map(([name, value]) => `${name}=${value}`)]
@@ -108,21 +104,15 @@ function callArguments(call: AgentCall): string[] {
     case 'probe':
     case 'joint':
     case 'fallback':
-      return [String(call.id), String(call.seconds), ...commandArguments(call.line)]
+      return [call.id, call.seconds, ...commandArguments(call.line)]
     case 'paths':
-      return [String(call.id), String(call.seconds), String(call.files), ...call.paths]
+      return [call.id, call.seconds, call.files, ...call.paths]
     case 'job':
-      return [String(call.id), jobFolderName(call.name), String(call.seconds), ...commandArguments(call.line)]
+      return [call.id, jobFolderName(call.name), call.seconds, ...commandArguments(call.line)]
     case 'follow':
-      return [
-        String(call.id),
-        jobFolderName(call.name),
-        String(call.out),
-        String(call.err),
-        ...call.delays.map(String),
-      ]
+      return [call.id, jobFolderName(call.name), call.out, call.err, ...call.delays]
     case 'open':
-      return [String(call.id), call.path, call.mode]
+      return [call.id, call.path, call.mode]
     case 'batch':
       return call.names.map(jobFolderName)
     case 'there':
@@ -130,60 +120,62 @@ function callArguments(call: AgentCall): string[] {
     case 'see':
       return [call.role, call.asks, call.holds, ...call.known, call.path]
     case 'glance':
-      return [...[call.role, String(call.seconds), call.holds, ...call.known], ...commandArguments(call.line)]
+      return [call.role, call.seconds, call.holds, ...call.known, ...commandArguments(call.line)]
     case 'act':
       return call.always === true ? ['always'] : []
     case 'step':
     case 'over':
       return []
     case 'effect':
-      return [jobFolderName(call.name), String(call.seconds), ...commandArguments(call.line)]
+      return [jobFolderName(call.name), call.seconds, ...commandArguments(call.line)]
     case 'put':
       return [call.path, call.mode, escapeBytes(call.bytes)]
     case 'data':
       return [escapeBytes(call.bytes)]
     case 'close':
-      return [String(call.id), String(call.size)]
+      return [call.id, call.size]
     case 'fence':
-      return [String(call.epoch), validateNonce(call.nonce)]
+      return [call.epoch, validateNonce(call.nonce)]
     case 'lease':
-      return [String(call.id), call.act.verb, ...leaseArguments(call.act)]
+      return [call.id, call.act.verb, ...leaseShellArguments(call.act)]
     case 'audit':
-      return [String(call.id), 'audit', String(call.lines)]
+      return [call.id, 'audit', call.lines]
     case 'keep':
-      return [String(call.id), call.act.verb, ...runStoreArguments(call.act)]
+      return [call.id, call.act.verb, ...runStoreShellArguments(call.act)]
     case 'read':
-      return [String(call.id), call.path, String(call.from), String(call.blocks)]
+      return [call.id, call.path, call.from, call.blocks]
     case 'take':
-      return [String(call.id), call.path, String(call.from), call.mode, String(call.bytes.length)]
+      return [call.id, call.path, call.from, call.mode, call.bytes.length]
   }
 }
 
-function leaseArguments(action: LeaseAction): string[] {
+function leaseShellArguments(action: LeaseAction): (string | number)[] {
   switch (action.verb) {
     case 'look':
       return []
     case 'take':
       return [
-        String(action.over),
+        action.over,
         validateNonce(action.nonce),
         escapeSingleLine(action.record),
         escapeSingleLine(action.audit),
       ]
     case 'beat':
-      return [String(action.epoch)]
+      return [action.epoch]
     case 'end':
-      return [String(action.epoch), '-', escapeSingleLine(action.record), escapeSingleLine(action.audit)]
+      return [action.epoch, '-', escapeSingleLine(action.record), escapeSingleLine(action.audit)]
   }
 }
 
-function runStoreArguments(action: RunStoreAction): string[] {
+const RUN_FILE_PATH = /^[A-Za-z0-9][A-Za-z0-9._-]*\/[a-z]+\.[a-z]+$/
+
+function runStoreShellArguments(action: RunStoreAction): (string | number)[] {
   if (action.verb === 'list') return ['-']
-  if (!/^[A-Za-z0-9][A-Za-z0-9._-]*\/[a-z]+\.[a-z]+$/.test(action.path))
+  if (!RUN_FILE_PATH.test(action.path))
     throw new RangeError(`not the name of a file that a run keeps: ${JSON.stringify(action.path)}`)
   if (action.verb === 'new') return [action.path]
-  const bytes = action.verb === 'put' ? [escapeBytes(action.bytes), String(action.bytes.length)] : []
-  return [action.path, String(action.offset), ...bytes]
+  const bytes = action.verb === 'put' ? [escapeBytes(action.bytes), action.bytes.length] : []
+  return [action.path, action.offset, ...bytes]
 }
 
 function validateNonce(nonce: string): string {
@@ -207,43 +199,32 @@ function commandArguments(line: CommandLine): string[] {
     }
   }
   const stdin = line.stdin === undefined ? '-' : escapeBytes(new TextEncoder().encode(line.stdin))
-  return [
-    stdin === '-' && line.stdin !== undefined ? '\\0055' : stdin,
-    String(env.length),
-    ...env.flat(),
-    ...line.argv,
-  ]
+  const isLiteralDash = line.stdin === '-'
+  return [isLiteralDash ? '\\0055' : stdin, String(env.length), ...env.flat(), ...line.argv]
 }
 
 /** Longer names are shortened with a hash, because file names and systemd unit names are limited to 255 bytes. */
 const MAX_FOLDER_NAME_LENGTH = 200
 
-/** Converts a job name into a unique, safe folder name. */
-export function jobFolderName(name: string): string {
-  const safe = name
+export function jobFolderName(jobName: string): string {
+  const encodedName = jobName
     .replaceAll(/[^A-Za-z0-9._@-]/gu, char => encodeURIComponent(char).replace(/^[^%]$/, percentEncode))
     .replace(/^\./, '%2E')
-  if (safe === '') throw new RangeError('a job has a name')
-  if (safe.length <= MAX_FOLDER_NAME_LENGTH) return safe
-  return `${safe.slice(0, 130).replaceAll('%', '_')}_${createHash('sha256').update(name).digest('hex')}`
+  if (encodedName === '') throw new RangeError('a job has a name')
+  if (encodedName.length <= MAX_FOLDER_NAME_LENGTH) return encodedName
+  return `${encodedName.slice(0, 130).replaceAll('%', '_')}_${createHash('sha256').update(jobName).digest('hex')}`
 }
 
 function percentEncode(char: string): string {
   return `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
 }
 
+const BACKSLASH_OR_UNPRINTABLE = /\\|[^\t\n -~]/g
+
 /** Escapes bytes for `printf %b`. Backslashes and non-printable bytes become octal escapes. */
 export function escapeBytes(bytes: Uint8Array): string {
-  let text = ''
-  let plainFrom = 0
-  const latin = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  for (let i = 0; i < bytes.length; i++) {
-    const byte = bytes[i] ?? 0
-    if ((byte >= 32 && byte < 127 && byte !== 92) || byte === 10 || byte === 9) continue
-    text += `${latin.toString('latin1', plainFrom, i)}\\0${byte.toString(8).padStart(3, '0')}`
-    plainFrom = i + 1
-  }
-  return text + latin.toString('latin1', plainFrom)
+  const toOctalEscape = (char: string): string => `\\0${char.charCodeAt(0).toString(8).padStart(3, '0')}`
+  return Buffer.from(bytes).toString('latin1').replaceAll(BACKSLASH_OR_UNPRINTABLE, toOctalEscape)
 }
 
 export function unescapeBytes(text: string): Uint8Array {

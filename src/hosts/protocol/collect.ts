@@ -19,13 +19,13 @@ export function createOutputBuffer(limit = MAX_OUTPUT_BYTES): OutputBuffer {
   return {
     add(bytes) {
       size += bytes.length
-      const room = half - headBytes
-      if (room > 0) {
-        const first = bytes.subarray(0, room)
+      const headSpace = half - headBytes
+      if (headSpace > 0) {
+        const first = bytes.subarray(0, headSpace)
         head.push(Uint8Array.from(first))
         headBytes += first.length
-        if (bytes.length <= room) return
-        bytes = bytes.subarray(room)
+        if (bytes.length <= headSpace) return
+        bytes = bytes.subarray(headSpace)
       }
       tail.push(Uint8Array.from(bytes))
       tailBytes += bytes.length
@@ -35,10 +35,10 @@ export function createOutputBuffer(limit = MAX_OUTPUT_BYTES): OutputBuffer {
     text() {
       const first = Buffer.concat(head)
       const last = Buffer.concat(tail)
-      const cut = size - first.length - last.length
-      const over = Math.max(0, last.length - half)
-      if (cut + over === 0) return decodeUtf8(Buffer.concat([first, last]))
-      return `${decodeUtf8(first)}\n[runbook: ${String(cut + over)} bytes left out]\n${decodeUtf8(last.subarray(over))}`
+      const droppedBytes = size - first.length - last.length
+      const excessBytes = Math.max(0, last.length - half)
+      if (droppedBytes + excessBytes === 0) return decodeUtf8(Buffer.concat([first, last]))
+      return `${decodeUtf8(first)}\n[runbook: ${droppedBytes + excessBytes} bytes left out]\n${decodeUtf8(last.subarray(excessBytes))}`
     },
   }
 }
@@ -47,10 +47,7 @@ function decodeUtf8(bytes: Uint8Array): string {
   return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 }
 
-/**
- * Calls `onLine` for each complete line. A line longer than `limit` is replaced by a note rather than split, because a
- * split secret could not be masked.
- */
+/** Calls `onLine` for each line. An overlong line is replaced by a notice, since splitting it could expose a secret. */
 export function createLineSplitter(
   onLine: (text: string) => void,
   limit = MAX_OUTPUT_BYTES,
@@ -64,7 +61,7 @@ export function createLineSplitter(
   }
   const emitLine = (): void => {
     const line = Buffer.concat(parts)
-    if (size > limit) onLine(`[runbook: a line of ${String(size)} bytes left out]`)
+    if (size > limit) onLine(`[runbook: a line of ${size} bytes left out]`)
     else onLine(decodeUtf8(line.at(-1) === 13 ? line.subarray(0, -1) : line))
     parts = []
     size = 0

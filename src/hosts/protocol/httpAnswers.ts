@@ -1,11 +1,9 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { HttpResponse } from '../../plan/shortcut.ts'
 import type { CommandLine } from '../session.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 
-/**
- * Time limit for all HTTP requests of one combined curl call.
- * After a timeout, each query runs its own command with its own limit.
- */
+/** Timeout of a curl call that combines several queries. After a timeout, each query runs separately. */
 export const SHORTCUT_SECONDS = 5
 
 /** Separator printed after each HTTP response. This control character cannot occur in a header or in JSON. */
@@ -18,16 +16,13 @@ export interface JointRequest {
   readonly members: readonly CommandLine[]
 }
 
-/**
- * Groups the queries that can be answered over HTTP by server and login.
- * A URL that several queries need is requested once.
- */
+/** Combines HTTP queries to the same server, with the same credentials, into one curl call. */
 export function joinShortcuts(lines: readonly CommandLine[]): readonly JointRequest[] {
   const groups = new Map<string, CommandLine[]>()
   for (const line of lines) {
     if (line.shortcut === undefined) continue
     const key = JSON.stringify([line.shortcut.curl, line.stdin, line.env])
-    groups.set(key, [...(groups.get(key) ?? []), line])
+    getOrCompute(groups, key, () => []).push(line)
   }
   const worthwhile = [...groups.values()].filter(
     members => members.length > 1 || !members[0]?.shortcut?.onlyIfShared,
@@ -44,32 +39,30 @@ export function joinShortcuts(lines: readonly CommandLine[]): readonly JointRequ
   })
 }
 
-/**
- * Splits the output of a combined curl call into one result per query.
- * An undefined result means that the query must run its own command.
- */
+/** Splits the output of a combined curl call into one result per query, or undefined if the query must be rerun. */
 export function splitJointResult({ urls, members }: JointRequest, exit: Exit): readonly (Exit | undefined)[] {
   // curl's exit code is that of the last URL. A failure of an earlier URL shows only on stderr.
   const responses = exit.code === 0 && exit.stderr === '' ? parseResponses(urls, exit.stdout) : undefined
   return members.map(({ shortcut }) => {
-    const own = shortcut?.urls.flatMap(url => responses?.get(url) ?? []) ?? []
-    return own.length === shortcut?.urls.length
-      ? shortcut.toExit(own)
+    const queryResponses = shortcut?.urls.flatMap(url => responses?.get(url) ?? []) ?? []
+    return queryResponses.length === shortcut?.urls.length
+      ? shortcut.toExit(queryResponses)
       : shortcut?.toExitWithoutResponses?.(exit.stdout)
   })
 }
 
 /** Returns the responses by URL, up to the first one that is incomplete. */
-function parseResponses(urls: readonly string[], stdout: string): ReadonlyMap<string, HttpResponse> {
+function parseResponses(urls: readonly string[], curlOutput: string): ReadonlyMap<string, HttpResponse> {
   const responses = new Map<string, HttpResponse>()
-  let from = 0
+  let offset = 0
   for (const url of urls) {
-    const end = stdout.indexOf(END_MARK, from)
+    const end = curlOutput.indexOf(END_MARK, offset)
     const trailer = `${END_MARK}${url}\n`
-    const response = end >= 0 && stdout.startsWith(trailer, end) && parseResponse(stdout.slice(from, end))
+    const response =
+      end >= 0 && curlOutput.startsWith(trailer, end) && parseResponse(curlOutput.slice(offset, end))
     if (!response) break
     responses.set(url, response)
-    from = end + trailer.length
+    offset = end + trailer.length
   }
   return responses
 }

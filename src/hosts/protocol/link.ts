@@ -9,42 +9,40 @@ export interface HostLink {
   /** Returns the current connection, connecting first if needed. @throws Unreachable */
   connection(): Promise<SshConnection>
   /**
-   * Runs the task on a shell and retries if the shell is lost, so the task must be idempotent. Calling `progress()`
-   * resets the retry limit.
-   * @param brief true for a short task that can share a shell
-   * @throws Unreachable
+   * Runs the task on a remote shell, and runs it again if the connection is lost, so the task must be idempotent.
+   * The task can call `progress()` to reset the retry limit. A `brief` task may share its shell with other tasks.
    */
   use<T>(
     task: (shell: Shell, pool: ShellPool, progress: () => void) => Promise<T>,
     brief?: boolean,
   ): Promise<T>
-  /** Returns the number of idle shells. */
   idle(): number
   close(): void | Promise<void>
 }
 
+interface PooledConnection {
+  readonly connection: SshConnection
+  readonly pool: ShellPool
+}
+
 /** A request is retried at least this many times after lost connections, even past the reconnect timeout. */
 const MIN_RETRIES_AFTER_LOSS = 5
-/** Attempts at a first connection that sshd drops because of MaxStartups. Eight attempts take about 12 seconds. */
+/** How often to try the first connection if sshd drops it under load (MaxStartups). Takes about 12 seconds. */
 const MAX_FIRST_CONNECT_TRIES = 8
 
-/** @param options.refused builds the error for a host that accepts the login but starts no shell */
 export function createHostLink(
   name: string,
   connect: () => Promise<SshConnection>,
   options: { readonly reconnectSeconds: number; readonly refused: (output: string) => Unreachable },
 ): HostLink {
-  let current: { readonly connection: SshConnection; readonly pool: ShellPool } | undefined
-  let connecting: Promise<{ readonly connection: SshConnection; readonly pool: ShellPool }> | undefined
+  let current: PooledConnection | undefined
+  let connecting: Promise<PooledConnection> | undefined
   let hasConnected = false
-  /** True once any shell has answered. Later failures are then treated as network problems. */
+  /** True once a remote shell has worked on this host. Later shell failures are then assumed to be temporary. */
   let hasAnswered = false
   let closed = false
 
-  const connectWithRetry = async (): Promise<{
-    readonly connection: SshConnection
-    readonly pool: ShellPool
-  }> => {
+  const connectWithRetry = async (): Promise<PooledConnection> => {
     const deadline = performance.now() + options.reconnectSeconds * 1000
     for (let tries = 1; ; tries++) {
       try {
@@ -58,17 +56,13 @@ export function createHostLink(
         const isTransient =
           error instanceof DroppedBeforeBanner ||
           (hasConnected && (error.reason === 'connect' || error.reason === 'timeout'))
-        if (
-          !isTransient ||
-          closed ||
-          performance.now() > deadline ||
-          (!hasConnected && tries >= MAX_FIRST_CONNECT_TRIES)
-        ) {
+        const isOutOfTries = !hasConnected && tries >= MAX_FIRST_CONNECT_TRIES
+        if (!isTransient || closed || performance.now() > deadline || isOutOfTries) {
           if (!hasConnected || error.reason === 'hostkey' || error.reason === 'auth') throw error
           throw new Unreachable(
             name,
             'lost',
-            `the connection to ${name} was lost and could not be made again within ${String(options.reconnectSeconds)} s: ${error.message}`,
+            `the connection to ${name} was lost and could not be made again within ${options.reconnectSeconds} s: ${error.message}`,
             'Commands already started on the host keep running. When the host is reachable again, resume the run to pick them up.',
           )
         }
@@ -77,7 +71,7 @@ export function createHostLink(
     }
   }
 
-  const getConnection = (): Promise<{ readonly connection: SshConnection; readonly pool: ShellPool }> => {
+  const getConnection = (): Promise<PooledConnection> => {
     if (closed)
       return Promise.reject(
         new Unreachable(name, 'lost', `the session with ${name} was closed`, 'Connect again.'),
@@ -93,37 +87,30 @@ export function createHostLink(
     connection: async () => (await getConnection()).connection,
     async use(task, brief) {
       let losses = 0
-      let since = performance.now()
+      let lastProgressMs = performance.now()
+      const resetRetries = (): void => {
+        losses = 0
+        lastProgressMs = performance.now()
+      }
       for (;;) {
         const { connection, pool } = await getConnection()
         try {
-          const answer = await pool.use(
-            shell =>
-              task(shell, pool, () => {
-                losses = 0
-                since = performance.now()
-              }),
-            brief,
-          )
+          const answer = await pool.use(shell => task(shell, pool, resetRetries), brief)
           hasAnswered = true
           return answer
         } catch (error) {
           if (!(error instanceof ShellLost)) throw error
           losses += 1
           hasAnswered ||= error.greeted
-          const isPastDeadline = performance.now() - since > options.reconnectSeconds * 1000
+          const isPastDeadline = performance.now() - lastProgressMs > options.reconnectSeconds * 1000
           // If a shell worked earlier, the host is probably just short of memory or processes, so keep retrying.
           const isRefused = !error.greeted && !connection.closed()
           if (isRefused && losses > 1 && (!hasAnswered || isPastDeadline)) throw options.refused(error.noise)
           if (!hasAnswered && losses > 1 && isPastDeadline)
             throw options.refused(error.noise === '' ? 'it says nothing after the login' : error.noise)
           if (losses > MIN_RETRIES_AFTER_LOSS && isPastDeadline) {
-            throw new Unreachable(
-              name,
-              'lost',
-              `${name}: the connection was lost ${String(losses)} times in a row`,
-              'Look at the network to this host, then resume.',
-            )
+            const message = `${name}: the connection was lost ${losses} times in a row`
+            throw new Unreachable(name, 'lost', message, 'Look at the network to this host, then resume.')
           }
           await sleepWithJitter(Math.min(2000, 50 * 2 ** losses))
         }

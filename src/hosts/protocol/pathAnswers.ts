@@ -9,18 +9,16 @@ export interface PathQuery {
 }
 
 export const MAX_PATHS_PER_CALL = 1_000
+const PLAIN_ABSOLUTE_PATH = /^\/[\w@%+=:,./ -]*$/
 
 /** Returns undefined if the command is not a path query, or if the path has characters that `stat` would escape. */
 export function toCombinablePathQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
   const query = parsePathProbe(argv)
-  const isPlain = stdin === undefined && Object.keys(env).length === 0
-  return isPlain && query !== undefined && /^\/[\w@%+=:,./ -]*$/.test(query.path) ? query : undefined
+  const hasNoInput = stdin === undefined && Object.keys(env).length === 0
+  return hasNoInput && query !== undefined && PLAIN_ABSOLUTE_PATH.test(query.path) ? query : undefined
 }
 
-/**
- * Splits the combined output of `stat` and `sha256sum` into one result per query. An undefined result means that the
- * query must be repeated separately.
- */
+/** Splits the output of `stat` and `sha256sum` into one result per query, or undefined if the query must be rerun. */
 export function splitPathResults(
   queries: readonly PathQuery[],
   { stdout, stderr }: Pick<Exit, 'stdout' | 'stderr'>,
@@ -28,8 +26,8 @@ export function splitPathResults(
   const stats = new Map<string, string>()
   const sums = new Map<string, string>()
   for (const line of stdout.split('\n')) {
-    const [, sum = '', summed = ''] = /^([0-9a-f]{64}) [ *](\/.*)$/.exec(line) ?? []
-    if (sum !== '') sums.set(summed, sum)
+    const [, sum = '', checksumPath = ''] = /^([0-9a-f]{64}) [ *](\/.*)$/.exec(line) ?? []
+    if (sum !== '') sums.set(checksumPath, sum)
     const [, stat = '', path = ''] = /^([a-z][^|]*\|[0-7]+\|[^|]+\|[^|]+)\|(\/.*)$/.exec(line) ?? []
     if (stat !== '') stats.set(path, stat)
   }
@@ -43,12 +41,12 @@ export function splitPathResults(
     const missing = absent.get(path)
     if (stat === undefined)
       return missing === undefined ? undefined : { code: 1, stdout: '', stderr: `${missing}\n` }
-    const found = (stdout: string): Exit => ({ code: 0, stdout, stderr: '' })
-    if (asks === 'there') return found('there\n')
-    if (asks === 'path') return found(`${stat}\n`)
+    const success = (stdout: string): Exit => ({ code: 0, stdout, stderr: '' })
+    if (asks === 'there') return success('there\n')
+    if (asks === 'path') return success(`${stat}\n`)
     const sum = sums.get(path)
-    if (sum !== undefined) return found(`${stat}\n${sum}  -\n`)
+    if (sum !== undefined) return success(`${stat}\n${sum}  -\n`)
     // Symlinks and unreadable files have no checksum here and need a separate query.
-    return /^(regular|symbolic)/.test(stat) ? undefined : found(`${stat}\n`)
+    return /^(regular|symbolic)/.test(stat) ? undefined : success(`${stat}\n`)
   })
 }

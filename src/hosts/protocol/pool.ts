@@ -1,4 +1,5 @@
 import { type Shell, ShellLost } from './shell.ts'
+import { toError } from '../errors.ts'
 
 /** The server refused to open another channel on this connection (sshd's MaxSessions). */
 export class ChannelRefused extends Error {
@@ -14,7 +15,6 @@ export interface ShellPool {
   use<T>(task: (shell: Shell) => Promise<T>, brief?: boolean): Promise<T>
   /** Returns the maximum number of shells that this connection is known to allow. */
   limit(): number
-  /** Returns the number of idle shells. */
   idle(): number
   close(): void
 }
@@ -30,7 +30,7 @@ interface Waiter {
 /** Opening a shell costs the host about ten processes, so short tasks wait this long for an existing shell. */
 const BRIEF_TASK_WAIT_MS = 2000
 
-/** sshd allows 10 sessions per connection by default, and briefly counts closing sessions too. */
+/** Stays below sshd's default limit of 10 sessions per connection, because sessions that are closing count too. */
 export const MAX_SHELLS = 8
 
 /** Opens shells on demand, up to `maxShells`, and keeps them open. Lowers the limit if the server refuses a channel. */
@@ -45,7 +45,7 @@ export function createShellPool(open: () => Promise<Shell>, maxShells = MAX_SHEL
   /** Each long task needs its own shell, while all brief tasks can share one. */
   const shellsNeeded = (): number => {
     const long = waiters.filter(({ brief }) => !brief).length
-    const urgent = all.size === 0 ? waiters : waiters.filter(({ isOverdue: late }) => late)
+    const urgent = all.size === 0 ? waiters : waiters.filter(({ isOverdue }) => isOverdue)
     return Math.max(long, Math.min(1, urgent.length))
   }
 
@@ -65,7 +65,7 @@ export function createShellPool(open: () => Promise<Shell>, maxShells = MAX_SHEL
         shell => {
           opening -= 1
           all.add(shell)
-          // Put the new shell last in line for tasks, because shells that are already running answer sooner.
+          // Idle shells are taken from the end of the list. Prefer the older shells, which have finished starting up.
           free.unshift(shell)
           dispatch()
         },
@@ -74,8 +74,8 @@ export function createShellPool(open: () => Promise<Shell>, maxShells = MAX_SHEL
           if (error instanceof ChannelRefused && all.size + opening > 0)
             limit = Math.max(1, all.size + opening)
           else {
-            const why = error instanceof ChannelRefused ? new ShellLost(false, error.message) : error
-            waiters.shift()?.reject(why instanceof Error ? why : new Error(String(why)))
+            const cause = error instanceof ChannelRefused ? new ShellLost(false, error.message) : error
+            waiters.shift()?.reject(toError(cause))
           }
           dispatch()
         },

@@ -7,10 +7,9 @@ import { type JointRequest, joinShortcuts, SHORTCUT_SECONDS, splitJointResult } 
 import type { HostLink } from './link.ts'
 import { MAX_PATHS_PER_CALL, splitPathResults, toCombinablePathQuery } from './pathAnswers.ts'
 import { MAX_SHELLS } from './pool.ts'
-import { appendNote, ceilToSeconds, requestResponse, RESPONSE_GRACE_MS } from './request.ts'
+import { appendNote, ceilToSeconds, sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { ShellLost } from './shell.ts'
 
-/** A remote call without its id, which is assigned when the message is assembled. */
 type ProbeCall = Extract<AgentCall, { readonly call: 'probe' | 'joint' | 'fallback' | 'paths' }>
 
 /** Remote calls that run in order on one shell and together answer one or more read-only queries. */
@@ -21,6 +20,7 @@ interface CallGroup {
   readonly split: (exits: readonly Exit[]) => readonly (Exit | undefined)[]
 }
 
+const KILLED_CODE = 137
 const UNANSWERED: Exit = { code: undefined, stdout: '', stderr: '' }
 
 /**
@@ -34,37 +34,35 @@ export async function runProbes(
   options: ProbeOptions,
 ): Promise<readonly Exit[]> {
   const { timeoutMs } = options
-  const joints = joinShortcuts(lines).map(request => groupRequests(request, timeoutMs))
+  const joints = joinShortcuts(lines).map(request => groupHttpRequestWithFallbacks(request, timeoutMs))
   const paths = groupPathQueries(lines, timeoutMs)
   const jointOf = new Map(joints.flatMap(group => group.lines.map(line => [line, group] as const)))
   const pathLines = new Set(paths.flatMap(group => group.lines))
-  // Run a combined HTTP request at the position of its first query.
-  // A hanging server then cannot delay the queries before it.
+  // Keep the order of the queries, so that a hanging HTTP server cannot delay the queries listed before its own.
   const ordered = lines.flatMap(line =>
     pathLines.has(line) ? [] : (jointOf.get(line) ?? groupAlone(line, timeoutMs)),
   )
   const results = await spreadOverShells(link, [...new Set(ordered), ...paths], options)
-  const open = lines.filter(line => results.get(line) === undefined).map(line => groupAlone(line, timeoutMs))
-  const repeated = await spreadOverShells(link, open, { timeoutMs })
+  const unanswered = lines
+    .filter(line => results.get(line) === undefined)
+    .map(line => groupAlone(line, timeoutMs))
+  const repeated = await spreadOverShells(link, unanswered, { timeoutMs })
   return lines.map(line => results.get(line) ?? repeated.get(line) ?? UNANSWERED)
 }
 
-/**
- * Runs a blocking command (a long poll) on a dedicated shell.
- * Returns 'failed' if the host refuses or cannot spare a shell.
- */
-export async function holdAnswerOpen(
+/** Runs a command that blocks until an event occurs on the host. Returns 'failed' if no shell can be spared for it. */
+export async function runLongPoll(
   link: HostLink,
   line: CommandLine,
   timeoutMs: number,
 ): Promise<'ended' | 'expired' | 'failed'> {
   return link.use(async (shell, pool) => {
-    // If the host limits the number of shells, do not block one: queries, jobs and lock heartbeats would have to
-    // wait for it.
+    // If the server allows few shells, a long poll would delay queries, jobs and lock heartbeats.
     if (pool.limit() < MAX_SHELLS) return 'failed'
     const call = { call: 'joint', id: 0, seconds: ceilToSeconds(timeoutMs), line } as const
-    const [code] = (await requestResponse(shell, [call], 0, timeoutMs + RESPONSE_GRACE_MS)).status
-    return code === '0' ? 'ended' : code === String(TIMED_OUT) ? 'expired' : 'failed'
+    const [exitCode] = (await sendAndAwaitResponse(shell, [call], 0, timeoutMs + RESPONSE_GRACE_MS)).status
+    if (exitCode === '0') return 'ended'
+    return exitCode === String(TIMED_OUT) ? 'expired' : 'failed'
   })
 }
 
@@ -76,18 +74,15 @@ function groupAlone(line: CommandLine, timeoutMs: number): CallGroup {
   return { lines: [line], calls: [buildCall('probe', line, timeoutMs)], split: exits => exits }
 }
 
-/**
- * Builds a combined HTTP request, followed by each query's own command as a fallback that runs only if the
- * combined request fails.
- */
-function groupRequests(request: JointRequest, timeoutMs: number): CallGroup {
+function groupHttpRequestWithFallbacks(request: JointRequest, timeoutMs: number): CallGroup {
   return {
     lines: request.members,
     calls: [
       { call: 'joint', id: 0, seconds: SHORTCUT_SECONDS, line: request.line },
       ...request.members.map(line => buildCall('fallback', line, timeoutMs)),
     ],
-    split: ([joint, ...fallbacks]) => (joint?.code === 0 ? splitJointResult(request, joint) : fallbacks),
+    split: ([combinedExit, ...fallbackExits]) =>
+      combinedExit?.code === 0 ? splitJointResult(request, combinedExit) : fallbackExits,
   }
 }
 
@@ -113,10 +108,7 @@ function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): rea
   })
 }
 
-/**
- * Distributes groups of calls over the idle shells.
- * With `onLease`, uses a single shell, because the host's lock must be read first.
- */
+/** Spreads the queries over the idle shells. Uses one shell if the host's lock must be read before all queries. */
 async function spreadOverShells(
   link: HostLink,
   groups: readonly CallGroup[],
@@ -132,8 +124,8 @@ async function spreadOverShells(
       const exits = await sendProbes(link, calls, options)
       let from = 0
       for (const { lines, calls, split } of share) {
-        const own = split(exits.slice(from, (from += calls.length)))
-        for (const [i, line] of lines.entries()) results.set(line, own[i])
+        const groupResults = split(exits.slice(from, (from += calls.length)))
+        for (const [i, line] of lines.entries()) results.set(line, groupResults[i])
       }
     }),
   )
@@ -147,33 +139,34 @@ async function sendProbes(
   { timeoutMs, onLease }: ProbeOptions,
 ): Promise<readonly Exit[]> {
   if (calls.length === 0) return []
-  const look: readonly AgentCall[] =
+  const leaseCalls: readonly AgentCall[] =
     onLease === undefined ? [] : [{ call: 'lease', id: calls.length, act: { verb: 'look' } }]
   // Give combined HTTP requests extra time, so that their timeout does not use up the time of the other commands.
   const jointMs = calls.filter(({ call }) => call === 'joint').length * SHORTCUT_SECONDS * 1000
   return link.use(async shell => {
     const outputs = calls.map(() => ({ out: createOutputBuffer(), err: createOutputBuffer() }))
-    const held = createOutputBuffer()
+    const leaseOutput = createOutputBuffer()
     const ends = new Map<number, readonly string[]>()
     const result = await shell.ask(
-      [...look, ...calls],
-      Array.from({ length: calls.length + look.length }, (_, id) => id),
-      (id, stream, bytes) => (outputs[id]?.[stream] ?? held).add(bytes),
+      [...leaseCalls, ...calls],
+      Array.from({ length: calls.length + leaseCalls.length }, (_, id) => id),
+      (id, stream, bytes) => (outputs[id]?.[stream] ?? leaseOutput).add(bytes),
       timeoutMs + jointMs + RESPONSE_GRACE_MS,
       ends,
     )
     // If the shell never started, report a connection failure rather than a command timeout.
     if (result === 'late' && !shell.greeted()) throw new ShellLost(false, 'it did not answer in time')
-    if (ends.has(calls.length)) onLease?.(parseLease(held.text()))
+    if (ends.has(calls.length)) onLease?.(parseLease(leaseOutput.text()))
     return outputs.map(({ out, err }, id) => {
       const code = Number(ends.get(id)?.[0] ?? Number.NaN)
       const stdout = out.text()
       const stderr = err.text()
-      if (Number.isInteger(code) && code !== 124 && code !== 137) return { code, stdout, stderr }
+      if (Number.isInteger(code) && code !== TIMED_OUT && code !== KILLED_CODE)
+        return { code, stdout, stderr }
       const reason =
         result === 'late' && !ends.has(id)
           ? 'was not answered in time'
-          : `was stopped after ${String(ceilToSeconds(timeoutMs))} s`
+          : `was stopped after ${ceilToSeconds(timeoutMs)} s`
       return { code: undefined, stdout, stderr: appendNote(stderr, `the question ${reason}`) }
     })
   })

@@ -1,46 +1,57 @@
 import type { Exit } from '../../plan/fact.ts'
-import {
-  type Fence,
-  Fenced,
-  FENCED_CODE,
-  type RunStoreAction,
-  type LeaseAction,
-  type LeaseStatus,
-  parseLease,
-} from '../agent/lease.ts'
+import { type Fence, Fenced, FENCED_CODE, parseLease } from '../agent/lease.ts'
 import type { Session } from '../session.ts'
-import { createChunkTransfer } from './bigFiles.ts'
-import { type AgentCall, DATA_BYTES, fenceCalls } from './calls.ts'
+import { type AgentCall, BLOCK_BYTES, DATA_BYTES, fenceCalls } from './calls.ts'
 import { createOutputBuffer } from './collect.ts'
 import type { HostLink } from './link.ts'
-import { holdAnswerOpen, runProbes } from './probes.ts'
-import { requestResponse, RESPONSE_GRACE_MS } from './request.ts'
+import { runLongPoll, runProbes } from './probes.ts'
+import { sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { runJob } from './runJob.ts'
 import { sendBatch } from './sendBatch.ts'
 
-/**
- * Creates a session on top of a connection's shells. Jobs are polled in intervals, so a long job never blocks a shell.
- * A probe that times out has `code: undefined`.
- */
+/** A file transfer times out after a minute, plus the time that its size takes at 100 kB/s. */
+const transferTimeoutMs = (bytes: number): number => 60_000 + bytes / 100
+
+/** Creates a session that runs commands through a host's pool of remote shells. */
 export function createRemoteSession(
   link: HostLink,
   close: () => void | Promise<void>,
   host = 'the host',
 ): Session {
+  const probe: Session['probe'] = (lines, options) => runProbes(link, lines, options)
   return {
-    probe: (lines, options) => runProbes(link, lines, options),
-    hold: (line, timeoutMs) => holdAnswerOpen(link, line, timeoutMs),
-    exec: (line, options) =>
-      runJob({ link, host, probe: (lines, limits) => runProbes(link, lines, limits) }, line, options),
+    probe,
+    hold: (line, timeoutMs) => runLongPoll(link, line, timeoutMs),
+    exec: (line, options) => runJob({ link, host, probe }, line, options),
     write: (path, content, mode, fence) => writeRemoteFile(link, path, content, mode, fence, host),
     batch: batch => sendBatch(link, batch, host),
-    lease: action => sendLeaseAction(link, action),
-    keep: action => sendRunStoreAction(link, action),
-    audit: async lines => {
-      const { out } = await sendBriefCall(link, { call: 'audit', id: 0, lines })
-      return out.toString('utf8')
+    // Resending a lock request after a lost connection is safe, because a host grants each lock number only once.
+    async lease(action) {
+      const { out, err, code, wasResent } = await sendBriefCall(link, { call: 'lease', id: 0, act: action })
+      const status = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())
+      return wasResent ? { ...status, again: true } : status
     },
-    ...createChunkTransfer(link, host),
+    async keep(action) {
+      const { out, code } = await sendBriefCall(link, { call: 'keep', id: 0, act: action })
+      return code === 0 ? out : undefined
+    },
+    audit: async lines => (await sendBriefCall(link, { call: 'audit', id: 0, lines })).out.toString('utf8'),
+    read: (path, from, blocks) =>
+      link.use(async shell => {
+        const call = { call: 'read', id: 0, path, from, blocks } as const
+        const timeoutMs = transferTimeoutMs(blocks * BLOCK_BYTES)
+        const { out, status } = await sendAndAwaitResponse(shell, [call], 0, timeoutMs)
+        const [code = '1', size = '0'] = status
+        return code === '0' ? { bytes: out, size: Number(size) } : undefined
+      }),
+    take: (path, from, bytes, mode, fence) =>
+      link.use(async shell => {
+        const calls: AgentCall[] = [...fenceCalls(fence), { call: 'take', id: 1, path, from, bytes, mode }]
+        const { err, status } = await sendAndAwaitResponse(shell, calls, 1, transferTimeoutMs(bytes.length))
+        const code = Number(status[0] ?? 1)
+        if (code === FENCED_CODE) throw new Fenced(host)
+        return { code, stdout: '', stderr: err }
+      }),
     hostKey: async () => (await link.connection()).hostKey,
     close: async () => close(),
   }
@@ -59,59 +70,31 @@ async function writeRemoteFile(
   if (!/^[0-7]{3,4}$/.test(mode))
     throw new RangeError(`a file's mode is three or four octal digits, as a string: ${mode}`)
   const calls: AgentCall[] = [...fenceCalls(fence), { call: 'open', id: 0, path, mode }]
-  for (let at = 0; at < content.length; at += DATA_BYTES)
-    calls.push({ call: 'data', bytes: content.subarray(at, at + DATA_BYTES) })
+  for (let offset = 0; offset < content.length; offset += DATA_BYTES)
+    calls.push({ call: 'data', bytes: content.subarray(offset, offset + DATA_BYTES) })
   calls.push({ call: 'close', id: 1, size: content.length })
   return link.use(async shell => {
     const err = createOutputBuffer()
     const ends = new Map<number, readonly string[]>()
-    // The timeout assumes a transfer rate of at least 100 kB/s.
-    const limitMs = 60_000 + content.length / 100
-    const answer = await shell.ask(
-      calls,
-      [0, 1],
-      (_, __, bytes) => {
-        err.add(bytes)
-      },
-      limitMs,
-      ends,
-    )
-    if (answer === 'late')
-      return {
-        code: undefined,
-        stdout: '',
-        stderr: `${path} was not written within ${String(Math.round(limitMs / 1000))} s`,
-      }
+    const limitMs = transferTimeoutMs(content.length)
+    const outcome = await shell.ask(calls, [0, 1], (_id, _stream, bytes) => err.add(bytes), limitMs, ends)
+    if (outcome === 'late') {
+      const stderr = `${path} was not written within ${Math.round(limitMs / 1000)} s`
+      return { code: undefined, stdout: '', stderr }
+    }
     const code = Number(ends.get(1)?.[0] ?? 1)
     if (code === FENCED_CODE) throw new Fenced(host)
     return { code, stdout: '', stderr: err.text() }
   })
 }
 
-/** Sends one call that is answered immediately, so the shell can be shared. */
-async function sendBriefCall(
-  link: HostLink,
-  call: AgentCall,
-): Promise<{ readonly out: Buffer; readonly err: string; readonly code: number; readonly again: boolean }> {
-  let times = 0
+/** Sends a remote call that the host answers immediately, and which can therefore share a shell with other calls. */
+async function sendBriefCall(link: HostLink, call: AgentCall) {
+  const canShareShell = true
+  let sendCount = 0
   return link.use(async shell => {
-    times += 1
-    const { out, err, status } = await requestResponse(shell, [call], 0, RESPONSE_GRACE_MS)
-    return { out, err, code: Number(status[0] ?? 1), again: times > 1 }
-  }, true)
-}
-
-/**
- * Sends an operation on the host's lock.
- * Resending after a lost connection is safe, because a host grants each lock number only once.
- */
-async function sendLeaseAction(link: HostLink, action: LeaseAction): Promise<LeaseStatus> {
-  const { out, err, code, again } = await sendBriefCall(link, { call: 'lease', id: 0, act: action })
-  const status = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())
-  return again ? { ...status, again } : status
-}
-
-async function sendRunStoreAction(link: HostLink, action: RunStoreAction): Promise<Uint8Array | undefined> {
-  const { out, code } = await sendBriefCall(link, { call: 'keep', id: 0, act: action })
-  return code === 0 ? out : undefined
+    sendCount += 1
+    const { out, err, status } = await sendAndAwaitResponse(shell, [call], 0, RESPONSE_GRACE_MS)
+    return { out, err, code: Number(status[0] ?? 1), wasResent: sendCount > 1 }
+  }, canShareShell)
 }

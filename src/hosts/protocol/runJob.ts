@@ -1,6 +1,6 @@
 import type { Exit } from '../../plan/fact.ts'
 import { Fenced } from '../agent/lease.ts'
-import { type ExecOptions, type CommandLine, type Session, TIMED_OUT } from '../session.ts'
+import { type ExecOptions, type CommandLine, NOT_STARTED_CODE, type Session, TIMED_OUT } from '../session.ts'
 import { cancelUnstartedJob } from './abort.ts'
 import { type AgentCall, fenceCalls, jobFolderName } from './calls.ts'
 import { createOutputBuffer, createLineSplitter } from './collect.ts'
@@ -12,7 +12,7 @@ import type { OutputSink } from './shell.ts'
 /** The first polls of a job come quickly, so that short commands finish with little delay. */
 const FIRST_POLL_SECONDS = [0.005, 0.01, 0.02, 0.04, 0.08, 0.15, 0.3]
 const POLL_SECONDS = 0.25
-/** A stuck systemd times out twice, after 25 seconds each, before the job starts without systemd. */
+/** Longer than the 50 seconds that a hung systemd can delay a job before the job is started without systemd. */
 const JOB_START_TIMEOUT_MS = 60_000
 
 const NOTES = {
@@ -22,7 +22,7 @@ const NOTES = {
   neverSeen: 'the host knows no such command: it never began, or was forgotten',
   forgotten:
     'the command was started, but the host has no record of it (the host crashed before saving the record, or was restored from a snapshot): its progress is unknown',
-  cancelled: `the command was not started: the host did not get to it within ${String(JOB_START_TIMEOUT_MS / 1000)} s, and will not any more`,
+  cancelled: `the command was not started: the host did not get to it within ${JOB_START_TIMEOUT_MS / 1000} s, and will not any more`,
 }
 
 interface JobHost {
@@ -35,7 +35,7 @@ interface TrackedJob {
   readonly line: CommandLine
   readonly options: ExecOptions
   readonly output: ReturnType<typeof createJobOutput>
-  /** True once the host has confirmed the start. Until then, every poll sends the start call again. */
+  /** True once the host has confirmed that the job started. Until then, every poll asks the host to start the job. */
   isStarted: boolean
   firstSentAt?: Timestamp
   pollCount: number
@@ -60,7 +60,7 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
         return { ...finish(TIMED_OUT, `stopped after ${seconds} s, its time limit`), timedOut: true }
       case 'aborted':
         return {
-          ...finish(undefined, await readAbortNote(target, options.job)),
+          ...finish(undefined, await readAbortReason(target, options.job)),
           aborted: true,
           ...(job.pollCount === 1 && { atOnce: true }),
         }
@@ -70,13 +70,13 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
       case 'fenced':
         throw new Fenced(target.host)
       case 'none':
-        return finish(126, `the command was not started: ${startError.trim()}`)
+        return finish(NOT_STARTED_CODE, `the command was not started: ${startError.trim()}`)
       case 'wait':
         if (options.attachOnly) return finish(undefined, NOTES.neverSeen)
         if (job.isStarted) return finish(undefined, NOTES.forgotten)
         if (performance.now() > startDeadline) {
           // Cancel the job. Otherwise it could still start later, in parallel with a retry.
-          if (await cancelUnstartedJob(target, options.job)) return finish(126, NOTES.cancelled)
+          if (await cancelUnstartedJob(target, options.job)) return finish(NOT_STARTED_CODE, NOTES.cancelled)
           startDeadline = Number.POSITIVE_INFINITY
         }
         break
@@ -103,7 +103,7 @@ async function pollJob(
     if (!isStarted && job.firstSentAt !== undefined && (await hasRebootedSince(shell, job.firstSentAt)))
       return ['restarted']
     job.firstSentAt ??= currentTimestamp()
-    // When only attaching, the first quick polls are enough to find out whether the job exists.
+    // When reattaching to a job, do not wait on the first poll, which only has to find out whether the job exists.
     const waitSeconds = options.attachOnly && isFirst ? 0 : pool.limit() < 3 ? 2 : 10
     const delays = [
       ...(isFirst ? FIRST_POLL_SECONDS : []),
@@ -129,7 +129,7 @@ async function pollJob(
   return { status, startError }
 }
 
-function createJobOutput(onLine: ExecOptions['onLine']) {
+export function createJobOutput(onLine: ExecOptions['onLine']) {
   const buffers = { out: createOutputBuffer(), err: createOutputBuffer() }
   const splitters = {
     out: createLineSplitter(text => onLine('out', text)),
@@ -155,11 +155,11 @@ function createJobOutput(onLine: ExecOptions['onLine']) {
   }
 }
 
-async function readAbortNote({ probe }: JobHost, job: string): Promise<string> {
+async function readAbortReason({ probe }: JobHost, job: string): Promise<string> {
   const script =
     'home=/var/lib/runbook; [ "$(id -u)" = 0 ] || home=$HOME/.runbook; cat "$home/jobs/$1/aborted"'
   const line: CommandLine = { argv: ['sh', '-c', script, 'runbook-aborted', jobFolderName(job)], env: {} }
   const [result] = await probe([line], { timeoutMs: 10_000 })
-  const note = result?.stdout.trim() ?? ''
-  return `${note === '' ? 'ended by hand' : note}: its progress is unknown`
+  const reason = result?.stdout.trim() ?? ''
+  return `${reason === '' ? 'ended by hand' : reason}: its progress is unknown`
 }

@@ -14,34 +14,34 @@ export function formatMarker(nonce: string, words: readonly string[]): string {
  */
 export function createMarkerScanner(nonce: string): (chunk: Uint8Array) => ScannedPiece[] {
   const prefix = Buffer.from(`\u0001${nonce} `, 'latin1')
-  let held = Buffer.alloc(0)
+  let pending = Buffer.alloc(0)
   return chunk => {
     let rest =
-      held.length === 0
+      pending.length === 0
         ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength)
-        : Buffer.concat([held, chunk])
+        : Buffer.concat([pending, chunk])
     const pieces: ScannedPiece[] = []
     for (;;) {
-      const at = rest.indexOf(prefix)
-      if (at === -1) break
-      if (at > 0) pieces.push({ bytes: rest.subarray(0, at) })
-      const end = rest.indexOf(LINE_END, at + prefix.length)
-      if (end === -1 && rest.length - at < MAX_MARKER_BYTES) {
-        held = Buffer.from(rest.subarray(at))
+      const markerStart = rest.indexOf(prefix)
+      if (markerStart === -1) break
+      if (markerStart > 0) pieces.push({ bytes: rest.subarray(0, markerStart) })
+      const end = rest.indexOf(LINE_END, markerStart + prefix.length)
+      if (end === -1 && rest.length - markerStart < MAX_MARKER_BYTES) {
+        pending = Buffer.from(rest.subarray(markerStart))
         return pieces
       }
       if (end === -1) throw new SyntaxError('a mark from the host has no end')
-      pieces.push({ mark: rest.toString('latin1', at + prefix.length, end).split(' ') })
+      pieces.push({ mark: rest.toString('latin1', markerStart + prefix.length, end).split(' ') })
       rest = rest.subarray(end + 1)
     }
-    const keep = countTrailingBytesMatchingPrefix(rest, prefix)
-    if (rest.length > keep) pieces.push({ bytes: rest.subarray(0, rest.length - keep) })
-    held = Buffer.from(rest.subarray(rest.length - keep))
+    const partialMarkerBytes = countTrailingBytesMatchingPrefix(rest, prefix)
+    if (rest.length > partialMarkerBytes)
+      pieces.push({ bytes: rest.subarray(0, rest.length - partialMarkerBytes) })
+    pending = Buffer.from(rest.subarray(rest.length - partialMarkerBytes))
     return pieces
   }
 }
 
-/** Returns the length of the longest suffix of `bytes` that is also the start of `prefix`. */
 function countTrailingBytesMatchingPrefix(bytes: Buffer, prefix: Buffer): number {
   for (let length = Math.min(bytes.length, prefix.length - 1); length > 0; length--) {
     if (bytes.subarray(bytes.length - length).equals(prefix.subarray(0, length))) return length

@@ -3,6 +3,7 @@ import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../agent/scripts.ts'
 import { type ScannedPiece, createMarkerScanner } from './scan.ts'
 import type { CommandLine, ByteSource } from '../session.ts'
 import { type AgentCall, encodeCall } from './calls.ts'
+import { toError } from '../errors.ts'
 
 /** The part of an ssh2 channel that the shell protocol uses. */
 export interface ShellChannel extends Duplex {
@@ -28,7 +29,7 @@ export class ShellLost extends Error {
   }
 }
 
-/** Receives the words of each call's end marker, such as the exit code. */
+/** Collects the status that the host prints at the end of each remote call, starting with the exit code. */
 export interface CallResults {
   set(id: number, words: readonly string[]): unknown
 }
@@ -42,11 +43,7 @@ export interface BatchReceiver {
 export type OutputSink = (id: number, stream: 'out' | 'err', bytes: Uint8Array) => void
 
 export interface Shell {
-  /**
-   * Sends the calls in one message and waits until the calls with the `wanted` ids have ended. On timeout, closes the
-   * shell and returns 'late'.
-   * @throws ShellLost
-   */
+  /** Sends the calls and waits for those with the `wanted` ids. On timeout, closes the shell and returns 'late'. */
   ask(
     calls: readonly AgentCall[],
     wanted: readonly number[],
@@ -76,19 +73,18 @@ interface PendingMessage {
 }
 
 const MAX_NOISE_CHARS = 2000
+const MAX_WRITE_CHARS = 256 * 1024
 
 /**
- * Runs the call protocol on a channel to a remote `sh`. Messages can be pipelined and are answered in order. No message
- * may follow a pending `take` call, because that call reads raw bytes from the channel.
+ * Wraps an SSH channel to a remote `sh`. Several messages may be in flight, and are answered in order.
+ * Nothing may be sent while a file upload (`take`) is pending, because the upload reads raw bytes from the channel.
  */
 export function openShell(channel: ShellChannel, nonce: string, env: CommandLine['env'] = {}): Shell {
-  const sent: PendingMessage[] = []
-  /** Returns the oldest message that still expects output on this stream. */
+  const pendingMessages: PendingMessage[] = []
   const currentMessage = (stream: Stream): PendingMessage | undefined =>
-    sent.find(({ missing }) => missing[stream].size > 0)
+    pendingMessages.find(({ missing }) => missing[stream].size > 0)
   let greeted = false
-  let gone = false
-  /** Number of on-demand scripts that this shell has already received. */
+  let isClosed = false
   let scriptsSent = 0
   let noise = ''
   const lost = (): ShellLost => new ShellLost(greeted, noise.trim())
@@ -105,10 +101,10 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
         return
       }
       for (const piece of pieces) {
-        const waiting = currentMessage(stream)
+        const message = currentMessage(stream)
         if ('bytes' in piece) {
-          if (current === 'told') waiting?.teller?.hear(piece.bytes)
-          else if (current !== undefined) waiting?.sink(current, stream, piece.bytes)
+          if (current === 'told') message?.teller?.hear(piece.bytes)
+          else if (current !== undefined) message?.sink(current, stream, piece.bytes)
           else noise = (noise + Buffer.from(piece.bytes).toString('utf8')).slice(-MAX_NOISE_CHARS)
           continue
         }
@@ -119,23 +115,23 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
         } else if (word === 'w') {
           const isOver = id === 'over'
           current = isOver ? undefined : 'told'
-          if (isOver) markCallEnded(waiting, stream, 'batch')
-          else waiting?.teller?.tell([id, ...rest])
+          if (isOver) markCallEnded(message, stream, 'batch')
+          else message?.teller?.tell([id, ...rest])
         } else if (word === 'b') {
           current = Number(id)
-          const raw = stream === 'out' ? waiting?.raw.get(current) : undefined
+          const raw = stream === 'out' ? message?.raw.get(current) : undefined
           if (raw instanceof Uint8Array) channel.write(raw)
           else if (raw !== undefined)
             streamToChannel(channel, raw.read()).catch((error: unknown) => {
-              // Reading the source failed. Close the channel, or the host would wait for the missing bytes forever.
-              waiting?.settle(error instanceof Error ? error : new Error(String(error)))
+              // The file to upload could not be read. Close the channel, or the host would wait forever for the rest.
+              message?.settle(toError(error))
               channel.destroy()
             })
         } else if (word === 'e') {
           current = undefined
           const other = stream === 'out' ? 'err' : 'out'
-          if (waiting?.missing[other].has(Number(id)) === false) waiting.ends.set(Number(id), rest)
-          markCallEnded(waiting, stream, Number(id))
+          if (message?.missing[other].has(Number(id)) === false) message.ends.set(Number(id), rest)
+          markCallEnded(message, stream, Number(id))
         }
       }
     })
@@ -143,8 +139,8 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
   listen('out', channel)
   listen('err', channel.stderr)
   const end = (): void => {
-    gone = true
-    for (const message of [...sent]) message.settle(lost())
+    isClosed = true
+    for (const message of [...pendingMessages]) message.settle(lost())
   }
   channel.on('close', end)
   channel.on('error', end)
@@ -156,36 +152,36 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
     listening: Omit<PendingMessage, 'raw' | 'settle'>,
     limitMs: number,
   ): Promise<'done' | 'late'> => {
-    if (gone) throw lost()
-    // Encode first, so that an invalid call throws before anything is sent.
+    if (isClosed) throw lost()
+    // Encode the calls first, so that an invalid call throws before anything is sent.
     const parts = calls.map(call => (call.call === 'data' ? call : encodeCall(call)))
-    const more = (until: number): readonly string[] => {
+    const loadScripts = (until: number): readonly string[] => {
       const wanted = ON_DEMAND_SCRIPTS.slice(scriptsSent, until)
       scriptsSent = Math.max(scriptsSent, until)
       return wanted.map(text => encodeCall({ call: 'more', text }))
     }
-    parts.unshift(...more(Math.max(...calls.map(scriptsNeededBy))))
+    parts.unshift(...loadScripts(Math.max(...calls.map(scriptsNeededBy))))
     // A batch of steps usually follows locking the host, so send the shell functions for batches now.
-    if (calls.some(call => call.call === 'lease' && call.act.verb === 'take')) parts.push(...more(1))
+    if (calls.some(call => call.call === 'lease' && call.act.verb === 'take')) parts.push(...loadScripts(1))
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
-        gone = true
-        waiting.settle('late')
+        isClosed = true
+        message.settle('late')
         channel.destroy()
       }, limitMs)
-      const waiting: PendingMessage = {
+      const message: PendingMessage = {
         ...listening,
         raw: new Map(calls.flatMap(call => (call.call === 'take' ? [[call.id, call.bytes] as const] : []))),
         settle(result) {
           clearTimeout(timer)
-          const at = sent.indexOf(waiting)
-          if (at === -1) return
-          sent.splice(at, 1)
+          const index = pendingMessages.indexOf(message)
+          if (index === -1) return
+          pendingMessages.splice(index, 1)
           if (result instanceof Error) reject(result)
           else resolve(result)
         },
       }
-      sent.push(waiting)
+      pendingMessages.push(message)
       sendWithBackpressure(channel, parts)
     })
   }
@@ -195,69 +191,62 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
       const missing = { out: new Set(wanted), err: new Set(wanted) }
       return sendMessage(calls, { missing, ends, sink }, limitMs)
     },
-    tell: (calls, teller, limitMs) =>
-      sendMessage(
-        calls,
-        {
-          missing: { out: new Set(['batch'] as const), err: new Set() },
-          ends: new Map(),
-          sink: () => undefined,
-          teller,
-        },
-        limitMs,
-      ),
+    tell: (calls, teller, limitMs) => {
+      const missing = { out: new Set(['batch'] as const), err: new Set<number>() }
+      return sendMessage(calls, { missing, ends: new Map(), sink: () => undefined, teller }, limitMs)
+    },
     greeted: () => greeted,
-    closed: () => gone,
+    closed: () => isClosed,
     close() {
-      gone = true
+      isClosed = true
       channel.destroy()
     },
   }
 }
 
-/** Returns how many of the on-demand scripts the host needs to run this call. */
 function scriptsNeededBy({ call }: AgentCall): number {
   if (['probe', 'joint', 'fallback', 'paths', 'lease', 'audit', 'keep', 'fence'].includes(call)) return 0
   return ['batch', 'step', 'there', 'see', 'glance', 'act', 'effect', 'put', 'over'].includes(call) ? 1 : 2
 }
 
-function markCallEnded(waiting: PendingMessage | undefined, stream: Stream, callId: number | 'batch'): void {
-  if (waiting === undefined) return
-  const { missing } = waiting
-  missing[stream].delete(callId)
-  if (missing.out.size + missing.err.size === 0) waiting.settle('done')
+function markCallEnded(message: PendingMessage | undefined, stream: Stream, callId: number | 'batch'): void {
+  if (message === undefined) return
+  const { missing: unfinishedCalls } = message
+  unfinishedCalls[stream].delete(callId)
+  if (unfinishedCalls.out.size + unfinishedCalls.err.size === 0) message.settle('done')
 }
 
 /** Writes one chunk at a time to keep memory use low. Stops early if the channel closes. */
 async function streamToChannel(channel: ShellChannel, bytes: AsyncIterable<Uint8Array>): Promise<void> {
-  let gone = Promise.resolve()
-  for await (const piece of bytes) {
-    await gone
+  let previousWrite = Promise.resolve()
+  for await (const chunk of bytes) {
+    await previousWrite
     if (!channel.writable) return
-    gone = new Promise<void>(resolve => {
+    previousWrite = new Promise<void>(resolve => {
       const done = (): void => {
         channel.off('close', done)
         resolve()
       }
       channel.once('close', done)
-      channel.write(piece, done)
+      channel.write(chunk, done)
     })
   }
 }
 
 /** Joins small calls into one write, and waits for 'drain' on large messages to keep memory use low. */
 function sendWithBackpressure(channel: ShellChannel, parts: readonly (string | AgentCall)[]): void {
-  let at = 0
-  const more = (): void => {
+  let nextIndex = 0
+  const writeNextParts = (): void => {
     let text = ''
-    while (at < parts.length && text.length < 256 * 1024) {
-      const part = parts[at++] ?? ''
+    while (nextIndex < parts.length && text.length < MAX_WRITE_CHARS) {
+      const part = parts[nextIndex++] ?? ''
       text += typeof part === 'string' ? part : encodeCall(part)
     }
     if (!channel.writable) return
-    if (channel.write(text) || at >= parts.length) {
-      if (at < parts.length) setImmediate(more)
-    } else channel.once('drain', more)
+    const canWriteMore = channel.write(text)
+    if (nextIndex >= parts.length) return
+    if (canWriteMore) setImmediate(writeNextParts)
+    else channel.once('drain', writeNextParts)
   }
-  more()
+  writeNextParts()
 }

@@ -1,9 +1,6 @@
 import type { CommandLine } from '../session.ts'
 
-/**
- * Builtins and keywords of dash, bash, busybox and ksh. Omits echo, test, true and false, which cannot change the
- * shell's state.
- */
+/** Shell builtins and keywords, except those that cannot change the shell's state (echo, test, true, false). */
 const SHELL_BUILTINS = new Set(
   (
     '! . : [ [[ ]] alias bg bind break builtin caller case cd chdir command compgen complete compopt continue coproc declare dirs disown do done ' +
@@ -16,15 +13,12 @@ const SHELL_BUILTINS = new Set(
 /** Matches one program with literal arguments and an optional output redirection. */
 const SIMPLE_COMMAND = /^([\w./-]+)( [\w./:=,@%+-]+)*( ?>>? ?[\w./:=,@%+-]+)?$/
 
-/**
- * True if the command runs a single external program. The host can run such a command without a subshell, which halves
- * the cost of short commands.
- */
+/** True if the command runs one external program. Such a command needs no subshell, which halves its overhead. */
 export function isSimpleCommand({ argv, env, stdin }: CommandLine): boolean {
   if (stdin !== undefined || Object.keys(env).length > 0) return false
   const [program = '', flag, script = '', ...extraArgs] = argv
   if (program !== 'sh' || flag !== '-c') return !SHELL_BUILTINS.has(program)
   if (extraArgs.length > 0) return false
-  const first = SIMPLE_COMMAND.exec(script)?.[1]
-  return first !== undefined && !SHELL_BUILTINS.has(first)
+  const scriptProgram = SIMPLE_COMMAND.exec(script)?.[1]
+  return scriptProgram !== undefined && !SHELL_BUILTINS.has(scriptProgram)
 }
