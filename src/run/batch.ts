@@ -9,37 +9,20 @@ import { jobName } from './runOp.ts'
 import { finishStep } from './runStep.ts'
 import { toFailure, type StepContext } from './stepContext.ts'
 
-/**
- * The alternative to a batch, one ordinary job with a script of all steps, takes 1.1 to 1.5 times the processor time, and
- * four times as long for a single short step. Starting a job costs the host about ten processes.
- */
-
 /** Maximum total size of the file contents and stdin in one batch. */
 const MAX_BATCH_BYTES = 256 * 1024
 
-/** A step together with the form in which it is sent to the host, with all references resolved. */
 interface BoundStep {
   readonly step: Step
   readonly sent: BatchStep
 }
 
 /**
- * Runs consecutive steps of one host with a single message (batchable.ts selects them). For each step the host
- * checks the goal, runs the ops and checks again. The host stops at the first step that does not complete, and
- * the controller finishes that step in the normal way.
- *
- * A batch is as safe as single steps:
- * - One `sent-ahead` record that lists all steps is on disk before the message is sent. Results are synced with
- *   the next intent. If results are lost, the steps are in doubt. `came-back` lists the steps that never started.
- * - The host continues only if it can evaluate a check conclusively. Other results go back to runbook, so an
- *   unknown state never leads to a change.
- * - Each command has a timeout and a job name, so no command starts twice.
- * - The host checks its lease before every action.
- * - No step has a late value, lane, question, quorum impact, or a command longer than 30 s.
- *
- * Host failures are recorded, not thrown.
- * @param soon later steps whose jobs the host can prepare now
- * @returns the steps that must run individually
+ * Runs several short steps of one host with a single message, and returns the steps that must run separately instead.
+ * The host stops at the first step that fails or whose checks are inconclusive, and runbook finishes that step itself.
+ * The batch is written to the journal before it is sent, so after a crash its steps count as possibly started.
+ * Running the same steps as one ordinary job takes 1.1 to 1.5 times the CPU time, and 4 times for a single short step.
+ * @param soon later steps whose job folders the host can create now
  */
 export async function runBatch(
   steps: readonly Step[],
@@ -55,7 +38,6 @@ export async function runBatch(
   try {
     session = await context.unlessBroken(context.sessions.to(host))
   } catch (error) {
-    // runStep reports the connection failure.
     if (error instanceof Unreachable) return [first.id]
     throw error
   }
@@ -67,11 +49,8 @@ export async function runBatch(
     host,
     steps: bound.map(({ step }) => ({ step: step.id, attempt: attempts(step.id) + 1 })),
   })
-  const tracker = new BatchTracker(
-    bound.map(({ step }) => step),
-    attempts,
-    context,
-  )
+  const boundSteps = bound.map(({ step }) => step)
+  const tracker = new BatchTracker(boundSteps, attempts, context)
   let halt: BatchStop | undefined
   let error: unknown
   try {
@@ -92,35 +71,31 @@ export async function runBatch(
     context.cache.invalidate(host)
   }
   const stopIndex = halt?.index ?? tracker.completedCount
-  const stuck = stopIndex < bound.length ? bound[stopIndex]?.step : undefined
+  const stoppedStep = stopIndex < bound.length ? bound[stopIndex]?.step : undefined
   const hasStarted =
-    stuck !== undefined && (tracker.hasStarted(stopIndex) || (halt?.at === 'look' && halt.lost === true))
+    stoppedStep !== undefined &&
+    (tracker.hasStarted(stopIndex) || (halt?.at === 'look' && halt.lost === true))
   const isUncertain = error instanceof Unreachable || halt?.lost === true
   const notStarted = isUncertain
     ? []
     : bound.slice(hasStarted || error !== undefined ? stopIndex + 1 : stopIndex)
   record({ kind: 'came-back', host, steps: notStarted.map(({ step }) => step.id) })
-  if (stuck === undefined) return []
-  if (error !== undefined) {
-    record({ kind: 'step-failed', step: stuck.id, failure: toFailure(error, stuck) })
-    return []
-  }
-  if (!hasStarted) return halt?.at === 'unable' ? steps.map(step => step.id) : [stuck.id]
-  const { failure } = tracker
+  if (stoppedStep === undefined) return []
+  if (error === undefined && !hasStarted)
+    return halt?.at === 'unable' ? steps.map(step => step.id) : [stoppedStep.id]
+  const failure = error === undefined ? tracker.failure : toFailure(error, stoppedStep)
   if (failure !== undefined) {
-    record({ kind: 'step-failed', step: stuck.id, failure })
+    record({ kind: 'step-failed', step: stoppedStep.id, failure })
     return []
   }
   if (!tracker.hasStarted(stopIndex))
-    record({ kind: 'step-started', step: stuck.id, attempt: attempts(stuck.id) + 1 })
-  await finishStep(stuck, { attempt: attempts(stuck.id) + 1, ...tracker.opProgress(stopIndex) }, context)
+    record({ kind: 'step-started', step: stoppedStep.id, attempt: attempts(stoppedStep.id) + 1 })
+  const progress = { attempt: attempts(stoppedStep.id) + 1, ...tracker.opProgress(stopIndex) }
+  await finishStep(stoppedStep, progress, context)
   return []
 }
 
-/**
- * Resolves the references of as many leading steps as fit into one message.
- * Stops at a step that cannot be resolved; runStep reports the error.
- */
+/** Resolves secrets and files for as many steps as fit into one message. Stops before a step that fails to resolve. */
 async function bindLeadingSteps(
   steps: readonly Step[],
   attempts: (step: StepId) => number,
@@ -157,18 +132,12 @@ async function bindBatchStep(step: Step, attempt: number, context: StepContext):
   for (const [index, op] of step.run.entries()) {
     if ('exec' in op) {
       const job = jobName(context.runId, step, attempt, index)
-      effects.push({
-        exec: await bindCommand(op.exec, world, rejectLateFact),
-        job,
-        timeoutSeconds: op.timeoutSeconds,
-      })
-    } else if ('write' in op)
-      effects.push({
-        write: op.write,
-        content: Buffer.from(await bindValue(op.content, world, rejectLateFact)),
-        mode: op.mode,
-      })
-    else throw new Error('neither a command nor a file')
+      const exec = await bindCommand(op.exec, world, rejectLateFact)
+      effects.push({ exec, job, timeoutSeconds: op.timeoutSeconds })
+    } else if ('write' in op) {
+      const content = Buffer.from(await bindValue(op.content, world, rejectLateFact))
+      effects.push({ write: op.write, content, mode: op.mode })
+    } else throw new Error('neither a command nor a file')
   }
   return { needs: await bindChecks(step.requires), goal: await bindChecks(step.goal), effects }
 }

@@ -14,11 +14,9 @@ interface TrackedStep {
   endedOpCount: number
 }
 
-/** Records a host's reports about a batch as events, and tracks how far the batch has come. */
+/** Turns a host's progress reports for a batch of steps into journal events. */
 export class BatchTracker {
-  /** Number of leading steps that have completed. */
   completedCount = 0
-  /** Failure of an op that timed out or exited with an error. */
   failure: Failure | undefined
   private isListening = true
   private listenerError: { readonly error: unknown } | undefined
@@ -36,8 +34,7 @@ export class BatchTracker {
     already: (index, exits, wasConnectionLost) =>
       this.handle(index, tracked => {
         this.verifyGoal(tracked.step, exits)
-        // After a lost connection, this run itself may have done the step, so report it as "changed" rather than
-        // "already".
+        // If the connection was lost, this run may have done the step before reconnecting, so count it as a change.
         if (wasConnectionLost) this.startStep(tracked)
         this.completeStep(index, tracked.step, tracked.hasStarted ? 'changed' : 'already')
       }),
@@ -55,7 +52,6 @@ export class BatchTracker {
       }),
   }
 
-  /** Stops listening, and rethrows any error that occurred while handling a report. */
   stop(): void {
     this.isListening = false
     if (this.listenerError !== undefined) throw this.listenerError.error
@@ -65,7 +61,6 @@ export class BatchTracker {
     return this.steps[index]?.hasStarted === true
   }
 
-  /** Returns a step's successful ops, and the op that may still be running. */
   opProgress(index: number): { readonly ended: readonly number[]; readonly open?: number } {
     const count = this.steps[index]?.endedOpCount ?? 0
     const ended = Array.from({ length: count }, (_, i) => i)
@@ -130,7 +125,7 @@ export class BatchTracker {
     this.failure = { why: 'exit', ...location, code: exit.code, lastLines }
   }
 
-  /** Double-checks a result that the host evaluated in shell, by parsing the raw output here. */
+  /** Confirms with the real parser that a step's success checks pass. The host only matched shell patterns. */
   private verifyGoal(step: Step, exits: readonly Exit[]): void {
     const facts = this.context.cache.store(step.goal.map((ref, i) => ({ ref, exit: exits[i] })))
     const unmet = step.goal.find(check => !checkHolds(check, facts))

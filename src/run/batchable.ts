@@ -4,16 +4,12 @@ import type { World } from './world.ts'
 
 /** Longest timeout of a batched command. Longer commands run as separate jobs, which survive a lost connection. */
 export const SHORT_COMMAND_SECONDS = 30
-/** Maximum steps per batch. Limits how many steps have an unknown outcome after a crash, and how long stopping takes. */
+/** Limits how many steps have an unknown outcome if runbook crashes during a batch, and how long Ctrl-C takes. */
 const MAX_BATCH_STEPS = 100
 
 /**
- * Returns `first` and the following steps of the same host that can be sent in one batch, in plan order.
- * Returns an empty list if `first` must run individually.
- *
- * A step qualifies if the host can evaluate all its checks, its commands are short and local, and no quorum or
- * lock depends on its timing.
- * A step without checks qualifies too, because hosts never start the same named job twice.
+ * Returns `first` and the following steps of its host that can be sent in one message, or [] if `first` must run alone.
+ * A step qualifies if its commands are short, the host can evaluate its checks, and it affects no quorum or lock.
  */
 export function selectBatch(
   first: Step,
@@ -51,7 +47,7 @@ function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
       ? step.inDoubt === 'repeat'
       : step.opaque === true && step.run.every(op => 'exec' in op)) &&
     step.run.length > 0 &&
-    step.run.every(op => isShortLocalOp(op, host)) &&
+    step.run.every(op => isShortOperationOnHost(op, host)) &&
     [...goal, ...requires].every(check => {
       const fact = facts.get(check.fact)
       return check.host === host && !fact?.secret && fact?.shellCheck?.(check.args, check.is) !== undefined
@@ -59,26 +55,25 @@ function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
   )
 }
 
-function isShortLocalOp(op: Op, host: string): boolean {
+function isShortOperationOnHost(op: Op, host: string): boolean {
   if ('exec' in op) {
     return (
       (op.on ?? host) === host &&
       op.timeoutSeconds <= SHORT_COMMAND_SECONDS &&
       op.failsOn === undefined &&
-      listCommandValues(op.exec).every(isResolvableLocally)
+      listCommandValues(op.exec).every(needsNoHostQuery)
     )
   }
-  return 'write' in op && (op.on ?? host) === host && isResolvableLocally(op.content)
+  return 'write' in op && (op.on ?? host) === host && needsNoHostQuery(op.content)
 }
 
 function listCommandValues({ argv, stdin, env }: Command): readonly Value[] {
   return [...argv, ...(stdin === undefined ? [] : [stdin]), ...Object.values(env ?? {})]
 }
 
-/** True if the value can be resolved without querying a host. */
-function isResolvableLocally(value: Value): boolean {
+function needsNoHostQuery(value: Value): boolean {
   if (typeof value === 'string') return true
-  if ('join' in value) return value.join.every(isResolvableLocally)
-  if ('json' in value) return isResolvableLocally(value.json)
+  if ('join' in value) return value.join.every(needsNoHostQuery)
+  if ('json' in value) return needsNoHostQuery(value.json)
   return !('fact' in value)
 }

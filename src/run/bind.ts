@@ -1,6 +1,7 @@
 import type { CommandLine } from '../hosts/session.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
 import type { World } from './world.ts'
+import { errorMessage } from '../hosts/errors.ts'
 
 /** Thrown if a value needed at run time is unavailable: the host query failed, or its answer lacks the requested field. */
 export class UnboundValueError extends Error {
@@ -17,24 +18,18 @@ export class UnresolvedReferenceError extends Error {
   override readonly name = 'Unresolved'
 }
 
-/**
- * Reads a fact just before use. Returns undefined if the fact is unknown.
- * @throws UnboundValueError if the reason is known
- */
+/** Queries a host for a value that is known only at run time, such as a join token. */
 export type LateFactReader = (ref: FactRef, pick: string) => Promise<Json | undefined>
 
-/**
- * Resolves all references in a command and registers its secrets for masking.
- * @throws UnboundValueError, UnresolvedReferenceError, or Error if a secret appears in argv (a bug in the catalog)
- */
+/** Fills in a command's secrets, files and run-time values, and registers the secrets for masking. */
 export async function bindCommand(
   command: Command,
   world: World,
-  late: LateFactReader,
+  readFact: LateFactReader,
 ): Promise<CommandLine> {
   if (command.argv.some(argument => containsSecret(argument, world)))
     throw new Error('a secret may not stand in argv, where every user of the host can read it')
-  const resolve = async (value: Value): Promise<string> => bindValue(value, world, late)
+  const resolve = async (value: Value): Promise<string> => bindValue(value, world, readFact)
   const [argv, env, stdin] = await Promise.all([
     Promise.all(command.argv.map(resolve)),
     Promise.all(
@@ -45,8 +40,7 @@ export async function bindCommand(
   return { argv, env: Object.fromEntries(env), ...(stdin !== undefined && { stdin }) }
 }
 
-/** Resolves one value to text. Throws the same errors as `bindCommand`. */
-export async function bindValue(value: Value, world: World, late: LateFactReader): Promise<string> {
+export async function bindValue(value: Value, world: World, readFact: LateFactReader): Promise<string> {
   if (typeof value === 'string') return value
   if ('secret' in value) {
     const secret = readOrThrowUnresolved(() => world.secret(value.secret))
@@ -54,15 +48,15 @@ export async function bindValue(value: Value, world: World, late: LateFactReader
     return secret
   }
   if ('file' in value) return readOrThrowUnresolved(() => world.file(value.file, value.sha256))
-  if ('json' in value) return JSON.stringify(await bindValue(value.json, world, late))
+  if ('json' in value) return JSON.stringify(await bindValue(value.json, world, readFact))
   if ('join' in value) {
-    return (await Promise.all(value.join.map(part => bindValue(part, world, late)))).join('')
+    return (await Promise.all(value.join.map(part => bindValue(part, world, readFact)))).join('')
   }
   if ('run' in value) return world.run ?? ''
-  const found = pickByPath(await late(value.fact, value.pick), value.pick)
-  if (typeof found !== 'string' && typeof found !== 'number')
+  const picked = pickByPath(await readFact(value.fact, value.pick), value.pick)
+  if (typeof picked !== 'string' && typeof picked !== 'number')
     throw new UnboundValueError(value.fact, value.pick)
-  const text = String(found)
+  const text = String(picked)
   if (world.facts.get(value.fact.fact)?.secret) world.redact.add(text)
   return text
 }
@@ -71,9 +65,7 @@ function readOrThrowUnresolved(read: () => string): string {
   try {
     return read()
   } catch (error) {
-    throw new UnresolvedReferenceError(error instanceof Error ? error.message : String(error), {
-      cause: error,
-    })
+    throw new UnresolvedReferenceError(errorMessage(error), { cause: error })
   }
 }
 

@@ -7,7 +7,6 @@ import { type StepContext, StepFailed } from './stepContext.ts'
 import { createStopFailure } from './waitFor.ts'
 import { monotonicMs, type World } from './world.ts'
 
-/** Interval between progress lines. */
 const PROGRESS_INTERVAL_MS = 5_000
 /** Maximum number of images listed in a failure. The journal lists all. */
 const MAX_LISTED_IMAGES = 10
@@ -20,7 +19,7 @@ export async function runCopyOp(
   step: Step,
   op: ImageCopy,
   index: number,
-  late: LateFactReader,
+  readFact: LateFactReader,
   context: StepContext,
 ): Promise<void> {
   const { world, record, stop } = context
@@ -35,8 +34,8 @@ export async function runCopyOp(
     )
   const request = {
     ...op,
-    copy: await resolveRegistryAccess(op.copy, world, late),
-    into: await resolveRegistryAccess(op.into, world, late),
+    copy: await resolveRegistryAccess(op.copy, world, readFact),
+    into: await resolveRegistryAccess(op.into, world, readFact),
   }
   const shown = showOp(op)
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
@@ -57,11 +56,9 @@ export async function runCopyOp(
     const signal = AbortSignal.any([stop, timeout.signal])
     result = await context.unlessBroken(copyImages(request, { signal, onState }))
   } catch (error) {
+    const afterSeconds = op.timeoutSeconds
     if (timeout.signal.aborted)
-      throw new StepFailed({
-        ...{ why: 'timeout', host, op: index, shown },
-        ...{ afterSeconds: op.timeoutSeconds, lastLines: [] },
-      })
+      throw new StepFailed({ why: 'timeout', host, op: index, shown, afterSeconds, lastLines: [] })
     if (stop.aborted) throw new StepFailed(createStopFailure(step, 'stopped while images were copied'))
     if (!(error instanceof RegistryError)) throw error
     throw refuse(error.message, error.help)
@@ -70,28 +67,26 @@ export async function runCopyOp(
   const { failed } = result
   if (failed.length > 0) {
     const named = failed.slice(0, MAX_LISTED_IMAGES).map(({ image, why }) => `${image}: ${why}`)
-    const more =
-      failed.length > MAX_LISTED_IMAGES ? `; and ${String(failed.length - MAX_LISTED_IMAGES)} more` : ''
+    const more = failed.length > MAX_LISTED_IMAGES ? `; and ${failed.length - MAX_LISTED_IMAGES} more` : ''
     throw refuse(
-      `${String(failed.length)} images could not be copied: ${named.join('; ')}${more}`,
+      `${failed.length} images could not be copied: ${named.join('; ')}${more}`,
       'fix the cause, or skip these images with --except, then run the same command again',
     )
   }
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }
 
-/** Resolves a registry's CA and password references. */
 export async function resolveRegistryAccess(
   { ca, login, token, ...rest }: ImageRegistry,
   world: World,
-  late: LateFactReader,
+  readFact: LateFactReader,
 ): Promise<OpenImageRegistry> {
   return {
     ...rest,
-    ...(ca !== undefined && { ca: await bindValue(ca, world, late) }),
-    ...(token && { token: await bindValue(token, world, late) }),
+    ...(ca !== undefined && { ca: await bindValue(ca, world, readFact) }),
+    ...(token && { token: await bindValue(token, world, readFact) }),
     ...(login && {
-      login: { username: login.username, password: await bindValue(login.password, world, late) },
+      login: { username: login.username, password: await bindValue(login.password, world, readFact) },
     }),
   }
 }
@@ -101,25 +96,15 @@ export function formatCopyProgress({ repositories, images, copied, bytes }: Copy
   return `${repositories.done} of ${repositories.all} repositories, ${images} images, ${copied} copied, ${formatBytes(bytes)}`
 }
 
-function formatCopyResult({
-  images,
-  copied,
-  compared,
-  bytes,
-  failed,
-  broken,
-  others,
-  kept = [],
-}: CopyResult): readonly string[] {
+function formatCopyResult(result: CopyResult): readonly string[] {
+  const { images, copied, compared, bytes, failed, broken, others, kept = [] } = result
+  const listedOthers = others.slice(0, MAX_LISTED_IMAGES).join(', ')
+  const more = others.length > MAX_LISTED_IMAGES ? ` and ${others.length - MAX_LISTED_IMAGES} more` : ''
   return [
     `${compared} of ${images} digests compared and the same, ${copied} images copied now, ${formatBytes(bytes)}`,
     ...failed.map(({ image, why }) => `not copied: ${image}: ${why}`),
     ...broken.map(({ image, why }) => `cannot be pulled from the first registry either: ${image}: ${why}`),
     ...kept.map(tag => `left as it is, because it was pushed to the other registry since: ${tag}`),
-    ...(others.length === 0
-      ? []
-      : [
-          `only the other registry has ${others.slice(0, MAX_LISTED_IMAGES).join(', ')}${others.length > MAX_LISTED_IMAGES ? ` and ${others.length - MAX_LISTED_IMAGES} more` : ''}`,
-        ]),
+    ...(others.length === 0 ? [] : [`only the other registry has ${listedOthers}${more}`]),
   ]
 }

@@ -1,11 +1,11 @@
 import type { DrillMode, Service } from '../plan/drill.ts'
 import type { Digest, HostName, Json, StepId } from '../plan/step.ts'
 
-/** Result of a phase. A 'stopped' phase can be resumed. */
+/** Result of one phase of a disaster-recovery drill. A 'stopped' phase can be resumed. */
 export type PhaseOutcome = 'done' | 'failed' | 'stopped'
 export type DrillOutcome = 'done' | 'failed' | 'stopped' | 'aborted'
 
-/** Events of a drill itself. They share a journal with the runs of its phases, and the report is computed from them. */
+/** The events that a disaster-recovery drill writes to its journal. The drill report is computed from them. */
 export type DrillEvent =
   | {
       readonly kind: 'drill-started'
@@ -18,9 +18,7 @@ export type DrillEvent =
       readonly by: string
       readonly resumed: boolean
     }
-  /**
-   * Result of a safety check. `ok` is false if the drill must not start, and null if unknown or skipped in this mode.
-   */
+  /** Result of a safety check before a drill. `ok` is null if the check was skipped or inconclusive. */
   | { readonly kind: 'guard'; readonly guard: string; readonly ok: boolean | null; readonly detail: string }
   | { readonly kind: 'phase-started'; readonly phase: string; readonly title: string }
   | {
@@ -30,10 +28,7 @@ export type DrillEvent =
       readonly detail?: string
     }
   | { readonly kind: 'checkpoint'; readonly phase: string; readonly name: string }
-  /**
-   * One test request to a service. `at` is the end time, `seq` counts from 0 per service, `tag` identifies the data
-   * written, and `ok` is null if the request could not be made.
-   */
+  /** One test request that a drill sent to a service. `ok` is null if the request could not be sent. */
   | {
       readonly kind: 'canary'
       readonly service: Service
@@ -56,8 +51,7 @@ export type DrillEvent =
       readonly groups: { readonly [name: string]: { readonly up: number; readonly members: number } }
     }
   /**
-   * A fault was injected or undone, by the drill, by `drill stop`, or by the timer on the host. `off` means that a
-   * recovery continued without the host, so the host stays down.
+   * A drill's fault was injected or undone. `off` is set if the recovery went on without the host, which stays down.
    */
   | {
       readonly kind: 'fault'
@@ -69,12 +63,7 @@ export type DrillEvent =
     }
   | { readonly kind: 'detected'; readonly by: string; readonly detail: string }
   | { readonly kind: 'declared'; readonly by: string; readonly detail: string }
-  | {
-      readonly kind: 'manual'
-      readonly phase: string
-      readonly by: string
-      readonly answer: Json
-    }
+  | { readonly kind: 'manual'; readonly phase: string; readonly by: string; readonly answer: Json }
   | { readonly kind: 'aborted'; readonly rule: string; readonly detail: string }
   /** Lists the steps of a phase's plan, so that the journal can be read without the plan file. */
   | {

@@ -2,10 +2,7 @@ import type { DurationSample } from '../plan/pace.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
-/**
- * Returns each step's duration as a ratio of its planned duration. Counts only steps that made a change on their
- * first attempt, without a resume in between.
- */
+/** Returns each step's actual duration divided by its estimate. Ignores skipped, retried and resumed steps. */
 export function measureStepDurations(plan: Plan, events: readonly Event[]): readonly DurationSample[] {
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   const startTimes = new Map<StepId, number>()

@@ -1,11 +1,18 @@
 import type { Check, Digest, HostName, Json, StepId } from '../plan/step.ts'
 import type { DrillEvent } from './drillEvent.ts'
 
+interface FailedOp {
+  readonly host: HostName
+  readonly op: number
+  readonly shown: string
+}
+
+type OutputLines = readonly string[]
+
 export type Failure =
   /**
-   * 'unobservable': a required fact could not be read.
-   * 'interrupted': runbook itself could not continue (a missing secret or file, an unanswered question).
-   * `refused` is set if the op certainly had no effect.
+   * The host was unreachable, its state could not be read ('unobservable'), or runbook itself could not continue
+   * ('interrupted'), for example without a secret. `refused` is set if the operation certainly had no effect.
    */
   | {
       readonly why: 'unreachable' | 'unobservable' | 'interrupted'
@@ -14,9 +21,9 @@ export type Failure =
       readonly help: string
       readonly refused?: true
     }
-  /** A precondition (`requires`) is false: the hosts differ from what the plan expects. No op was run. */
+  /** A precondition of the step is false, which means that the hosts differ from what the plan expects. */
   | { readonly why: 'diverged'; readonly check: Check; readonly seen: Json; readonly detail: string }
-  /** All commands succeeded, but the goal was not met in time. */
+  /** All commands succeeded, but the step's desired state was not reached in time. */
   | {
       readonly why: 'goal-not-met'
       readonly check: Check
@@ -25,54 +32,19 @@ export type Failure =
       /** Explanation from the host, or advice for the operator. */
       readonly reason?: string
     }
-  | {
-      readonly why: 'exit'
-      readonly host: HostName
-      readonly op: number
-      readonly shown: string
-      readonly code: number
-      readonly lastLines: readonly string[]
-    }
-  | {
-      readonly why: 'fatal-line'
-      readonly host: HostName
-      readonly op: number
-      readonly shown: string
-      readonly line: string
-      readonly lastLines: readonly string[]
-    }
-  | {
-      readonly why: 'timeout'
-      readonly host: HostName
-      readonly op: number
-      readonly shown: string
-      readonly afterSeconds: number
-      readonly lastLines: readonly string[]
-    }
+  | (FailedOp & { readonly why: 'exit'; readonly code: number; readonly lastLines: OutputLines })
+  | (FailedOp & { readonly why: 'fatal-line'; readonly line: string; readonly lastLines: OutputLines })
+  | (FailedOp & { readonly why: 'timeout'; readonly afterSeconds: number; readonly lastLines: OutputLines })
   /** Another runbook process took the host's lock. The operation did not start, and this run must stop. */
   | { readonly why: 'fenced'; readonly host: HostName; readonly detail: string; readonly help: string }
-  /** The op started, but its result is unknown. */
-  | {
-      readonly why: 'in-doubt'
-      readonly host: HostName
-      readonly op: number
-      readonly shown: string
-      readonly detail: string
-      /** Set if an operator aborted the command. */
-      readonly aborted?: true
-    }
+  /** The operation started, but its result is unknown. `aborted` is set if an operator killed the command. */
+  | (FailedOp & { readonly why: 'in-doubt'; readonly detail: string; readonly aborted?: true })
 
 export type Outcome = 'done' | 'failed' | 'stopped' | 'in-doubt'
-/**
- * 'already': nothing needed to be done. 'changed': this run made the change. 'assumed': the operator declared it
- * done with `--assume`.
- */
+/** How a step ended: nothing needed doing, this run made the change, or the operator declared it done (`--assume`). */
 export type StepResult = 'already' | 'changed' | 'assumed'
 
-/**
- * A step that was held back because it would have cost a quorum its majority, with the member counts that it
- * would have caused.
- */
+/** A step that was not started because it would leave only `up` of a quorum's `members` running. */
 export interface HeldStep {
   readonly step: StepId
   readonly quorum: string
@@ -80,10 +52,7 @@ export interface HeldStep {
   readonly members: number
 }
 
-/**
- * All events of a run. The journal, progress display, JSON output and reports are built from them. `at` is RFC 3339
- * in UTC. `attempt` counts from 1 and is part of the job names on the hosts.
- */
+/** An event of a run, as written to the journal and shown to the user. `at` is an RFC 3339 time in UTC. */
 export type Event = { readonly at: string } & (
   | {
       readonly kind: 'run-started'
@@ -99,20 +68,13 @@ export type Event = { readonly at: string } & (
       /** Quorums that are allowed to lose their majority, each with the operator's reason. */
       readonly overrides?: readonly { readonly quorum: string; readonly reason: string }[]
     }
-  /**
-   * Announces a batch of steps, and is written to the journal before the batch is sent.
-   * The host runs the steps in order and stops at the first that does not complete.
-   * Separate events report each step's result.
-   */
+  /** Written to the journal before a batch of steps is sent to a host, so that a resume knows they may have started. */
   | {
       readonly kind: 'sent-ahead'
       readonly host: HostName
       readonly steps: readonly { readonly step: StepId; readonly attempt: number }[]
     }
-  /**
-   * Lists the steps of a batch that never started.
-   * On resume, this includes the steps that were queued after an unfinished step.
-   */
+  /** Lists the steps of a batch that the host never started, because an earlier step did not finish. */
   | { readonly kind: 'came-back'; readonly host: HostName; readonly steps: readonly StepId[] }
   | { readonly kind: 'step-started'; readonly step: StepId; readonly attempt: number }
   | {
@@ -151,7 +113,7 @@ export type Event = { readonly at: string } & (
   | {
       readonly kind: 'run-ended'
       readonly outcome: Outcome
-      /** Steps that were ready but would have cost a quorum its majority. */
+      /** Steps that were not started because they would have broken a quorum. */
       readonly held?: readonly HeldStep[]
     }
   | DrillEvent

@@ -6,7 +6,6 @@ import type { Event, Outcome } from './event.ts'
 import { createFactCache, type FactCache } from './factCache.ts'
 import { applyEvents, createRunState, type Run } from './fold.ts'
 import { Recorder } from './recorder.ts'
-import { listQuorumOverrides } from './schedule.ts'
 import { recordUnstartedSteps, Scheduler } from './scheduler.ts'
 import { openSessions, type Sessions, type World } from './world.ts'
 
@@ -14,15 +13,14 @@ export interface ExecuteOptions {
   readonly runId: string
   /** Events recorded before this resume. Absent for a new run. */
   readonly past?: readonly Event[]
-  /** State of the run before the `past` events. Defaults to a run that has not started. */
+  /** The state from which the `past` events are replayed. Defaults to a run that has not started. */
   readonly before?: Run
-  /** Facts that were already read, and the references that were queried for them. */
+  /** The state of the hosts that was read during planning, and the queries that were made for it. */
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
   /** Maximum number of steps that run concurrently. */
   readonly width: number
   /**
-   * Called for every event, in order, before the run acts on the event. If the callback throws, the run stops
-   * immediately and leaves running commands on their hosts for a resume to collect.
+   * Called with each event before the run acts on it. Throwing stops the run, but not commands already on the hosts.
    */
   readonly emit: (event: Event) => void
   /** Requests a stop: no new step starts, running commands finish, and read-only steps are cancelled. */
@@ -31,14 +29,12 @@ export interface ExecuteOptions {
   readonly assume?: { readonly step: StepId; readonly done: boolean; readonly by: string }
   /** Hosts that no other run has locked since this run. If such a host has no record of a job, the job never started. */
   readonly continued?: ReadonlySet<HostName>
-  /** Limits each batch to one step. */
+  /** If true, sends each step in its own message instead of batching steps. */
   readonly oneByOne?: boolean
   /** Sessions to use and leave open. By default the run opens and closes its own. */
   readonly sessions?: Sessions
   /**
-   * Called whenever no step is running.
-   * The arguments, the hosts and the plan fully determine the rest of the run, so they can serve as a checkpoint.
-   * Both arguments are mutated after the call. Throwing stops the run.
+   * Called whenever no step is running, so that a simulation can take a checkpoint. Both arguments are mutated later.
    */
   readonly atRest?: (run: Run, cache: FactCache) => void
 }
@@ -47,18 +43,18 @@ export interface ExecuteOptions {
  * Executes a plan and returns the final state of the run. Host failures are recorded as events, not thrown.
  * @throws errors from `options.emit`, such as an unwritable journal
  */
-export async function execute(plan: Plan, outside: World, options: ExecuteOptions): Promise<Run> {
-  const world: World = { ...outside, run: options.runId }
+export async function execute(plan: Plan, dependencies: World, options: ExecuteOptions): Promise<Run> {
+  const world: World = { ...dependencies, run: options.runId }
   const recorder = new Recorder(plan, restoreRun(plan, options), world, options.emit)
   const sessions = options.sessions ?? openSessions(world.hosts, world.connect)
   const cache = createFactCache(options.observed.facts, options.observed.refs, world, sessions)
   try {
     recordRunStarted(plan, recorder, options)
-    recordAssumption(plan, recorder, options)
+    recordOperatorDecision(plan, recorder, options)
     const scheduler = new Scheduler(plan, recorder, { world, sessions, cache }, options)
-    const { unstartedCount, held } = await scheduler.runSteps()
+    const { unstartedCount, held: blockedSteps } = await scheduler.runSteps()
     const outcome = determineOutcome(recorder.run, unstartedCount)
-    recorder.record({ kind: 'run-ended', outcome, ...(held.length > 0 && { held }) })
+    recorder.record({ kind: 'run-ended', outcome, ...(blockedSteps.length > 0 && { held: blockedSteps }) })
     return recorder.run
   } finally {
     if (!options.sessions) await sessions.closeAll()
@@ -69,25 +65,25 @@ function restoreRun(plan: Plan, { runId, before, past = [] }: ExecuteOptions): R
   return applyEvents(before ?? createRunState(runId, plan, planDigest(plan)), past)
 }
 
-function recordRunStarted(
-  plan: Plan,
-  { run, record }: Recorder,
-  { before, past = [] }: ExecuteOptions,
-): void {
+function recordRunStarted(plan: Plan, { run, record }: Recorder, options: ExecuteOptions): void {
+  const missingHosts = listMissingHosts(plan)
+  const overrides = plan.quorums.flatMap(({ name, mayBreak: reason }) =>
+    reason === undefined ? [] : [{ quorum: name, reason }],
+  )
   record({
     kind: 'run-started',
     run: run.id,
     plan: run.plan,
     name: plan.name,
     steps: plan.steps.length,
-    resumed: past.length > 0 || before !== undefined,
-    ...(listMissingHosts(plan).length > 0 && { without: listMissingHosts(plan) }),
+    resumed: (options.past ?? []).length > 0 || options.before !== undefined,
+    ...(missingHosts.length > 0 && { without: missingHosts }),
     ...(plan.only && { only: plan.only.chosen }),
-    ...listQuorumOverrides(plan),
+    ...(overrides.length > 0 && { overrides }),
   })
 }
 
-function recordAssumption(plan: Plan, recorder: Recorder, { assume }: ExecuteOptions): void {
+function recordOperatorDecision(plan: Plan, recorder: Recorder, { assume }: ExecuteOptions): void {
   if (!assume) return
   recorder.record({ kind: 'assumed', ...assume })
   const step = plan.steps.find(({ id }) => id === assume.step)

@@ -4,20 +4,15 @@ import type { FactRef, HostName, Json } from '../plan/step.ts'
 import { readFactsFromHosts, type Observed, parseFactOutput } from './observe.ts'
 import type { Sessions, World } from './world.ts'
 
-/** Caches facts during a run and tracks which of them are still valid. */
+/** Caches query results (facts) about the hosts during a run, and tracks which results may be outdated. */
 export interface FactCache {
-  /**
-   * Returns the latest value of every fact, even if stale.
-   * Good enough for counting quorums, but not for deciding to change a host.
-   */
+  /** Returns all cached results, even outdated ones, which must not be the basis for changing a host. */
   latest(): Facts
   /** True if all these facts are cached, and no change made by this run can have affected them. */
   isFresh(refs: readonly FactRef[]): boolean
-  /** Queries the hosts, bypassing the cache. */
   ask(refs: readonly FactRef[]): Promise<Observed>
   /**
-   * Parses, stores and returns the query results from a batch.
-   * They are marked stale, since later steps of the batch may change the host.
+   * Caches query results from a batch of steps. They count as outdated, because later steps may have changed the host.
    */
   store(answers: readonly { readonly ref: FactRef; readonly exit: Exit | undefined }[]): Facts
   /** Marks as stale the facts that a change on this host may affect. Call before and after each change. */
@@ -25,9 +20,7 @@ export interface FactCache {
 }
 
 /**
- * Creates a cache of host state.
- * A 'host' fact stays valid until its host is changed, and a 'cluster' fact until any host is changed.
- * A run that changes nothing therefore queries each host only once.
+ * A cached result about one host stays valid until that host is changed, and a cluster-wide result until any host is.
  */
 export function createFactCache(
   observed: Facts,
@@ -40,7 +33,9 @@ export function createFactCache(
   const hostEpochs = new Map<HostName, number>()
   const epochOf = (ref: FactRef): number =>
     world.facts.get(ref.fact)?.scope === 'host' ? (hostEpochs.get(ref.host) ?? 0) : clusterEpoch
-  /** The value of the change counter at which each fact was read. Omits facts that were read while a change was running. */
+  /**
+   * For each cached result, the value of the change counter (epoch) when it was read. A mismatch means it is outdated.
+   */
   const readInEpoch = new Map<string, number>()
   for (const ref of refs) if (observed.has(factKey(ref))) readInEpoch.set(factKey(ref), epochOf(ref))
   /** Sequence number of each fact's latest query, so that a slow old answer does not replace a newer one. */
@@ -52,10 +47,10 @@ export function createFactCache(
     isFresh: refs => refs.every(ref => readInEpoch.get(factKey(ref)) === epochOf(ref)),
     async ask(refs) {
       const queryNumber = ++queryCount
-      const questions = uniqueQueries(refs)
-      const epochs = questions.map(epochOf)
-      const answer = await readFactsFromHosts(questions, world, sessions)
-      for (const [i, ref] of questions.entries()) {
+      const queries = uniqueQueries(refs)
+      const epochs = queries.map(epochOf)
+      const answer = await readFactsFromHosts(queries, world, sessions)
+      for (const [i, ref] of queries.entries()) {
         const key = factKey(ref)
         if ((queryNumbers.get(key) ?? 0) > queryNumber) continue
         queryNumbers.set(key, queryNumber)
@@ -63,8 +58,7 @@ export function createFactCache(
         const epoch = epochs[i]
         if (value === undefined) latest.delete(key)
         else latest.set(key, value)
-        // If a change started during the query, the answer may be outdated.
-        // Return the answer, but do not mark it valid.
+        // If a host was changed while the query ran, the answer may already be outdated.
         if (value !== undefined && epoch !== undefined && epoch === epochOf(ref)) readInEpoch.set(key, epoch)
         else readInEpoch.delete(key)
       }

@@ -3,7 +3,6 @@ import { showOp } from '../plan/show.ts'
 import type { HostName, Plan } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
-/** A command or file write, either planned or started. */
 export interface Effect {
   readonly step: string
   readonly op: number
@@ -17,22 +16,17 @@ export interface Fidelity {
   readonly asPlanned: number
   /** Commands and file writes that were planned but not started, because the run ended early or they were not needed. */
   readonly missing: readonly Effect[]
-  /** Effects that were started but not planned. */
   readonly unplanned: readonly Effect[]
-  /** Counts of the steps planned as "if needed": `begun` steps ran, and `spared` steps turned out to be unnecessary. */
+  /** Of the steps planned as "if needed", how many ran (`begun`) and how many were unnecessary (`spared`). */
   readonly ifNeeded: { readonly begun: number; readonly spared: number }
-  /** Number of effects that were started again, for example because their result was unknown. */
+  /** Number of commands and file writes that were started again, for example because their result was unknown. */
   readonly repeated: number
 }
 
-/**
- * Compares the commands and file writes that a run started with its plan.
- * A conditional step counts as planned if it was started.
- */
 export function compareRunWithPlan(
   plan: Plan,
   events: readonly Event[],
-  outlooks?: readonly StepForecast[],
+  forecasts?: readonly StepForecast[],
 ): Fidelity {
   const begun = new Map<string, Effect>()
   let repeated = 0
@@ -44,15 +38,15 @@ export function compareRunWithPlan(
     begun.set(key, { step, op, host, shown })
   }
   const touched = new Set([...begun.values()].map(effect => effect.step))
-  const will = new Map(outlooks?.map(outlook => [outlook.step, outlook.will]))
-  const ifNeeded = (outlooks ?? []).filter(outlook => outlook.after !== undefined)
-  const needed = ifNeeded.filter(outlook => touched.has(outlook.step)).length
+  const forecastByStep = new Map(forecasts?.map(stepForecast => [stepForecast.step, stepForecast.will]))
+  const ifNeeded = (forecasts ?? []).filter(stepForecast => stepForecast.after !== undefined)
+  const needed = ifNeeded.filter(stepForecast => touched.has(stepForecast.step)).length
   // Count only completed steps, since it is unknown whether steps that the run never reached were needed.
   const completed = new Set(events.flatMap(event => (event.kind === 'step-done' ? [event.step] : [])))
   const spared = ifNeeded.filter(({ step }) => completed.has(step) && !touched.has(step)).length
   const planned = plan.steps
     .filter(step => {
-      const forecast = will.get(step.id) ?? 'depend'
+      const forecast = forecastByStep.get(step.id) ?? 'depend'
       return forecast === 'run' || (forecast === 'depend' && touched.has(step.id))
     })
     .flatMap(step =>

@@ -4,10 +4,9 @@ import type { Event, Failure, HeldStep, StepResult, Outcome } from './event.ts'
 
 export type StepState = 'waiting' | 'running' | 'done' | 'failed' | 'in-doubt'
 
-/** State of one step within a run. */
 export interface StepRun {
   readonly state: StepState
-  /** Attempt number, which is part of the job names on the hosts. 0 if the step never started. */
+  /** Number of the step's current attempt, or 0 if the step never started. */
   readonly attempt: number
   /** Indexes of the operations that are known to have succeeded in this attempt. */
   readonly ended: readonly number[]
@@ -17,7 +16,7 @@ export interface StepRun {
   readonly touched: boolean
   /** Set if the step was sent in a batch and the host has not reported on it. The step may have started. */
   readonly sent?: true
-  /** Identifies the step attempt that precedes this step in its batch. Cleared when the host reports on this step. */
+  /** The step that precedes this step in a batch, as 'id.attempt'. Cleared once the host reports on this step. */
   readonly behind?: string
   readonly how?: StepResult
   readonly startedAt?: string
@@ -62,7 +61,6 @@ export function applyEvents(run: Run, events: readonly Event[]): Run {
   return events.reduce(applyEventInPlace, { ...run, steps: copySteps(run.steps) })
 }
 
-/** Returns a step map that may be mutated: either a copy or the original. */
 type ToWritable = (steps: Run['steps']) => Map<StepId, StepRun>
 
 const copySteps: ToWritable = steps => new Map(steps)
@@ -78,7 +76,7 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
         throw new Error(`run-started is of another plan: ${event.plan}, not ${run.plan}`)
       return { id: run.id, plan: run.plan, steps: resetUnfinishedSteps(writable(run.steps)) }
     case 'sent-ahead':
-      return { ...run, steps: markBatchSent(run, event, writable(run.steps)) }
+      return { ...run, steps: markStepsSentInBatch(run, event, writable(run.steps)) }
     case 'came-back':
       return { ...run, steps: markBatchStepsNotStarted(run, event, writable(run.steps)) }
     case 'output':
@@ -97,15 +95,12 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
 type StepMap = Map<StepId, StepRun>
 type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
 
-/**
- * Prepares a resume: steps that may have started are marked as having an unknown outcome, and failed steps may be
- * retried.
- */
+/** Before a resume, marks steps that may have started as having an unknown outcome, and resets failed steps. */
 function resetUnfinishedSteps(steps: StepMap): StepMap {
   for (const [id, step] of steps) {
     if (step.state === 'running' || step.state === 'in-doubt') {
-      const { behind } = step
-      steps.set(id, { ...clearFailure(step), state: 'in-doubt', ...(behind !== undefined && { behind }) })
+      const batchPosition = step.behind !== undefined && { behind: step.behind }
+      steps.set(id, { ...clearFailure(step), state: 'in-doubt', ...batchPosition })
     } else if (step.sent) {
       steps.set(id, markPossiblyStarted(step))
     } else if (step.state === 'failed') {
@@ -115,14 +110,14 @@ function resetUnfinishedSteps(steps: StepMap): StepMap {
   return steps
 }
 
-function markBatchSent(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMap): StepMap {
-  let behind: string | undefined
+function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMap): StepMap {
+  let previousInBatch: string | undefined
   for (const { step: id, attempt } of event.steps) {
     const step = requireStepState(run, id, event, ['waiting'])
     if (step.sent || attempt !== step.attempt + 1)
       throw new Error(`attempt ${attempt} of ${id} cannot be sent ahead after attempt ${step.attempt}`)
-    steps.set(id, { ...step, sent: true, ...(behind !== undefined && { behind }) })
-    behind = attemptKey(id, attempt)
+    steps.set(id, { ...step, sent: true, ...(previousInBatch !== undefined && { behind: previousInBatch }) })
+    previousInBatch = attemptKey(id, attempt)
   }
   return steps
 }
@@ -130,16 +125,15 @@ function markBatchSent(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMa
 function markBatchStepsNotStarted(run: Run, event: EventOfKind<'came-back'>, steps: StepMap): StepMap {
   for (const id of event.steps) {
     const { sent, behind, ...step } = requireStepState(run, id, event, ['waiting', 'in-doubt'])
-    if (step.state === 'waiting' ? !sent : behind === undefined)
-      throw new Error(`${id} cannot come back: it was not sent ahead`)
-    // Reuse the attempt number, because it is part of the job names that the host already knows.
+    const wasSentInBatch = step.state === 'waiting' ? sent : behind !== undefined
+    if (!wasSentInBatch) throw new Error(`${id} cannot come back: it was not sent ahead`)
+    // The step never ran, so its next attempt keeps the same number, and with it the same job names on the host.
     const attempt = step.attempt - 1
     steps.set(id, step.state === 'waiting' ? step : { ...NOT_STARTED, attempt, touched: attempt > 0 })
   }
   return steps
 }
 
-/** Returns the new state of the step that the event refers to. */
 function advanceStep(
   run: Run,
   event: EventOfKind<
@@ -149,15 +143,15 @@ function advanceStep(
   switch (event.kind) {
     case 'step-started': {
       const step = requireStepState(run, event.step, event, ['waiting', 'in-doubt', 'running'])
-      const again = step.state === 'in-doubt' && event.attempt === step.attempt
-      if (!again && event.attempt !== step.attempt + 1) {
+      const isResumed = step.state === 'in-doubt' && event.attempt === step.attempt
+      if (!isResumed && event.attempt !== step.attempt + 1) {
         throw new Error(`attempt ${event.attempt} of ${event.step} cannot follow attempt ${step.attempt}`)
       }
       return {
         state: 'running',
         attempt: event.attempt,
-        ended: again ? step.ended : [],
-        ...(again && step.open !== undefined && { open: step.open }),
+        ended: isResumed ? step.ended : [],
+        ...(isResumed && step.open !== undefined && { open: step.open }),
         // For a batched step, mark the first operation as started, because the host is already running it.
         ...(step.sent && { open: 0 }),
         touched: step.touched || step.sent === true,
@@ -174,7 +168,7 @@ function advanceStep(
     case 'op-ended': {
       const step = requireStepState(run, event.step, event, ['running'])
       if (step.open !== event.op) throw new Error(`op ${event.op} of ${event.step} ended and had not begun`)
-      return closeOpenOp(step, event.code === 0 ? [event.op] : [])
+      return clearRunningOperation(step, event.code === 0 ? [event.op] : [])
     }
     case 'answered': {
       const step = requireStepState(run, event.step, event, ['running'])
@@ -184,25 +178,22 @@ function advanceStep(
     case 'assumed': {
       const step = requireStepState(run, event.step, event, ['in-doubt'])
       return event.done
-        ? { ...closeOpenOp(step), state: 'done', how: 'assumed', endedAt: event.at }
+        ? { ...clearRunningOperation(step), state: 'done', how: 'assumed', endedAt: event.at }
         : { ...NOT_STARTED, attempt: step.attempt, touched: step.touched }
     }
     case 'step-done': {
       const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       // Report "changed" instead of "already" if an earlier attempt may have made the change.
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
-      return { ...closeOpenOp(step), state: 'done', how, endedAt: event.at }
+      return { ...clearRunningOperation(step), state: 'done', how, endedAt: event.at }
     }
     case 'step-failed': {
       const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       const state = isOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
-      // A host locked by another runbook process rejects the operation, so nothing is left running there.
-      const before =
-        event.failure.why === 'fenced'
-          ? closeOpenOp(step)
-          : step.sent && state === 'in-doubt'
-            ? markPossiblyStarted(step)
-            : step
+      // A 'fenced' failure means that the host rejected the operation, so nothing is left running there.
+      let before = step
+      if (event.failure.why === 'fenced') before = clearRunningOperation(step)
+      else if (step.sent && state === 'in-doubt') before = markPossiblyStarted(step)
       return { ...before, state, failure: event.failure, endedAt: event.at }
     }
     default:
@@ -218,11 +209,10 @@ function markPossiblyStarted({ attempt, ended, behind }: StepRun): StepRun {
 
 function clearFailure(step: StepRun): StepRun {
   const { open } = step
-  return { ...closeOpenOp(step), ...(open !== undefined && { open }) }
+  return { ...clearRunningOperation(step), ...(open !== undefined && { open }) }
 }
 
-/** Returns the step's state with its running operation and its failure cleared. */
-function closeOpenOp(step: StepRun, succeededOps: readonly number[] = []): StepRun {
+function clearRunningOperation(step: StepRun, succeededOps: readonly number[] = []): StepRun {
   const { state, attempt, ended, touched, how, startedAt } = step
   return {
     state,
@@ -236,12 +226,13 @@ function closeOpenOp(step: StepRun, succeededOps: readonly number[] = []): StepR
 
 /** True if the step's effects may or may not have happened. That includes a command that was killed midway. */
 function isOutcomeUnknown(failure: Failure, step: StepRun): boolean {
-  if (failure.why === 'fenced') return step.ended.length > 0
+  const hasCompletedOperations = step.ended.length > 0
+  const mayHaveRunningOperation = step.open !== undefined || step.sent === true
+  if (failure.why === 'fenced') return hasCompletedOperations
   if (failure.why === 'in-doubt' || failure.why === 'timeout') return true
   if (failure.why !== 'unreachable' && failure.why !== 'unobservable' && failure.why !== 'interrupted')
     return false
-  if (failure.refused) return false
-  return step.open !== undefined || step.ended.length > 0 || step.sent === true
+  return !failure.refused && (mayHaveRunningOperation || hasCompletedOperations)
 }
 
 function requireStepState(run: Run, id: StepId, event: Event, states: readonly StepState[]): StepRun {

@@ -1,6 +1,5 @@
 import type { ImageCopy, ImageRegistry } from '../plan/step.ts'
 
-/** Progress of copying the images of a registry. */
 export interface CopyProgress {
   readonly repositories: { readonly done: number; readonly all: number }
   /** Number of tags and requested digests examined so far. */
@@ -9,7 +8,6 @@ export interface CopyProgress {
   readonly bytes: number
 }
 
-/** An image that was not copied, with the reason. */
 export interface SkippedImage {
   /** Image reference, such as 'team/app:1.0' or 'team/app@sha256:…'. */
   readonly image: string
@@ -33,34 +31,30 @@ export interface CopyResult {
   readonly broken: readonly SkippedImage[]
   /** Tags that exist only in the target registry. */
   readonly others: readonly string[]
-  /** Tags that were not overwritten because of `keepNewer`. Absent if there are none. */
+  /** Tags that were not overwritten, because they were pushed to the target registry more recently (`keepNewer`). */
   readonly kept?: readonly string[]
 }
 
 export interface CopyOptions {
   /** Dry run: compare the registries without copying. */
   readonly look?: boolean
-  /** Number of images copied concurrently. */
   readonly parallel?: number
   readonly signal?: AbortSignal
-  /** Progress callback, called after every change. */
   readonly onState?: (state: CopyProgress) => void
 }
 
-/** A registry whose CA and password references are resolved. */
+/** An image registry with its actual CA certificate and credentials, instead of references to them. */
 export type OpenImageRegistry = Omit<ImageRegistry, 'ca' | 'login' | 'token'> & {
   readonly token?: string
   readonly ca?: string
   readonly login?: { readonly username: string; readonly password: string }
 }
 
-/** A copy request whose registry credentials are resolved. */
 export interface OpenImageCopy extends Omit<ImageCopy, 'copy' | 'into' | 'on' | 'timeoutSeconds'> {
   readonly copy: OpenImageRegistry
   readonly into: OpenImageRegistry
 }
 
-/** Copies all images once. @throws RegistryError if either registry is unusable */
 export type CopyImages = (what: OpenImageCopy, options?: CopyOptions) => Promise<CopyResult>
 
 /** A registry request failed. The message contains the registry, the request and the response. */
@@ -71,7 +65,6 @@ export class RegistryError extends Error {
   readonly isGeneral: boolean
   /** True if the registry does not accept connections. */
   readonly isDown: boolean
-  /** HTTP error status, if the registry responded with one. */
   readonly status: number | undefined
   constructor(
     message: string,

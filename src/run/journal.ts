@@ -15,23 +15,19 @@ import { dirname } from 'node:path'
 import type { HostName, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
-/**
- * Each record of the journal carries the hash of the record before. No effect is sent before its intent is on disk.
- * Observations, such as output or a goal that already held, are written along with the next record that is synced.
- * Secrets are masked before an event gets here (`redact.ts`).
- */
-
 /** The journal cannot be written, for example because the disk is full. */
 export class JournalWriteError extends Error {
   override readonly name = 'Unwritable'
 }
 
-/** Write-ahead log of a run. The run stops if the journal cannot be written. */
+/**
+ * Write-ahead log of a run. Each record holds the hash of the previous record, so that later edits are detected.
+ * A change is sent to a host only after its record is on disk. Events arrive here with secrets already masked.
+ */
 export interface Journal {
   /**
-   * Appends an event and returns its bytes for replication. Events about effects are synced to disk before the call
-   * returns, unless the journal defers syncs (see `openJournal`). Other events are buffered briefly.
-   * @throws if this or an earlier record cannot be written
+   * Appends an event and returns the bytes written. Unless syncing is deferred, an event that announces a change is on
+   * disk when this call returns. Throws if this or an earlier record could not be written.
    */
   append(event: Event): Uint8Array
   /** Resolves when all appended events are on disk. Concurrent callers share one fsync. */
@@ -39,26 +35,17 @@ export interface Journal {
   close(): void
 }
 
-/**
- * True if the event needs no fsync, because a resume could recover the information from the hosts.
- * The record that announces a change is always synced separately.
- */
+/** True if the event need not be synced to disk at once, because a resume could recover it from the hosts. */
 function canSkipSync(event: Event): boolean {
-  return (
-    event.kind === 'output' ||
-    event.kind === 'waiting' ||
-    event.kind === 'step-started' ||
-    event.kind === 'came-back' ||
-    (event.kind === 'step-done' && event.how === 'already')
-  )
+  if (event.kind === 'step-done') return event.how === 'already'
+  return ['output', 'waiting', 'step-started', 'came-back'].includes(event.kind)
 }
 
-/** Contents of a journal that was read from disk. */
 export interface JournalContents {
   readonly events: readonly Event[]
   /** Warning that an incomplete last line was ignored (the controller died while writing). */
   readonly note?: string
-  /** Length in bytes of the complete records. */
+  /** Length of the journal in bytes, without an incomplete last line. */
   readonly bytes: number
   readonly last: string
 }
@@ -69,19 +56,18 @@ const FLUSH_BYTES = 65_536
 
 const GENESIS = '0'.repeat(64)
 const NEWLINE = 10
+const CHECKSUM_SUFFIX = /^,"sum":"([0-9a-f]{64})"}$/
 const SUM_BYTES = `,"sum":"${GENESIS}"}`.length
 
 /**
- * Opens a journal for appending. An incomplete last line is truncated only on the first write, because the caller may
- * still discover that another process is writing.
- * @param defersSync if true, `append` does not block, and the caller must await `settled` before each effect
+ * Opens a journal for appending. Leaves the file untouched until the first write, in case another process is using it.
+ * @param defersSync if true, `append` does not block, and the caller must await `settled` before changing a host
  */
 export function openJournal(path: string, past?: JournalContents, defersSync = false): Journal {
   const file = openBufferedFile(path, past?.bytes)
   let lastSum = past?.last ?? GENESIS
   /**
-   * The steps of each host's current batch.
-   * The batch was already synced to the journal, so their results need no fsync of their own.
+   * The steps in each host's current batch. Their events need no fsync, because the batch itself is already on disk.
    */
   const batchedSteps = new Map<HostName, ReadonlySet<StepId>>()
   const isBatched = (event: Event): boolean =>
@@ -118,7 +104,7 @@ function openBufferedFile(path: string, validBytes: number | undefined) {
     try {
       flush()
     } catch {
-      // Ignore the error here. The next append throws it.
+      // A write error is remembered and thrown by the next append.
     }
   }
   const sync = async (): Promise<void> => {
@@ -152,7 +138,7 @@ function openBufferedFile(path: string, validBytes: number | undefined) {
   }
 }
 
-/** Wraps the file operations of a journal. After the first error, every flush throws. */
+/** Opens the journal file for writing. After one write error, every later flush throws the same error. */
 function openWriter(path: string, validBytes: number | undefined) {
   const isNew = validBytes === undefined
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
@@ -197,7 +183,6 @@ function openWriter(path: string, validBytes: number | undefined) {
     flush,
     syncNow,
     isBroken: (): boolean => writeError !== undefined,
-    /** Buffers a line and returns the number of buffered bytes. */
     buffer(line: Buffer): number {
       buffered.push(line)
       return (bufferedBytes += line.length)
@@ -255,18 +240,10 @@ export function readJournal(path: string): JournalContents {
   return { events, ...note, bytes, last }
 }
 
-interface JournalRecord {
-  readonly event: Event
-  readonly prev: string
-  readonly sum: string
-}
-
-/** Parses one line: the event, the previous record's checksum, and the record's own checksum. */
-function parseAndVerifyJournalRecord(line: Buffer, location: string): JournalRecord {
-  const sumAt = line.length - SUM_BYTES
-  const body = Buffer.concat([line.subarray(0, Math.max(sumAt, 0)), Buffer.from('}')])
-  const match = /^,"sum":"([0-9a-f]{64})"}$/.exec(line.subarray(Math.max(sumAt, 0)).toString('latin1'))
-  const sum = match?.[1]
+function parseAndVerifyJournalRecord(line: Buffer, location: string) {
+  const checksumOffset = Math.max(line.length - SUM_BYTES, 0)
+  const body = Buffer.concat([line.subarray(0, checksumOffset), Buffer.from('}')])
+  const [, sum] = CHECKSUM_SUFFIX.exec(line.subarray(checksumOffset).toString('latin1')) ?? []
   if (sum === undefined) throw new Error(`${location}: not a journal record`)
   if (sha256(body) !== sum) throw new Error(`${location}: this record was changed after it was written`)
   const { prev, ...event } = JSON.parse(body.toString('utf8')) as Event & { readonly prev: string }

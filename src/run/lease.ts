@@ -14,18 +14,12 @@ import {
 import { type Clock, monotonicMs, type Sessions } from './world.ts'
 
 /**
- * A host judges a lease's age by its own clock, and checks before each command that the message came under the newest
- * lease. So a controller that slept through the loss of its lease starts nothing. Hosts also report previous holders.
- * If there was no other holder, a run on hosts that are in no cluster yet reuses answers that are up to 20 s old.
+ * The locks (leases) that a run holds on its hosts. Each host checks its lock before every command, so a run that has
+ * lost a lock without noticing cannot change that host.
  */
-
-/** The locks (leases) that a run holds on all its hosts. */
 export interface Lease {
   readonly fences: ReadonlyMap<HostName, Fence>
-  /**
-   * Hosts whose lock was taken over directly from an earlier part of this run, with no other holder or reboot in
-   * between.
-   */
+  /** On a resume: the hosts that have neither rebooted nor been locked by another run since the interruption. */
   readonly continued: ReadonlySet<HostName>
   /** Sends a heartbeat to every host. Returns a host whose lease was lost, if any. Unreachable hosts are ignored. */
   beat(): Promise<HostName | undefined>
@@ -39,9 +33,7 @@ export interface LeaseEndResult {
   readonly lost: readonly HostName[]
 }
 
-/** Snapshot of the hosts' leases. */
 export interface LeaseSnapshot {
-  /** Time of the snapshot, by the run's clock. */
   readonly atMs: number
   readonly leases: ReadonlyMap<HostName, LeaseStatus>
 }
@@ -79,16 +71,13 @@ const RETRY_MS = 2_000
 /** Time within which a competing runbook process releases its host locks after failing to get all of them. */
 const WITHDRAW_WITHIN_MS = 2_000
 const POLL_MS = 100
-/** Maximum age of a host's lock at which the host is certain to still have the run's job records. */
+/** How long a host is certain to keep the records of a run's jobs. */
 const JOB_RETENTION_SECONDS = 30 * 86_400
 
 /**
- * Acquires the lease on all hosts or on none.
- *
- * The first attempt asks all hosts in parallel. If controllers collide, each releases its leases and retries host by
- * host in name order, so at least one controller succeeds. A lease that a competitor is about to release does not
- * count as blocking.
- * @throws Unreachable, after releasing the leases already taken
+ * Locks all hosts or none. The first attempt asks all hosts in parallel. If two runbook processes collide, both release
+ * their locks and retry one host at a time in name order, so that one process wins.
+ * @throws Unreachable, after releasing the locks already taken
  */
 export async function takeLease(
   hosts: readonly HostName[],
@@ -99,7 +88,7 @@ export async function takeLease(
   const { clock, waitSeconds, onWait, signal } = options
   const untilMs = monotonicMs(clock) + waitSeconds * 1000
   const sorted = [...hosts].sort()
-  let snapshot = readLeasesIfAllAvailable(sorted, options)
+  let snapshot = cachedLeasesIfAllAvailable(sorted, options)
   let hasCollided = false
   for (;;) {
     const leases = snapshot ?? (await readLeasesOrThrow(sorted, sessions))
@@ -119,34 +108,24 @@ export async function takeLease(
   }
 }
 
-async function readLeasesOrThrow(
-  hosts: readonly HostName[],
-  sessions: Sessions,
-): Promise<readonly HostLease[]> {
-  const { seen: states, unreachable } = await readLeases(hosts, sessions)
-  const [firstError] = unreachable
-  if (firstError) throw firstError
-  return states
+async function readLeasesOrThrow(hosts: readonly HostName[], sessions: Sessions) {
+  const { seen: leases, unreachable: connectionErrors } = await readLeases(hosts, sessions)
+  if (connectionErrors[0]) throw connectionErrors[0]
+  return leases
 }
 
-/** Returns the lock states from the earlier snapshot, if it covers all hosts and shows all of them as available. */
-function readLeasesIfAllAvailable(
-  hosts: readonly HostName[],
-  options: TakeLeaseOptions,
-): readonly HostLease[] | undefined {
-  const states = hosts.flatMap(host => {
-    const lease = options.before?.leases.get(host)
-    return lease === undefined ? [] : [interpretLease(host, lease)]
+function cachedLeasesIfAllAvailable(hosts: readonly HostName[], options: TakeLeaseOptions) {
+  const cachedStatusByHost = options.before?.leases
+  const leases = hosts.flatMap(host => {
+    const status = cachedStatusByHost?.get(host)
+    return status === undefined ? [] : [interpretLease(host, status)]
   })
-  return states.length === hosts.length && states.every(state => canTakeLease(state, options))
-    ? states
-    : undefined
+  const areAllAvailable =
+    leases.length === hosts.length && leases.every(lease => canTakeLease(lease, options))
+  return areAllAvailable ? leases : undefined
 }
 
-/**
- * Waits briefly for a competing process to give up its lock.
- * Returns false if that process keeps the lock or completes a run.
- */
+/** Waits briefly to see whether a competing runbook process gives up its lock because it could not lock all hosts. */
 async function waitForLeaseWithdrawal(
   { host, epoch, state, ageSeconds = 0 }: HostLease,
   sessions: Sessions,
@@ -174,7 +153,6 @@ async function tryTakeAll(
   const { nonce } = options
   const fences = new Map<HostName, Fence>()
   const continued = new Set<HostName>()
-  /** Previous holders whose runs are unfinished. */
   const unfinishedRuns = new Map<HostName, Holder>()
   const unsure = new Set<HostName>()
   /** Change freezes to restore when this run releases its hosts. */
@@ -188,26 +166,23 @@ async function tryTakeAll(
   /** Tries to take one host's lease. Returns the blocking lease on failure. */
   const take = async (current: HostLease): Promise<HostLease | undefined> => {
     const { host, epoch, state, holder: before, ageSeconds, since } = current
-    const freeze = options.thaws ? undefined : findActiveFreeze(current)
+    const freeze = options.thaws ? undefined : findActiveChangeFreeze(current)
     if (freeze !== undefined) freezes.set(host, { freeze, fromMs: monotonicMs(options.clock) })
     const record = JSON.stringify({ ...holder, ...(freeze && { frozen: freeze }) })
     unsure.add(host)
-    const seen = await sendLeaseRequest(host, sessions, { verb: 'take', nonce, record, audit, over: epoch })
+    const status = await sendLeaseRequest(host, sessions, { verb: 'take', nonce, record, audit, over: epoch })
     unsure.delete(host)
-    if (seen.trouble !== undefined)
-      throw new Unreachable(
-        host,
-        'lost',
-        `${host} cannot note who holds it: ${seen.trouble}`,
-        'Look at the disk of this host (full, read-only?).',
-      )
-    if (seen.nonce !== nonce || seen.ended !== undefined) {
+    if (status.trouble !== undefined) {
+      const message = `${host} cannot note who holds it: ${status.trouble}`
+      throw new Unreachable(host, 'lost', message, 'Look at the disk of this host (full, read-only?).')
+    }
+    if (status.nonce !== nonce || status.ended !== undefined) {
       untouched = false
       // Another process locked the host in the meantime. Retry if that process has already released it.
-      const now = interpretLease(host, seen)
+      const now = interpretLease(host, status)
       return now.epoch !== epoch && canTakeLease(now, options) ? take(now) : now
     }
-    fences.set(host, { epoch: seen.epoch, nonce })
+    fences.set(host, { epoch: status.epoch, nonce })
     if (state === 'free' || before === undefined) return undefined
     unfinishedRuns.set(host, state === 'frozen' && freeze !== undefined ? freeze : before)
     if (before.run === holder.run && !since && (ageSeconds ?? Infinity) < JOB_RETENTION_SECONDS)
@@ -221,14 +196,14 @@ async function tryTakeAll(
   await Promise.all(
     [...fences].map(async ([host, fence]) => {
       const before = unfinishedRuns.get(host)
-      const how: LeaseEnding = {
-        ...{ how: 'withdrawn', at: holder.since, who: holder.who },
+      const ending: LeaseEnding = {
+        how: 'withdrawn',
+        at: holder.since,
+        who: holder.who,
         ...(before && { before }),
       }
-      const { untold } = await createLease(new Map([[host, fence]]), continued, sessions).end(
-        how,
-        steppedBack,
-      )
+      const hostLease = createLease(new Map([[host, fence]]), continued, sessions)
+      const { untold } = await hostLease.end(ending, steppedBack)
       if (untold.length > 0) unsure.add(host)
     }),
   )
@@ -237,7 +212,6 @@ async function tryTakeAll(
   return { blocked }
 }
 
-/** Applies `take` to all leases, in parallel or one by one. Returns the first blocking lease and the first error. */
 async function takeEach(
   leases: readonly HostLease[],
   isInOrder: boolean,
@@ -261,44 +235,38 @@ async function takeEach(
 
 interface SuspendedFreeze {
   readonly freeze: Holder
-  /** Time at which the remaining duration of the change freeze was read, by the run's clock. */
+  /** When the change freeze was suspended, by the run's monotonic clock. */
   readonly fromMs: number
 }
 
-/**
- * Returns a host's change freeze with its remaining duration, whether the freeze is active or suspended for the
- * current run.
- */
-function findActiveFreeze({ state, holder, leftSeconds, ageSeconds = 0 }: HostLease): Holder | undefined {
+function findActiveChangeFreeze(lease: HostLease): Holder | undefined {
+  const { state, holder, leftSeconds, ageSeconds = 0 } = lease
   if (state === 'frozen' && holder !== undefined)
     return { ...holder, ...(leftSeconds !== undefined && { ttlSeconds: leftSeconds }) }
-  return state === 'free' || holder?.frozen === undefined
-    ? undefined
-    : shortenFreeze(holder.frozen, ageSeconds)
+  const suspendedFreeze = state === 'free' ? undefined : holder?.frozen
+  return suspendedFreeze && shortenChangeFreeze(suspendedFreeze, ageSeconds)
 }
 
-function shortenFreeze(freeze: Holder, bySeconds: number): Holder {
-  const { ttlSeconds } = freeze
-  return ttlSeconds === undefined
-    ? freeze
-    : { ...freeze, ttlSeconds: Math.max(0, Math.round(ttlSeconds - bySeconds)) }
+function shortenChangeFreeze(freeze: Holder, bySeconds: number): Holder {
+  if (freeze.ttlSeconds === undefined) return freeze
+  return { ...freeze, ttlSeconds: Math.max(0, Math.round(freeze.ttlSeconds - bySeconds)) }
 }
 
 function canTakeLease(
   { state, holder }: HostLease,
-  { continues, isGone, mayPass }: TakeLeaseOptions,
+  { continues: resumedRunIds, isGone: hasProcessExited, mayPass: mayBypassFreeze }: TakeLeaseOptions,
 ): boolean {
   if (state === 'free') return true
-  if (state === 'frozen') return holder !== undefined && mayPass?.(holder) === true
-  if (holder === undefined || !continues.includes(holder.run)) return false
-  return state === 'interrupted' || isGone(holder)
+  if (state === 'frozen') return holder !== undefined && mayBypassFreeze?.(holder) === true
+  if (holder === undefined || !resumedRunIds.includes(holder.run)) return false
+  return state === 'interrupted' || hasProcessExited(holder)
 }
 
 function createLease(
   fences: ReadonlyMap<HostName, Fence>,
   continued: ReadonlySet<HostName>,
   sessions: Sessions,
-  under?: { readonly freezes: ReadonlyMap<HostName, SuspendedFreeze>; readonly clock: Clock },
+  suspended?: { readonly freezes: ReadonlyMap<HostName, SuspendedFreeze>; readonly clock: Clock },
 ): Lease {
   const beating = new Set<HostName>()
   return {
@@ -311,8 +279,10 @@ function createLease(
           if (beating.has(host)) return undefined
           beating.add(host)
           try {
-            const seen = await sendLeaseRequest(host, sessions, { verb: 'beat', epoch })
-            return seen.epoch !== epoch || seen.nonce !== nonce || seen.ended !== undefined ? host : undefined
+            const status = await sendLeaseRequest(host, sessions, { verb: 'beat', epoch })
+            return status.epoch !== epoch || status.nonce !== nonce || status.ended !== undefined
+              ? host
+              : undefined
           } catch (error) {
             if (error instanceof Unreachable) return undefined
             throw error
@@ -324,15 +294,12 @@ function createLease(
       return lost.find(host => host !== undefined)
     },
     async end(how, audit) {
-      /**
-       * Builds the record that ends a host's lock.
-       * A normal release restores any change freeze that was suspended for this run.
-       */
+      /** When a run releases a host normally, a change freeze that was suspended for the run comes back into force. */
       const recordFor = (host: HostName): string => {
-        const frozen = how.how === 'released' ? under?.freezes.get(host) : undefined
-        if (under === undefined || frozen === undefined) return JSON.stringify(how)
-        const before = shortenFreeze(frozen.freeze, (monotonicMs(under.clock) - frozen.fromMs) / 1000)
-        return JSON.stringify({ ...how, before })
+        const frozen = how.how === 'released' ? suspended?.freezes.get(host) : undefined
+        if (suspended === undefined || frozen === undefined) return JSON.stringify(how)
+        const suspendedSeconds = (monotonicMs(suspended.clock) - frozen.fromMs) / 1000
+        return JSON.stringify({ ...how, before: shortenChangeFreeze(frozen.freeze, suspendedSeconds) })
       }
       const line = JSON.stringify(audit)
       const untold: HostName[] = []
@@ -341,10 +308,11 @@ function createLease(
         [...fences].map(async ([host, { epoch }]) => {
           const record = recordFor(host)
           try {
-            const seen = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
-            if (seen.trouble !== undefined) untold.push(host)
-            // If the release was resent, another run may legitimately have locked the host after the first request.
-            else if (seen.epoch === epoch ? seen.ended !== record : seen.again !== true) lost.push(host)
+            const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
+            if (status.trouble !== undefined) untold.push(host)
+            // If the release request was sent twice, a newer lock is harmless: it may have been taken after the first
+            // request.
+            else if (status.epoch === epoch ? status.ended !== record : status.again !== true) lost.push(host)
           } catch (error) {
             if (!(error instanceof Unreachable)) throw error
             untold.push(host)
@@ -356,19 +324,15 @@ function createLease(
   }
 }
 
-/** Ends a host's lease, regardless of its holder. */
+/** Releases a host's lock, no matter which run holds it. */
 export async function endLease(
   { host, epoch }: HostLease,
   sessions: Sessions,
-  how: LeaseEnding,
+  ending: LeaseEnding,
   audit: object,
 ): Promise<void> {
-  await sendLeaseRequest(host, sessions, {
-    verb: 'end',
-    epoch,
-    record: JSON.stringify(how),
-    audit: JSON.stringify(audit),
-  })
+  const record = JSON.stringify(ending)
+  await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: JSON.stringify(audit) })
 }
 
 /** Wraps sessions so that hosts reject changes once this run has lost its lock. */

@@ -1,15 +1,15 @@
-import type { LeaseStatus } from '../hosts/agent/lease.ts'
+import type { LeaseAction, LeaseStatus } from '../hosts/agent/lease.ts'
 import { Unreachable } from '../hosts/session.ts'
 import type { Digest, HostName } from '../plan/step.ts'
 import type { Sessions } from './world.ts'
 
-/** Describes the holder of a lease. Stored on the hosts, so it contains no secrets. */
+/** Describes who holds a host's lock (lease). Stored on the hosts, so it must contain no secrets. */
 export interface Holder {
   /** 'frozen' means a change freeze: the host is locked although no run is active. */
   readonly state: 'held' | 'frozen'
-  /** Id of the run. Empty for a freeze. */
+  /** Id of the run that holds the lock. Empty if the lock is a change freeze. */
   readonly run: string
-  /** Set if `run` is the id of a drill, which is resumed with a different command. */
+  /** Set if a disaster-recovery drill holds the lock. A drill is resumed with a different command than a run. */
   readonly drill?: true
   /** Set if the run makes a backup, which leaves the hosts unchanged once it completes. */
   readonly backup?: true
@@ -34,10 +34,7 @@ export interface Holder {
 
 /** Record of how a lease ended. The host keeps the record until the next lease. */
 export interface LeaseEnding {
-  /**
-   * 'left': the run is unfinished and blocks other runs. 'withdrawn': the lock was released at once, because
-   * another host could not be locked.
-   */
+  /** 'left': the run is unfinished and blocks other runs. 'withdrawn': given up because another host was not free. */
   readonly how: 'released' | 'left' | 'broken' | 'withdrawn'
   /** An earlier unfinished run or change freeze, which blocks other runs again now that this lock has ended. */
   readonly before?: Holder
@@ -56,8 +53,7 @@ export interface HostLease {
   /** Remaining duration of a time-limited freeze. */
   readonly leftSeconds?: number
   /**
-   * Set if another process has locked the host after `holder` did.
-   * Reboots before that later lock can no longer be detected.
+   * Set if another process has locked the host since `holder` did, in which case earlier reboots cannot be detected.
    */
   readonly since?: true
 }
@@ -65,35 +61,34 @@ export interface HostLease {
 /** A holder counts as gone after this long without a heartbeat, measured by the host's clock. */
 export const STALE_SECONDS = 90
 
-/** Interprets a host's raw lease record. @throws SyntaxError if runbook did not write the record */
 export function interpretLease(host: HostName, status: LeaseStatus): HostLease {
   const { epoch, ageSeconds } = status
   // An empty lock record is left over from a power loss. No process can be acting under that lock.
   if (epoch === 0 || status.record === '') return { host, state: 'free', epoch }
   const holder = JSON.parse(status.record) as Holder
-  const base = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }
+  const lease = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }
   if (status.ended !== undefined) {
-    const { how, before } = JSON.parse(status.ended) as LeaseEnding
-    if (before?.state === 'frozen')
-      return resolveFreezeState({ ...base, holder: before, since: true }, status)
-    if (before !== undefined) return { ...base, state: 'interrupted', holder: before, since: true }
-    return { ...base, state: how === 'left' ? 'interrupted' : 'free' }
+    const { how, before: earlierHolder } = JSON.parse(status.ended) as LeaseEnding
+    if (earlierHolder?.state === 'frozen')
+      return applyFreezeExpiry({ ...lease, holder: earlierHolder, since: true }, status)
+    if (earlierHolder !== undefined)
+      return { ...lease, state: 'interrupted', holder: earlierHolder, since: true }
+    return { ...lease, state: how === 'left' ? 'interrupted' : 'free' }
   }
-  if (holder.state === 'frozen') return resolveFreezeState(base, status)
-  return { ...base, state: ageSeconds === undefined || ageSeconds > STALE_SECONDS ? 'interrupted' : 'held' }
+  if (holder.state === 'frozen') return applyFreezeExpiry(lease, status)
+  return { ...lease, state: ageSeconds === undefined || ageSeconds > STALE_SECONDS ? 'interrupted' : 'held' }
 }
 
-function resolveFreezeState(
-  base: Omit<HostLease, 'state'> & { readonly holder: Holder },
+function applyFreezeExpiry(
+  lease: Omit<HostLease, 'state'> & { readonly holder: Holder },
   { ageSeconds, upSeconds }: LeaseStatus,
 ): HostLease {
-  const { ttlSeconds } = base.holder
-  if (ttlSeconds === undefined) return { ...base, state: 'frozen' }
+  const { ttlSeconds } = lease.holder
+  if (ttlSeconds === undefined) return { ...lease, state: 'frozen' }
   const leftSeconds = ttlSeconds - (ageSeconds ?? upSeconds ?? 0)
-  return leftSeconds < 0 ? { ...base, state: 'free' } : { ...base, state: 'frozen', leftSeconds }
+  return leftSeconds < 0 ? { ...lease, state: 'free' } : { ...lease, state: 'frozen', leftSeconds }
 }
 
-/** Reads the leases of all hosts without changing them, and lists the unreachable hosts. */
 export async function readLeases(
   hosts: readonly HostName[],
   sessions: Sessions,
@@ -113,7 +108,6 @@ export async function readLeases(
   return { seen: seen.flat(), unreachable }
 }
 
-/** Returns the holder's fields that go into the audit log. */
 export function pickAuditFields({ who, from, ci, run, backup, plan, name, reason }: Holder): object {
   return {
     who,
@@ -127,12 +121,10 @@ export function pickAuditFields({ who, from, ci, run, backup, plan, name, reason
   }
 }
 
-type LeaseRequest = Parameters<NonNullable<Awaited<ReturnType<Sessions['to']>>['lease']>>[0]
-
 export async function sendLeaseRequest(
   host: HostName,
   sessions: Sessions,
-  request: LeaseRequest,
+  request: LeaseAction,
 ): Promise<LeaseStatus> {
   const session = await sessions.to(host)
   if (session.lease === undefined) throw new Error(`the session with ${host} knows no leases`)

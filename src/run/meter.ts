@@ -1,20 +1,14 @@
 import { formatBytes } from '../plan/size.ts'
 import { type Clock, monotonicMs } from './world.ts'
 
-/** Interval between progress lines. */
 const PROGRESS_INTERVAL_MS = 5_000
 
-/** Tracks the progress of one transfer. */
 export interface Meter {
   add(bytes: number): void
   end(): void
 }
 
-/**
- * Creates a meter that logs the transferred size, the rate and the remaining time every few seconds.
- * @param size total bytes, if known
- * @param check called for each chunk; throw to abort the transfer
- */
+/** Logs a transfer's size, rate and remaining time every few seconds. `check` runs per chunk and may throw to abort. */
 export function createMeter(
   size: number | undefined,
   clock: Pick<Clock, 'now' | 'passedMs'>,
@@ -43,13 +37,9 @@ export function createMeter(
 /** Formats progress, such as '1.2 GB of 5.0 GB, 83.0 MB/s, 0:46 left'. */
 export function formatTransferProgress(doneBytes: number, size: number | undefined, seconds: number): string {
   const rate = seconds > 0 ? doneBytes / seconds : 0
-  const secondsLeft =
-    size === undefined || rate === 0 ? undefined : Math.max(0, Math.round((size - doneBytes) / rate))
-  return [
-    size === undefined ? formatBytes(doneBytes) : `${formatBytes(doneBytes)} of ${formatBytes(size)}`,
-    `${formatBytes(rate)}/s`,
-    ...(secondsLeft === undefined
-      ? []
-      : [`${Math.floor(secondsLeft / 60)}:${String(secondsLeft % 60).padStart(2, '0')} left`]),
-  ].join(', ')
+  if (size === undefined) return `${formatBytes(doneBytes)}, ${formatBytes(rate)}/s`
+  const progress = `${formatBytes(doneBytes)} of ${formatBytes(size)}, ${formatBytes(rate)}/s`
+  if (rate === 0) return progress
+  const secondsLeft = Math.max(0, Math.round((size - doneBytes) / rate))
+  return `${progress}, ${Math.floor(secondsLeft / 60)}:${String(secondsLeft % 60).padStart(2, '0')} left`
 }

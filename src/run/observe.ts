@@ -5,11 +5,12 @@ import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
 import { bindCommand, type LateFactReader, UnboundValueError } from './bind.ts'
 import type { Sessions, World } from './world.ts'
+import { getOrCompute } from '../plan/cached.ts'
 
 /** Result of querying hosts. A fact that is missing from `facts` could not be determined. */
 export interface Observed {
   readonly facts: Facts
-  /** Reason why each undetermined fact could not be read, by `factKey`. */
+  /** For each query that gave no usable answer, the reason. */
   readonly untold: ReadonlyMap<string, string>
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
 }
@@ -17,6 +18,7 @@ export interface Observed {
 /** Long enough for a slow vendor API. A fact whose query takes longer counts as unknown. */
 const PROBE_TIMEOUT_MS = 30_000
 const MAX_REASON_LENGTH = 200
+const SECRET_ANSWER_REASON = 'its answer is secret and was not as expected'
 
 /**
  * Reads facts from all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
@@ -34,24 +36,19 @@ export async function readFactsFromHosts(
   const untold = new Map<string, string>()
   const unreachable = new Map<HostName, Unreachable>()
   const byHost = new Map<HostName, FactRef[]>()
-  for (const ref of uniqueQueries(refs)) {
-    const before = byHost.get(ref.host)
-    if (before === undefined) byHost.set(ref.host, [ref])
-    else before.push(ref)
-  }
+  for (const ref of uniqueQueries(refs)) getOrCompute(byHost, ref.host, () => []).push(ref)
   /** Queries for values that other queries need as arguments. Shared, so that each value is read only once. */
   const lateQueries = new Map<string, Promise<Observed>>()
-  const late: LateFactReader = async (ref, pick) => {
-    const key = factKey(ref)
-    const asking = lateQueries.get(key) ?? readFactsFromHosts([ref], world, sessions, undefined, true)
-    lateQueries.set(key, asking)
-    const observed = await asking
+  const readFact: LateFactReader = async (ref, pick) => {
+    const observed = await getOrCompute(lateQueries, factKey(ref), () =>
+      readFactsFromHosts([ref], world, sessions, undefined, true),
+    )
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
     return getObservedValue(observed, ref, pick)
   }
   const prepare = async (ref: FactRef): Promise<readonly FactQuery[]> => {
     try {
-      return [await buildFactQuery(ref, world, isNested ? rejectLateFact : late)]
+      return [await buildFactQuery(ref, world, isNested ? rejectLateFact : readFact)]
     } catch (error) {
       if (!(error instanceof UnboundValueError)) throw error
       untold.set(factKey(ref), error.message)
@@ -59,13 +56,13 @@ export async function readFactsFromHosts(
     }
   }
   await Promise.all(
-    [...byHost].map(async ([host, questions]) => {
+    [...byHost].map(async ([host, hostRefs]) => {
       try {
-        // Resolve all queries first, so that their secrets are registered for masking before any output arrives.
-        const queries = (await Promise.all(questions.map(prepare))).flat()
+        // Build all commands first, so that their secrets are registered for masking before any output arrives.
+        const queries = (await Promise.all(hostRefs.map(prepare))).flat()
         if (queries.length === 0) return
         const session = await sessions.to(host)
-        // Facts with an identical command (two checks on one listing) share one execution.
+        // Queries that need the same command share one execution of that command.
         const distinct = new Map(queries.map(({ commandKey, line }) => [commandKey, line]))
         const askedMs = world.clock.now()
         const exits = await session.probe([...distinct.values()], {
@@ -79,10 +76,8 @@ export async function readFactsFromHosts(
           const answer =
             exit?.code === undefined ? undefined : parseFactOutput(fact, { ...exit, asking }, ref.args, world)
           if (answer === undefined) {
-            untold.set(
-              key,
-              fact.secret ? 'its answer is secret and was not as expected' : describeFailedQuery(exit, world),
-            )
+            const reason = fact.secret ? SECRET_ANSWER_REASON : describeFailedQuery(exit, world)
+            untold.set(key, reason)
             continue
           }
           facts.set(key, answer)
@@ -97,56 +92,48 @@ export async function readFactsFromHosts(
   return { facts, untold, unreachable }
 }
 
-/** Returns the observed value of a fact. @throws UnboundValueError with the reason if the fact could not be read */
-export function getObservedValue({ facts, untold }: Observed, ref: FactRef, pick: string): Json | undefined {
-  const reason = untold.get(factKey(ref))
-  if (reason !== undefined) throw new UnboundValueError(ref, pick, reason)
-  return facts.get(factKey(ref))
+export function getObservedValue(observed: Observed, ref: FactRef, fieldPath: string): Json | undefined {
+  const failureReason = observed.untold.get(factKey(ref))
+  if (failureReason !== undefined) throw new UnboundValueError(ref, fieldPath, failureReason)
+  return observed.facts.get(factKey(ref))
 }
 
-/** A fact query whose command is ready to be sent. */
 export interface FactQuery {
   readonly ref: FactRef
   readonly key: string
   readonly fact: Fact
   readonly line: CommandLine
-  /** The serialized command, used to detect duplicates. */
   readonly commandKey: string
 }
 
-/** Cache of resolved queries. Polling repeats the same queries, and their references do not change during a run. */
+/** Caches the command for each query, because polling repeats the same queries many times. */
 const queryCache = new WeakMap<World, Map<string, FactQuery>>()
 
-/**
- * Builds the command that reads a fact.
- * @throws UnboundValueError if an argument that must be read from a host is unavailable
- */
 export async function buildFactQuery(
   ref: FactRef,
   world: World,
-  late: LateFactReader = rejectLateFact,
+  readFact: LateFactReader = rejectLateFact,
 ): Promise<FactQuery> {
   const key = factKey(ref)
-  let cache = queryCache.get(world)
-  if (!cache) queryCache.set(world, (cache = new Map<string, FactQuery>()))
+  const cache = getOrCompute(queryCache, world, () => new Map())
   const cached = cache.get(key)
   if (cached) return cached
-  const fact = requireFact(ref, world)
+  const fact = world.facts.get(ref.fact)
+  if (!fact) throw new Error(`no fact is called ${ref.fact}`)
   const lateRefs: FactRef[] = []
   const probe = fact.probe(ref.args)
   const bound = await bindCommand(probe, world, (other, pick) => {
     lateRefs.push(other)
-    return late(other, pick)
+    return readFact(other, pick)
   })
   const { shortcut } = probe
   const line: CommandLine = { ...bound, ...(fact.quick && { quick: true }), ...(shortcut && { shortcut }) }
-  const question = { ref, key, fact, line, commandKey: JSON.stringify(line) }
+  const query = { ref, key, fact, line, commandKey: JSON.stringify(line) }
   // Do not cache a query whose arguments are read from a host, because they must be read again each time.
-  if (lateRefs.length === 0) cache.set(key, question)
-  return question
+  if (lateRefs.length === 0) cache.set(key, query)
+  return query
 }
 
-/** Parses a command's output into a fact value. Returns undefined (unknown) if the parser throws. */
 export function parseFactOutput(
   fact: Fact,
   exit: Exit,
@@ -162,25 +149,16 @@ export function parseFactOutput(
 
 /** Summarizes a failed query in one line. Masks before truncating, because a partial secret would not be recognized. */
 function describeFailedQuery(exit: Exit | undefined, { redact }: World): string {
-  const output = [exit?.stderr, exit?.stdout]
-    .map(text => text?.trim())
-    .find(text => text !== undefined && text !== '')
-  const lastLine =
-    output === undefined
-      ? 'no output'
-      : redact.text(output.split('\n').at(-1) ?? '').slice(0, MAX_REASON_LENGTH)
+  const output = exit?.stderr.trim() || exit?.stdout.trim()
+  const lastLine = output
+    ? redact.text(output.split('\n').at(-1) ?? '').slice(0, MAX_REASON_LENGTH)
+    : 'no output'
   return exit?.code === undefined
     ? `the question was not answered (${lastLine})`
     : `the question ended with ${exit.code} (${lastLine})`
 }
 
-function requireFact(ref: FactRef, world: World): Fact {
-  const fact = world.facts.get(ref.fact)
-  if (!fact) throw new Error(`no fact is called ${ref.fact}`)
-  return fact
-}
-
-/** Always throws. Used for queries whose arguments must not depend on other queries. */
+/** Rejects a query whose arguments depend on another query, in places where nested queries are not allowed. */
 export const rejectLateFact = (ref: FactRef): never => {
   throw new Error(`a probe may not depend on another fact (${ref.fact})`)
 }
@@ -188,7 +166,5 @@ export const rejectLateFact = (ref: FactRef): never => {
 function registerSecretStrings(answer: Json, world: World): void {
   if (typeof answer === 'string') world.redact.add(answer)
   else if (typeof answer === 'object' && answer !== null)
-    Object.values(answer).forEach(member => {
-      registerSecretStrings(member, world)
-    })
+    for (const member of Object.values(answer)) registerSecretStrings(member, world)
 }

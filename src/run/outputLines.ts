@@ -1,11 +1,9 @@
 import type { Redact } from './redact.ts'
 
-/** Number of trailing output lines that a failure keeps. */
+/** Number of output lines, from the end, that are shown when a command fails. */
 export const LAST_LINES = 15
-/** Longer output lines are split into pieces of this length. */
 const MAX_LINE_LENGTH = 64 * 1024
 
-/** Masks a line of command output, then splits the line if it is too long. */
 export function maskAndSplitLine(text: string, redact: Redact): readonly string[] {
   const line = redact.text(text)
   if (line.length <= MAX_LINE_LENGTH) return [line]

@@ -1,4 +1,5 @@
 import type { Bytes } from './store.ts'
+import { toError } from '../hosts/errors.ts'
 
 /** An archive is malformed. The message completes the sentence 'NAME is corrupt: …'. */
 export class CorruptArchiveError extends Error {}
@@ -27,16 +28,12 @@ export async function readTar(
       if (onText) {
         const pieces: Buffer[] = []
         entry.on('data', piece => pieces.push(piece))
-        entry.on('end', () => {
-          onText(Buffer.concat(pieces).toString('utf8'))
-        })
+        entry.on('end', () => onText(Buffer.concat(pieces).toString('utf8')))
       }
       entry.resume()
     },
   })
-  parser.on('error', (error: unknown) => {
-    errors.push(error instanceof Error ? error : new Error(String(error)))
-  })
+  parser.on('error', (error: unknown) => errors.push(toError(error)))
   const isBroken = (): boolean => errors.length > 0
   let size = 0
   // Keep consuming the stream after a parse error, so that the caller can still compute the checksum of the whole file.
@@ -45,20 +42,15 @@ export async function readTar(
     const isFull =
       errors.length === 0 && !parser.write(Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength))
     if (isFull && !isBroken())
-      await new Promise<void>(resolve => {
-        const proceed = (): void => {
-          resolve()
-        }
-        parser.once('drain', proceed)
-        parser.once('error', proceed)
+      await new Promise(resolve => {
+        parser.once('drain', resolve)
+        parser.once('error', resolve)
       })
   }
   if (errors.length === 0)
-    await new Promise<void>(resolve => {
+    await new Promise(resolve => {
       parser.once('end', resolve)
-      parser.once('error', () => {
-        resolve()
-      })
+      parser.once('error', resolve)
       parser.end()
     })
   const [first] = errors

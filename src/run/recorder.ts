@@ -12,10 +12,10 @@ export class Recorder {
   isHalted = false
   /** Hosts whose failure the plan tolerates (`Step.mayFail`). */
   readonly failing = new FailedHosts()
-  /** Set by each step failure. The scheduler clears the flag once it has dropped the failed hosts' steps. */
+  /** Tells the scheduler that a step has failed, so that it drops the remaining steps of the failed host. */
   hasNewFailure = false
   private fatal: { readonly error: unknown } | undefined
-  /** Rejects each pending wait. Racing all waits against one shared promise would keep their results in memory. */
+  /** Callbacks that reject each pending wait on a fatal error. One shared promise would leak the waits' results. */
   private readonly pendingWaits = new Set<(error: unknown) => void>()
   private readonly plan: Plan
   private readonly world: World
@@ -28,14 +28,11 @@ export class Recorder {
     this.emit = emit
   }
 
-  /** Timestamps, masks, applies and emits an event. */
   readonly record = (untimed: UntimedEvent): void => {
     if (this.fatal) throw this.fatal.error
     try {
-      const event = this.world.redact.event({
-        at: new Date(this.world.clock.now()).toISOString(),
-        ...untimed,
-      })
+      const at = new Date(this.world.clock.now()).toISOString()
+      const event = this.world.redact.event({ at, ...untimed })
       this.run = applyEventInPlace(this.run, event)
       if (event.kind === 'step-failed') this.noteFailure(event.step)
       this.emit(event)

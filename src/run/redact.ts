@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util'
 import type { Event } from './event.ts'
+import { getOrCompute } from '../plan/cached.ts'
 
 /** Masks secrets. All text passes through here before it is stored or displayed. */
 export interface Redact {
@@ -25,7 +26,6 @@ const knownSecrets = new Map<string, SecretPatterns>()
 /** Maps the source of each regular expression to the length of the text that it masks. */
 type SecretPatterns = ReadonlyMap<string, number>
 
-/** Masks every secret that was registered anywhere in this process. */
 export function maskKnownSecrets(text: string): string {
   const redact = createRedact()
   for (const secret of knownSecrets.keys()) redact.add(secret)
@@ -34,18 +34,11 @@ export function maskKnownSecrets(text: string): string {
 
 export function createRedact(): Redact {
   const known = new Set<string>()
-  /** Patterns of all secrets. Longer ones are matched first. */
   const forms = new Map<string, number>()
   let pattern: RegExp | undefined
   const text = (input: string): string => {
     if (forms.size === 0) return input
-    pattern ??= new RegExp(
-      [...forms]
-        .sort(([, a], [, b]) => b - a)
-        .map(([source]) => source)
-        .join('|'),
-      'g',
-    )
+    pattern ??= compileLongestFirst(forms)
     const masked = input.replace(pattern, MASK)
     if (!INVISIBLE.test(masked)) return masked
     // Escape sequences can split a secret in two. If stripping them reveals a secret, return the stripped, masked text.
@@ -71,14 +64,18 @@ export function createRedact(): Redact {
     add(secret) {
       if (known.has(secret)) return
       known.add(secret)
-      const secretForms = knownSecrets.get(secret) ?? buildSecretPatterns(secret)
-      knownSecrets.set(secret, secretForms)
+      const secretForms = getOrCompute(knownSecrets, secret, () => buildSecretPatterns(secret))
       for (const [source, length] of secretForms) forms.set(source, length)
       pattern = undefined
     },
     text,
     event: event => (forms.size === 0 ? event : (maskFields(event, UNMASKED_EVENT_KEYS) as Event)),
   }
+}
+
+function compileLongestFirst(patterns: SecretPatterns): RegExp {
+  const longestFirst = [...patterns].sort(([, lengthA], [, lengthB]) => lengthB - lengthA)
+  return new RegExp(longestFirst.map(([source]) => source).join('|'), 'g')
 }
 
 function buildSecretPatterns(secret: string): SecretPatterns {
@@ -97,16 +94,13 @@ function buildSecretPatterns(secret: string): SecretPatterns {
 }
 
 const NO_KEYS: ReadonlySet<string> = new Set()
-/**
- * Event fields that are never masked. They hold public identifiers, and masking them for a password such as 'admin'
- * would make the journal unreadable.
- */
+/** Event fields that are never masked. With a password such as 'admin', masking these ids would corrupt the journal. */
 const UNMASKED_EVENT_KEYS: ReadonlySet<string> = new Set(
   'at kind run plan step steps attempt op host stream code how outcome why fact elapsedSeconds afterSeconds'.split(
     ' ',
   ),
 )
-/** Event fields whose nested objects contain such public identifiers too. */
+/** Event fields that hold objects with ids of their own, which must not be masked either. */
 const NESTED_EVENT_KEYS: ReadonlySet<string> = new Set(['failure', 'check', 'for'])
 
 function isObject(value: unknown): value is object {
@@ -118,43 +112,34 @@ function listEncodedForms(secret: string): readonly string[] {
   return [...listBase64Forms(secret), hex, hex.toUpperCase()]
 }
 
-/**
- * Returns the base64 forms of a secret: on its own, and at each of the three offsets in a longer text
- * ("user:password").
- */
+/** Returns the ways a secret can appear in base64: alone, or inside a longer text such as "user:password". */
 function listBase64Forms(secret: string): readonly string[] {
   const bytes = Buffer.from(secret)
   const embedded = [0, 1, 2].map(offset => {
     const bits = (offset + bytes.length) * 8
     const padded = Buffer.concat([Buffer.alloc(offset), bytes]).toString('base64')
-    // Drop the characters at both ends, which also encode bits of the neighbouring bytes.
+    // Drop the first and last base64 characters, which also depend on the bytes around the secret.
     return padded.slice(Math.ceil((offset * 8) / 6), Math.floor(bits / 6))
   })
   const standalone = bytes.toString('base64')
   // `openssl` wraps lines at 64 characters, `base64` at 76.
-  const lines =
+  const wrappedLines =
     standalone.length > 64 ? [/.{1,64}/g, /.{1,76}/g].flatMap(width => standalone.match(width) ?? []) : []
-  const fragments = [...embedded, ...lines].filter(form => form.length >= MIN_FRAGMENT_LENGTH)
+  const fragments = [...embedded, ...wrappedLines].filter(form => form.length >= MIN_FRAGMENT_LENGTH)
   return [standalone, standalone.replace(/=+$/, ''), ...fragments].flatMap(form => [
     form,
     form.replaceAll('+', '-').replaceAll('/', '_'),
   ])
 }
 
-/**
- * Builds a pattern that matches the secret under any mix of escaping: URL, JSON (ASCII-only or nested), shell, YAML
- * and Python bytes.
- */
+/** Builds a regular expression that matches the secret however it is escaped: for URLs, JSON, shell, YAML or Python. */
 function buildEscapedTextPattern(secret: string): string {
   return Array.from(secret.matchAll(/(\\*)([^\\]?)/gu), ([, leadingBackslashes = '', char = '']) =>
     buildEscapedCharPattern(leadingBackslashes, char),
   ).join('')
 }
 
-/**
- * Builds the pattern for one character and its preceding backslashes. Matching them as a unit avoids exponential
- * backtracking.
- */
+/** Matches one character together with the backslashes before it, which avoids exponential backtracking. */
 function buildEscapedCharPattern({ length: backslashCount }: string, char: string): string {
   if (/^[A-Za-z0-9]?$/.test(char)) return buildBackslashPattern(backslashCount) + char
   const bytes = [...Buffer.from(char)]

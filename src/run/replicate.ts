@@ -25,22 +25,18 @@ export function decodeReplica(encoded: Buffer): Buffer {
   return Buffer.concat(lines.map(line => gunzipSync(Buffer.from(line, 'base64'))))
 }
 
-/** Number of hosts that keep a copy of a run. */
-export const COPIES = 2
-/** Maximum number of a file's bytes per message. */
 const CHUNK_BYTES = 262_144
 /** A backlog of this size is sent immediately, so that it does not delay the end of the run. */
 const URGENT_BACKLOG_BYTES = 65_536
-/** Journal uploads are sent along with commands at most every PIGGYBACK_MS, and on their own after FLUSH_MS. */
+/** Minimum interval between journal uploads that share a round trip with a command. */
 const PIGGYBACK_MS = 500
 const FLUSH_MS = 5_000
 const RETRY_MS = 3_000
 const MAX_FAILURES = 20
 
 /**
- * Starts replicating in the background. Commands never wait for replication. That is safe: hosts know their jobs
- * by name, so a resume from a slightly outdated journal attaches to the same job.
- * @param sleep sleeps in real time between attempts
+ * Copies a run's journal to hosts in the background. Commands never wait for the copy: resuming from a slightly
+ * outdated journal is safe, because a host never starts the same job twice.
  * @param isNew true if no host can have a copy yet, which saves checking for one
  */
 export function createReplica(
@@ -82,7 +78,7 @@ interface Uploader {
   idle(): Promise<void>
 }
 
-/** Upload position: `bytes` of the local file were sent, and take up `kept` bytes on the host. */
+/** How far a file has been uploaded: its first `bytes` bytes, which take `kept` bytes on the host when compressed. */
 interface UploadPosition {
   readonly bytes: number
   readonly kept: number
@@ -103,23 +99,23 @@ function trackRemoteCopies(
   sleep: (ms: number) => Promise<void>,
   isNew: boolean,
 ) {
-  const sizes = new Map<string, UploadPosition>()
+  const positions = new Map<string, UploadPosition>()
   /** Files whose size on the host is not the expected size. */
   const mismatched = new Set<string>()
   let failures = 0
   const pendingChunks = (): readonly Chunk[] =>
     [...files].flatMap(([file, { bytes, length }]) => {
-      const offset = sizes.get(file)?.bytes ?? 0
+      const offset = positions.get(file)?.bytes ?? 0
       if (offset >= length) return []
       return [{ file, offset, bytes: bytes.subarray(offset, Math.min(length, offset + CHUNK_BYTES)) }]
     })
   const upload = async ({ file, offset, bytes }: Chunk): Promise<void> => {
     const path = `${run}/${file}`
-    const isKnown = sizes.has(file) || (isNew && !mismatched.has(file))
+    const isKnown = positions.has(file) || (isNew && !mismatched.has(file))
     const line = isKnown ? encodeChunk(bytes) : undefined
-    const from = sizes.get(file)?.kept ?? 0
+    const from = positions.get(file)?.kept ?? 0
     const expectedSize = from + (line?.length ?? 0)
-    if (isKnown) sizes.set(file, { bytes: offset + bytes.length, kept: expectedSize })
+    if (isKnown) positions.set(file, { bytes: offset + bytes.length, kept: expectedSize })
     try {
       const session = await sessions.to(host)
       if (session.keep === undefined) {
@@ -127,7 +123,7 @@ function trackRemoteCopies(
         return
       }
       if (line === undefined) {
-        sizes.set(file, await findUploadPosition(host, path, files.get(file), sessions))
+        positions.set(file, await findUploadPosition(host, path, files.get(file), sessions))
         return
       }
       const size = await session.keep({ verb: 'put', path, offset: from, bytes: line })
@@ -142,10 +138,10 @@ function trackRemoteCopies(
       throw error
     }
   }
-  /** Forces a comparison with the host's copy, after a lost or duplicated message or a clash of run ids. */
+  /** After an unexpected file size or an error, compare the host's copy with the local file before uploading more. */
   const markMismatched = (file: string): void => {
     mismatched.add(file)
-    sizes.delete(file)
+    positions.delete(file)
   }
   const uploadAll = async (parts: readonly Chunk[]): Promise<void> => {
     try {
@@ -160,7 +156,7 @@ function trackRemoteCopies(
   const isUrgent = (): boolean =>
     [...files].some(
       ([file, { length }]) =>
-        length - (sizes.get(file)?.bytes ?? -URGENT_BACKLOG_BYTES) >= URGENT_BACKLOG_BYTES,
+        length - (positions.get(file)?.bytes ?? -URGENT_BACKLOG_BYTES) >= URGENT_BACKLOG_BYTES,
     )
   return {
     isUrgent,
@@ -169,7 +165,7 @@ function trackRemoteCopies(
   }
 }
 
-/** Schedules the uploads to one host, with one message in flight per file until the final flush. */
+/** Decides when to upload new journal entries to one host: together with a command, or after a delay. */
 function createUploader(
   { isUrgent, needsUpload, uploadNextChunks }: ReturnType<typeof trackRemoteCopies>,
   sleep: (ms: number) => Promise<void>,
@@ -183,7 +179,6 @@ function createUploader(
   }
   let isFinishing = false
   let flush = (): void => undefined
-  /** True once enough time has passed since the last upload. */
   let canPiggyback = false
   const waitForMoreData = (): Promise<void> =>
     new Promise(resolve => {
@@ -207,7 +202,7 @@ function createUploader(
     async idle() {
       isFinishing = true
       flush()
-      // Send the remainder without waiting for the message in flight.
+      // Upload the rest of the journal at once, without waiting for the upload that is in progress.
       if (working !== undefined) await Promise.all([working, uploadNextChunks()])
       while (working !== undefined) await working
     },
@@ -241,11 +236,10 @@ async function findUploadPosition(
 export function chooseReplicaHosts(
   hosts: readonly { readonly name: HostName; readonly site?: string }[],
 ): readonly HostName[] {
-  const sorted = [...hosts].sort((a, b) => (a.name < b.name ? -1 : 1))
-  const [first] = sorted
+  const [first, ...others] = hosts.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   if (first === undefined) return []
-  const hostAtOtherSite = sorted.slice(1).find(host => host.site !== first.site) ?? sorted[1]
-  return [first, hostAtOtherSite].flatMap(host => (host === undefined ? [] : [host.name])).slice(0, COPIES)
+  const second = others.find(host => host.site !== first.site) ?? others[0]
+  return second === undefined ? [first.name] : [first.name, second.name]
 }
 
 /**
@@ -257,11 +251,10 @@ export async function fetchReplica(
   path: string,
   sessions: Sessions,
 ): Promise<Buffer | undefined> {
-  const kept = await downloadEncodedJournalCopy(host, path, sessions)
-  return kept && decodeReplica(kept)
+  const encoded = await downloadEncodedJournalCopy(host, path, sessions)
+  return encoded && decodeReplica(encoded)
 }
 
-/** Downloads a replicated file without decoding it. */
 async function downloadEncodedJournalCopy(
   host: HostName,
   path: string,
@@ -282,8 +275,5 @@ async function downloadEncodedJournalCopy(
 export async function listReplicas(host: HostName, sessions: Sessions): Promise<readonly string[]> {
   const session = await sessions.to(host)
   const names = Buffer.from((await session.keep?.({ verb: 'list' })) ?? '').toString()
-  return names
-    .split('\n')
-    .filter(name => name !== '')
-    .sort()
+  return names.split('\n').filter(Boolean).sort()
 }

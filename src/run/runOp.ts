@@ -1,7 +1,7 @@
 import type { ExecOptions, Session } from '../hosts/session.ts'
 import type { Exit } from '../plan/fact.ts'
 import { showOp } from '../plan/show.ts'
-import type { Command, FactRef, Json, Op, Step } from '../plan/step.ts'
+import type { Command, Op, Step } from '../plan/step.ts'
 import { bindCommand, bindValue, type LateFactReader } from './bind.ts'
 import type { Failure } from './event.ts'
 import { getObservedValue } from './observe.ts'
@@ -11,16 +11,13 @@ import { LAST_LINES, maskAndSplitLine } from './outputLines.ts'
 import { waitUntil } from './waitFor.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 
-/** The failure of an operation whose outcome is unknown. */
 export type InDoubtFailure = Extract<Failure, { why: 'in-doubt' }>
 
-/** Identifies the op to run within a step. */
 export interface OpPosition {
   readonly attempt: number
   readonly op: number
   /**
-   * True if the operation was started earlier with an unknown result. runbook then attaches to the existing job
-   * instead of starting a new one.
+   * True if the command was started before an interruption, so its existing job is awaited instead of starting another.
    */
   readonly begun: boolean
   /** Allows starting the operation under its old job name if the host confirms that the job never started. */
@@ -39,23 +36,13 @@ export async function runOp(
   context: StepContext,
 ): Promise<InDoubtFailure | undefined> {
   if ('await' in op) {
-    const missing = await waitUntil(step, op.await, op.withinSeconds, context)
-    if (missing) throw new StepFailed(missing)
-    return undefined
-  }
-  if ('ask' in op) {
-    await askOperator(step, op, position, context)
-    return undefined
-  }
-  if ('store' in op || 'send' in op) {
-    await runTransferOp(step, op, position.op, context)
-    return undefined
-  }
-  if ('copy' in op) {
-    await runCopyOp(step, op, position.op, createLateFactReader(context), context)
-    return undefined
-  }
-  return runEffect(step, op, position, context)
+    const failure = await waitUntil(step, op.await, op.withinSeconds, context)
+    if (failure) throw new StepFailed(failure)
+  } else if ('ask' in op) await askOperator(step, op, position, context)
+  else if ('store' in op || 'send' in op) await runTransferOp(step, op, position.op, context)
+  else if ('copy' in op) await runCopyOp(step, op, position.op, createRuntimeFactReader(context), context)
+  else return runEffect(step, op, position, context)
+  return undefined
 }
 
 async function askOperator(
@@ -67,12 +54,8 @@ async function askOperator(
   const { world, record, unlessBroken } = context
   const reply = await unlessBroken(world.ask(op.ask, op.answer)).catch((error: unknown) => {
     if (!(error instanceof Error)) throw error
-    throw new StepFailed({
-      why: 'interrupted',
-      host: step.host,
-      detail: error.message,
-      help: 'resume the run in a terminal, to answer the question',
-    })
+    const help = 'resume the run in a terminal, to answer the question'
+    throw new StepFailed({ why: 'interrupted', host: step.host, detail: error.message, help })
   })
   record({ kind: 'answered', step: step.id, op: position.op, by: reply.by, answer: reply.answer })
   if (reply.answer !== false) return
@@ -95,7 +78,7 @@ async function runEffect(
   const shown = showOp(op)
   const session = await context.unlessBroken(context.sessions.to(host))
   const send =
-    'exec' in op ? await bindCommandEffect(step, op, position, context) : await bindWriteEffect(op, context)
+    'exec' in op ? await prepareCommand(step, op, position, context) : await prepareFileWrite(op, context)
   record({ kind: 'op-started', step: step.id, op: position.op, host, shown })
   const output: string[] = []
   let fatal: string | undefined
@@ -109,8 +92,7 @@ async function runEffect(
     try {
       for (const line of lines) record({ kind: 'output', step: step.id, host, stream, line })
     } catch {
-      // Recording failed, which aborts the run and ends the wait below.
-      // Do not let the error crash the SSH session's reader.
+      // A journal error already aborts the run. Throwing it here as well would crash the SSH session's reader.
       listening = false
     }
   }
@@ -126,7 +108,7 @@ async function runEffect(
   const location = { host, op: position.op, shown }
   if (exit.code === undefined || (position.begun && exit.timedOut)) {
     const lastError = exit.stderr.trimEnd().split('\n').at(-1) ?? ''
-    // The command is still running, so a retry would run concurrently with it.
+    // Fail instead of retrying, because a retry would run concurrently with the command that is still running.
     if (exit.atWork) throw new StepFailed({ why: 'in-doubt', ...location, detail: lastError })
     const doubt: InDoubtFailure = {
       why: 'in-doubt',
@@ -141,8 +123,7 @@ async function runEffect(
   if (exit.timedOut && 'exec' in op) {
     throw new StepFailed({ why: 'timeout', ...location, afterSeconds: op.timeoutSeconds, lastLines: output })
   }
-  // Report the failure before recording exit code 0. Otherwise a crash between the two records would make a
-  // resume assume success.
+  // Fail without recording exit code 0. If runbook crashed after recording it, a resume would assume success.
   if (exit.code === 0 && fatal !== undefined) {
     throw new StepFailed({ why: 'fatal-line', ...location, line: fatal, lastLines: output })
   }
@@ -151,24 +132,23 @@ async function runEffect(
   return undefined
 }
 
-/** A command or file write with all references resolved. */
-interface BoundEffect {
+interface PreparedOperation {
   /** An output line that matches this pattern fails the op, regardless of the exit code. */
   readonly fails?: RegExp
   readonly sendTo: (session: Session, onLine: ExecOptions['onLine']) => Promise<Exit>
 }
 
-async function bindCommandEffect(
+async function prepareCommand(
   step: Step,
   op: Extract<Op, { exec: Command }>,
   position: OpPosition,
   context: StepContext,
-): Promise<BoundEffect> {
-  const line = await bindCommand(op.exec, context.world, createLateFactReader(context))
+): Promise<PreparedOperation> {
+  const line = await bindCommand(op.exec, context.world, createRuntimeFactReader(context))
   const job = jobName(context.runId, step, position.attempt, position.op)
   const timeoutMs = op.timeoutSeconds * 1000
-  const attachOnly =
-    position.begun && !(position.mayBegin === true && context.continued.has(op.on ?? step.host))
+  const mayStartAgain = position.mayBegin === true && context.continued.has(op.on ?? step.host)
+  const attachOnly = position.begun && !mayStartAgain
   return {
     ...(op.failsOn !== undefined && { fails: new RegExp(op.failsOn) }),
     sendTo: (session, onLine) =>
@@ -181,20 +161,20 @@ export function jobName(runId: string, step: Step, attempt: number, op: number):
   return `${runId}.${step.id}.${attempt}.${op}`
 }
 
-/** Prepares a file write. Writes are atomic, so a write with an unknown result is safe to repeat. */
-async function bindWriteEffect(
+/** File writes are atomic, so a write with an unknown result is simply repeated. */
+async function prepareFileWrite(
   op: Extract<Op, { write: string }>,
   context: StepContext,
-): Promise<BoundEffect> {
-  const content = Buffer.from(await bindValue(op.content, context.world, createLateFactReader(context)))
+): Promise<PreparedOperation> {
+  const content = Buffer.from(await bindValue(op.content, context.world, createRuntimeFactReader(context)))
   return { sendTo: session => session.write(op.write, content, op.mode) }
 }
 
-function createLateFactReader(context: StepContext): LateFactReader {
-  return async (ref: FactRef, pick: string): Promise<Json | undefined> => {
+function createRuntimeFactReader(context: StepContext): LateFactReader {
+  return async (ref, fieldPath) => {
     const observed = await context.unlessBroken(context.cache.ask([ref]))
     const connectionError = observed.unreachable.get(ref.host)
     if (connectionError) throw connectionError
-    return getObservedValue(observed, ref, pick)
+    return getObservedValue(observed, ref, fieldPath)
   }
 }

@@ -15,74 +15,69 @@ import {
   waitForBlockingOperations,
   waitUntil,
 } from './waitFor.ts'
+import type { FactCache } from './factCache.ts'
 
 /** Maximum time to wait for a step's desired state after an operator aborted its command. */
 const WAIT_AFTER_ABORT_SECONDS = 30
 
-/** Delay before retrying a step that has `retries`. */
 const RETRY_MS = 5_000
 
-/** Maximum number of times that one invocation starts a step whose result stays unknown. */
+/** How often a step is started, without operator action, if its outcome stays unknown each time. */
 const MAX_STARTS = 2
 
 /**
- * Runs one step and records the result. Host failures are recorded, not thrown. The order matters for safety:
+ * Runs one step and records its result in the journal. The order matters for safety:
  * 1. Check the desired state (`goal`). If it already holds, the step is done.
- * 2. Check the preconditions (`requires`). Stale or unknown facts never lead to a change.
- * 3. Run the operations, recording each in the journal first.
- * 4. Check the desired state again.
- *
- * If an earlier attempt has an unknown outcome, the host is asked for the result of the interrupted operation.
- * If the host does not know, the step waits its full timeout for the desired state.
- * After that the step restarts, or fails so that an operator can inspect it.
+ * 2. Check the preconditions (`requires`). Outdated or unknown results never lead to a change.
+ * 3. Run the operations, then check the desired state again.
+ * If an earlier attempt was interrupted, its result is fetched from the host before anything is repeated.
  */
 export async function runStep(step: Step, before: StepRun, context: StepContext): Promise<void> {
   const { record, cache } = context
   try {
     // Report "changed" instead of "already" if an earlier attempt may have made the change.
-    const how = before.touched ? 'changed' : 'already'
+    const recordSkipped = (): void =>
+      record({ kind: 'step-done', step: step.id, how: before.touched ? 'changed' : 'already' })
     const inDoubt = before.state === 'in-doubt'
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
     const mayStillRun = isLongCommand(step.run[open ?? -1])
-    if (!mayStillRun && step.goal.length > 0 && cache.isFresh(step.goal) && goalHolds(step, cache)) {
-      record({ kind: 'step-done', step: step.id, how })
+    if (!mayStillRun && isGoalKnownToHold(step, cache)) {
+      recordSkipped()
       return
     }
     const hasEffects = filterEffectOps(step, ended).length > 0
-    const midway = open !== undefined || hasEffects
-    // When resuming in the middle of a step, also read the preconditions: the interrupted operation may never
-    // have started.
-    const prefetch = !midway ? context.soonAsked(step) : context.continued.size > 0 ? step.requires : []
+    const isMidStep = open !== undefined || hasEffects
+    // When resuming mid-step, also read the preconditions, in case the interrupted command never started.
+    const prefetch = !isMidStep ? context.soonAsked(step) : context.continued.size > 0 ? step.requires : []
     const { onlyFor } = step
     const areFactsKnown = await readChecks(
-      midway ? step.goal : [...step.goal, ...step.requires, ...(onlyFor ?? [])],
+      isMidStep ? step.goal : [...step.goal, ...step.requires, ...(onlyFor ?? [])],
       context,
       prefetch,
     ).then(
       () => true,
       (error: unknown) => {
-        // The host's state may be unreadable because the step's command is still running.
-        // Attaching to that command is harmless.
+        // The step's own command may still be running and make the host's state unreadable. Wait for that command.
         const isCommandOpen = open !== undefined && 'exec' in (step.run[open] ?? {})
         if (isCommandOpen && error instanceof StepFailed) return false
         throw error
       },
     )
-    const isGoalMet = step.goal.length > 0 && goalHolds(step, cache)
-    const isUnneeded = !midway && onlyFor?.every(check => checkHolds(check, cache.latest())) === true
+    const isGoalMet = goalHolds(step, cache)
+    const isUnneeded = !isMidStep && onlyFor?.every(check => checkHolds(check, cache.latest())) === true
     if ((isGoalMet && !mayStillRun) || isUnneeded) {
-      record({ kind: 'step-done', step: step.id, how })
+      recordSkipped()
       return
     }
     const attempt = inDoubt ? before.attempt : before.attempt + 1
     record({ kind: 'step-started', step: step.id, attempt })
-    if (!midway && (await waitForSelfRecovery(step, context))) {
-      record({ kind: 'step-done', step: step.id, how })
+    if (!isMidStep && (await waitForSelfRecovery(step, context))) {
+      recordSkipped()
       return
     }
-    if (!midway && !step.requires.every(check => checkHolds(check, cache.latest()))) {
+    if (!isMidStep && !step.requires.every(check => checkHolds(check, cache.latest()))) {
       if (await waitAndRecheckGoal(step, context)) {
-        record({ kind: 'step-done', step: step.id, how })
+        recordSkipped()
         return
       }
       assertPreconditions(step, context)
@@ -95,7 +90,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       ...(open !== undefined && { open }),
       mayBegin: areFactsKnown && isReady && !isGoalMet,
     }
-    await runAttempts(step, progress, midway, context).catch(async (error: unknown) => {
+    await runAttempts(step, progress, isMidStep, context).catch(async (error: unknown) => {
       // Ignore the interrupted command's failure if the desired state holds anyway, for example after a manual fix.
       if (!isGoalMet || !hasOpEnded(error, open) || !(await verifyChecks(step.goal, context))) throw error
     })
@@ -105,42 +100,33 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
   }
 }
 
-/**
- * Waits for other operations that block the step, then returns whether the step's desired state holds.
- * Also rereads the preconditions.
- */
 async function waitAndRecheckGoal(step: Step, context: StepContext): Promise<boolean> {
   const blockingFailure = await waitForBlockingOperations(step, context)
-  if (blockingFailure === undefined) {
-    await readChecks([...step.goal, ...step.requires], context)
-    return step.goal.length > 0 && goalHolds(step, context.cache)
+  if (blockingFailure !== undefined) {
+    const { check, seen, afterSeconds, reason } = blockingFailure
+    const detail = `something else has been at work for ${afterSeconds} s and more, so this step was not begun`
+    throw new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
   }
-  throw new StepFailed({
-    why: 'diverged',
-    check: blockingFailure.check,
-    seen: blockingFailure.seen,
-    detail: `something else has been at work for ${blockingFailure.afterSeconds} s and more, so this step was not begun${blockingFailure.reason === undefined ? '' : `: ${blockingFailure.reason}`}`,
-  })
+  await readChecks([...step.goal, ...step.requires], context)
+  return goalHolds(step, context.cache)
 }
 
-/**
- * True if the error shows that the interrupted operation has ended, or that its host is unreachable.
- * False for an unknown outcome.
- */
-function hasOpEnded(error: unknown, open: number | undefined): boolean {
+function appendReason(message: string, reason: string | undefined): string {
+  return reason === undefined ? message : `${message}: ${reason}`
+}
+
+/** True if the error proves that the interrupted operation is over, or if the host is unreachable. */
+function hasOpEnded(error: unknown, interruptedOp: number | undefined): boolean {
   if (!(error instanceof StepFailed)) return error instanceof Unreachable
-  return 'op' in error.failure && error.failure.op === open && error.failure.why !== 'in-doubt'
+  return 'op' in error.failure && error.failure.op === interruptedOp && error.failure.why !== 'in-doubt'
 }
 
-/** Returns the operations that change a host, leaving out questions to the operator. */
 function filterEffectOps(step: Step, ended: readonly number[]): readonly number[] {
   return ended.filter(op => !('ask' in (step.run[op] ?? {})))
 }
 
 /**
- * True if the command may still be running when the run is resumed.
- * The step must then wait for the command even if the desired state already holds, so that the next step does not
- * overlap with it.
+ * A long command may still be running on resume. It must be awaited, so that the next step does not overlap with it.
  */
 function isLongCommand(op: Op | undefined): boolean {
   return op !== undefined && 'exec' in op && op.timeoutSeconds > SHORT_COMMAND_SECONDS
@@ -150,6 +136,8 @@ type StepProgress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
   /** Allows starting the interrupted operation if the host confirms that it never started. */
   readonly mayBegin?: boolean
 }
+
+type AttemptProgress = Omit<StepProgress, 'open'> & { readonly open: number | undefined }
 
 /** Finishes a step that a batch has already started. Host failures are recorded, not thrown. */
 export async function finishStep(step: Step, progress: StepProgress, context: StepContext): Promise<void> {
@@ -161,27 +149,24 @@ export async function finishStep(step: Step, progress: StepProgress, context: St
   }
 }
 
-/**
- * Runs the step, with retries, until its goal is met.
- * @throws StepFailed, or another error that `toFailure` converts
- */
 async function runAttempts(
   step: Step,
   progress: StepProgress,
-  midway: boolean,
+  isMidStep: boolean,
   context: StepContext,
 ): Promise<void> {
   const { record } = context
   let { attempt, ended, open } = progress
   let retries = step.retries ?? 0
-  for (let starts = midway ? 0 : 1; ; starts += 1) {
+  for (let starts = isMidStep ? 0 : 1; ; starts += 1) {
     try {
-      const { unknown, missing } = await runAttempt(step, { ...progress, attempt, ended, open }, context)
-      // A step without success checks has no way to verify an operation whose outcome is unknown.
-      if (!unknown || (step.goal.length > 0 && !missing)) return
-      if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknown)
+      const current = { ...progress, attempt, ended, open }
+      const { unknownOutcome, unmetGoal } = await runAttempt(step, current, context)
+      // An unknown outcome counts as success only if the step has success checks and they pass.
+      if (!unknownOutcome || (step.goal.length > 0 && !unmetGoal)) return
+      if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknownOutcome)
       // The result could not be checked, so the operation may have succeeded. Do not repeat it.
-      if (missing !== undefined && missing.why !== 'goal-not-met') throw new StepFailed(missing)
+      if (unmetGoal !== undefined && unmetGoal.why !== 'goal-not-met') throw new StepFailed(unmetGoal)
     } catch (error) {
       if (retries === 0 || !isRetryableFailure(error) || context.stop.aborted) throw error
       retries -= 1
@@ -197,44 +182,35 @@ async function runAttempts(
   }
 }
 
-/** Runs the ops once and waits for the goal. @throws StepFailed if the attempt is known to have failed */
-async function runAttempt(
-  step: Step,
-  progress: Parameters<typeof runOps>[1],
-  context: StepContext,
-): Promise<{ readonly unknown?: InDoubtFailure | undefined; readonly missing?: Failure | undefined }> {
-  const unknown = await runOps(step, progress, context)
-  const stillBusy = unknown && (await waitForBlockingOperations(step, context))
-  if (unknown && stillBusy) throw new StepFailed(describeStillRunning(unknown, stillBusy))
+/** Runs a step's operations once and waits for its desired state. Throws if the attempt is known to have failed. */
+async function runAttempt(step: Step, progress: AttemptProgress, context: StepContext) {
+  const unknownOutcome = await runOps(step, progress, context)
+  const stillBusy = unknownOutcome && (await waitForBlockingOperations(step, context))
+  if (unknownOutcome && stillBusy) throw new StepFailed(describeStillRunning(unknownOutcome, stillBusy))
   // Skip the wait if the step's last operation was itself a wait that confirmed the desired state.
-  const isGoalMet = step.goal.length > 0 && context.cache.isFresh(step.goal) && goalHolds(step, context.cache)
-  const missing = isGoalMet
+  const unmetGoal = isGoalKnownToHold(step, context.cache)
     ? undefined
-    : await waitUntil(step, step.goal, getGoalTimeoutSeconds(step, unknown), context)
-  if (!unknown && missing) throw new StepFailed(missing)
-  return { unknown, missing }
+    : await waitUntil(step, step.goal, getGoalTimeoutSeconds(step, unknownOutcome), context)
+  if (!unknownOutcome && unmetGoal) throw new StepFailed(unmetGoal)
+  return { unknownOutcome, unmetGoal }
 }
 
-/** True if the attempt definitely ended without success, so that `retries` applies. */
 function isRetryableFailure(error: unknown): boolean {
   return error instanceof StepFailed && ['exit', 'fatal-line', 'goal-not-met'].includes(error.failure.why)
 }
 
 /** Describes a command with an unknown outcome whose work is still in progress. Such a command must not be restarted. */
 function describeStillRunning(
-  inDoubtFailure: InDoubtFailure,
+  failure: InDoubtFailure,
   { check, seen, reason }: Extract<Failure, { why: 'goal-not-met' }>,
 ): Failure {
   const activity = reason ?? `${showCheck(check)} is not so: ${JSON.stringify(seen)}`
-  return {
-    ...inDoubtFailure,
-    detail: `${inDoubtFailure.detail}; still at work on ${check.host}: ${activity}`,
-  }
+  return { ...failure, detail: `${failure.detail}; still at work on ${check.host}: ${activity}` }
 }
 
 /**
- * Returns how long to wait for the step's desired state.
- * After an abort the wait is short, but only if the step's preconditions can detect work that is still in progress.
+ * After an operator aborts a command, wait only briefly for the step to succeed, provided that the step's preconditions
+ * would detect work that is still in progress.
  */
 function getGoalTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | undefined): number {
   const canDetectActivity = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
@@ -243,9 +219,12 @@ function getGoalTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | unde
     : step.withinSeconds
 }
 
-/** True if the goal is met according to the cached facts, which may be stale. */
-export function goalHolds(step: Step, cache: Pick<StepContext['cache'], 'latest'>): boolean {
-  return step.goal.every(check => checkHolds(check, cache.latest()))
+function goalHolds({ goal }: Step, cache: Pick<FactCache, 'latest'>): boolean {
+  return goal.length > 0 && goal.every(check => checkHolds(check, cache.latest()))
+}
+
+export function isGoalKnownToHold(step: Step, cache: Pick<FactCache, 'latest' | 'isFresh'>): boolean {
+  return cache.isFresh(step.goal) && goalHolds(step, cache)
 }
 
 /** Throws StepFailed if a precondition is false. The caller must have refreshed the facts. */
@@ -255,19 +234,14 @@ function assertPreconditions(step: Step, context: StepContext): void {
     if (checkHolds(check, facts)) continue
     const seen = facts.get(factKey(check)) ?? null
     const reason = explainFactValue(check, seen, context)
-    throw new StepFailed({
-      why: 'diverged',
-      check,
-      seen,
-      detail: `something this step needs is not as the plan expects, so it was not begun${reason === undefined ? '' : `: ${reason}`}`,
-    })
+    const detail = 'something this step needs is not as the plan expects, so it was not begun'
+    throw new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
   }
 }
 
-/** Runs the ops that have not succeeded yet. Returns an in-doubt failure if an op's result is unknown. */
 async function runOps(
   step: Step,
-  progress: Omit<StepProgress, 'open'> & { readonly open: number | undefined },
+  progress: AttemptProgress,
   context: StepContext,
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress

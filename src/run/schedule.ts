@@ -5,29 +5,19 @@ import type { Check, HostName, Plan, Step, StepId } from '../plan/step.ts'
 import type { HeldStep } from './event.ts'
 import { type Run, attemptKey } from './fold.ts'
 import type { FactCache } from './factCache.ts'
-
-/** Lists the quorums that the playbook allows to lose their majority, for the `run-started` event. */
-export function listQuorumOverrides({ quorums }: Plan): {
-  readonly overrides?: readonly { readonly quorum: string; readonly reason: string }[]
-} {
-  const overrides = quorums.flatMap(({ name, mayBreak }) =>
-    mayBreak === undefined ? [] : [{ quorum: name, reason: mayBreak }],
-  )
-  return overrides.length === 0 ? {} : { overrides }
-}
+import { getOrCompute } from '../plan/cached.ts'
+import { isGoalKnownToHold } from './runStep.ts'
 
 export function areNeedsDone(needs: readonly StepId[], run: Run): boolean {
   return needs.every(need => run.steps.get(need)?.state === 'done')
 }
 
-/** True if no running step uses one of this step's hosts or holds the same named lock (lane). */
-export function areHostsAndLaneFree(step: Step, activeSteps: readonly Step[]): boolean {
+export function areHostsAndLockFree(step: Step, activeSteps: readonly Step[]): boolean {
   const hosts = listStepHosts(step)
-  return activeSteps.every(
-    other =>
-      (other.lane === undefined || other.lane !== step.lane) &&
-      (canRunConcurrently(step, other) || !listStepHosts(other).some(host => hosts.includes(host))),
-  )
+  const sharesLock = (other: Step): boolean => other.lane !== undefined && other.lane === step.lane
+  const competesForHost = (other: Step): boolean =>
+    !canRunConcurrently(step, other) && listStepHosts(other).some(host => hosts.includes(host))
+  return !activeSteps.some(other => sharesLock(other) || competesForHost(other))
 }
 
 /**
@@ -35,7 +25,6 @@ export function areHostsAndLaneFree(step: Step, activeSteps: readonly Step[]): b
  * Steps that share a host or a named lock (lane), or that affect a quorum, keep their plan order.
  */
 export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
-  /** Length in seconds of the longest chain of work that starts with each step. */
   const secondsToEndByStep = new Map<Step, number>()
   const secondsAfterStep = new Map<StepId, number>()
   const secondsAfterResource = new Map<string, number>()
@@ -57,35 +46,33 @@ export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
 /** Tracks the steps with an unknown outcome, which may still be running on their hosts. */
 export interface InDoubtTracker {
   /**
-   * Returns the steps with an unknown outcome that may block this step.
-   * Of those that only block their own host, returns at most one per host, because a crash can leave thousands.
+   * Returns interrupted steps that may still be running and so may block this step. Lists at most one per host, plus
+   * those with cluster-wide effects, because a crash can leave thousands.
    */
   beside(step: Step): readonly Step[]
-  /** Stops tracking a step, because the scheduler has started it. */
   resolve(step: Step): void
 }
 
-/**
- * @param steps all steps with an unknown outcome, in start order
- * @param waiting live map of all steps that have not started, including `steps`, in the same order
- */
+/** `steps` are the interrupted steps in start order. `waiting` is the scheduler's live map of all unstarted steps. */
 export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>): InDoubtTracker {
-  const open = new Set(steps)
-  const position = new Map([...open].map((step, i) => [step, i]))
+  const unresolved = new Set(steps)
+  const position = new Map([...unresolved].map((step, i) => [step, i]))
   const onHost = new Map<HostName, Set<Step>>()
-  for (const step of open)
+  for (const step of unresolved)
     for (const host of listStepHosts(step)) onHost.set(host, (onHost.get(host) ?? new Set()).add(step))
   /** Steps that hold a named lock (lane) or affect a quorum, and so can block steps on other hosts. */
-  const clusterWide = new Set([...open].filter(step => step.lane !== undefined || step.during.length > 0))
+  const clusterWide = new Set(
+    [...unresolved].filter(step => step.lane !== undefined || step.during.length > 0),
+  )
   /**
-   * Returns a predicate: true if another unresolved step on the same host must let this step go first.
-   * Steps of one batch are resolved in order.
-   * If the batch depends on this step, this step goes first, which avoids a deadlock.
+   * Returns a test for interrupted steps that do not block `step`: those that come later in its batch, or that depend
+   * on `step`, which would otherwise be a deadlock.
    */
   const yieldsTo = (step: Step): ((other: Step) => boolean) => {
-    const at = position.get(step)
-    if (open.has(step) && at !== undefined)
-      return other => other === step || (other.host === step.host && (position.get(other) ?? 0) > at)
+    const stepPosition = position.get(step)
+    if (unresolved.has(step) && stepPosition !== undefined)
+      return other =>
+        other === step || (other.host === step.host && (position.get(other) ?? 0) > stepPosition)
     const [first] = onHost.get(step.host) ?? []
     const areBehind = first !== undefined && comesAfter(first, step)
     return other => areBehind && other.host === step.host
@@ -102,7 +89,7 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
   }
   return {
     beside(step) {
-      if (open.size === 0) return []
+      if (unresolved.size === 0) return []
       const yields = yieldsTo(step)
       const blockers = [...clusterWide].filter(other => !yields(other))
       for (const host of listStepHosts(step))
@@ -114,7 +101,7 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
       return blockers
     },
     resolve(step) {
-      open.delete(step)
+      unresolved.delete(step)
       clusterWide.delete(step)
       for (const host of listStepHosts(step)) onHost.get(host)?.delete(step)
     },
@@ -122,40 +109,34 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
 }
 
 /**
- * Returns the steps that never started because they were queued in a batch after this unfinished step.
- * If this step has success checks, the host may have skipped it and continued.
- * Only steps that are safe to repeat are returned then.
+ * Returns the steps that cannot have started, because they were queued in a batch behind this unfinished step.
+ * The host may have skipped a step that has success checks, so in that case only repeatable steps are returned.
  */
-export function findUnstartedBatchSteps(step: Step, plan: Plan, run: Run): readonly StepId[] {
+export function findUnstartedBatchSteps(unfinishedStep: Step, plan: Plan, run: Run): readonly StepId[] {
   const unstarted: StepId[] = []
-  let previousKey = attemptKey(step.id, run.steps.get(step.id)?.attempt ?? 0)
+  let previousKey = attemptKey(unfinishedStep.id, run.steps.get(unfinishedStep.id)?.attempt ?? 0)
   for (const candidate of plan.steps) {
     const state = run.steps.get(candidate.id)
-    if (state?.state !== 'in-doubt' || state.behind !== previousKey) continue
+    const isNextInBatch = state?.state === 'in-doubt' && state.behind === previousKey
+    if (!isNextInBatch) continue
     previousKey = attemptKey(candidate.id, state.attempt)
-    if (step.opaque === true || candidate.inDoubt === 'repeat') unstarted.push(candidate.id)
+    if (unfinishedStep.opaque === true || candidate.inDoubt === 'repeat') unstarted.push(candidate.id)
   }
   return unstarted
 }
 
-/** Maximum number of steps whose checks are prefetched in one query. */
 const MAX_PREFETCHED_STEPS = 32
 
 /**
- * Returns a function that lists the checks of later steps to prefetch together with a step's own checks.
- * A change invalidates cached results, so even satisfied steps must be checked again.
- * Prefetching skips steps that depend on a pending change, since their results would be stale.
+ * After a change, even steps that seemed done must be checked again. To save round trips, the returned function lists
+ * the checks of later steps on the same host, so that they can be read together with the current step's checks.
  */
 export function createGoalPrefetcher({
   steps,
 }: Plan): (first: Step, run: Run, cache: Pick<FactCache, 'latest' | 'isFresh'>) => readonly Check[] {
   const byId = new Map(steps.map(step => [step.id, step]))
   const onHost = new Map<HostName, Step[]>()
-  for (const step of steps) {
-    const hostSteps = onHost.get(step.host)
-    if (hostSteps === undefined) onHost.set(step.host, [step])
-    else hostSteps.push(step)
-  }
+  for (const step of steps) getOrCompute(onHost, step.host, () => []).push(step)
   return (first, run, cache) => {
     const facts = cache.latest()
     const seemsDone = (id: StepId): boolean => {
@@ -166,32 +147,28 @@ export function createGoalPrefetcher({
         (state === 'waiting' && goal.length > 0 && goal.every(check => checkHolds(check, facts)))
       )
     }
-    const followers: Step[] = []
+    const laterSteps: Step[] = []
     for (const step of seemsDone(first.id) ? (onHost.get(first.host) ?? []) : []) {
       const { id, needs, goal } = step
       if (step === first || run.steps.get(id)?.state !== 'waiting' || !seemsDone(id)) continue
-      if (needs.every(seemsDone) && !cache.isFresh(goal)) followers.push(step)
-      if (followers.length === MAX_PREFETCHED_STEPS) break
+      if (needs.every(seemsDone) && !cache.isFresh(goal)) laterSteps.push(step)
+      if (laterSteps.length === MAX_PREFETCHED_STEPS) break
     }
-    return followers.flatMap(({ goal }) => goal.filter(({ host }) => host === first.host))
+    return laterSteps.flatMap(({ goal }) => goal.filter(({ host }) => host === first.host))
   }
 }
 
-/**
- * Returns the membership and health checks of the quorums that are blocking steps, so that their members can be
- * recounted.
- */
-export function listVoterChecks({ quorums }: Plan, held: readonly HeldStep[]): readonly Check[] {
-  const names = new Set(held.map(({ quorum }) => quorum))
+/** Returns the checks needed to recount the healthy members of each quorum that is blocking a step. */
+export function listVoterChecks({ quorums }: Plan, blockedSteps: readonly HeldStep[]): readonly Check[] {
+  const blockingQuorums = new Set(blockedSteps.map(({ quorum }) => quorum))
   return quorums
-    .filter(({ name }) => names.has(name))
+    .filter(({ name }) => blockingQuorums.has(name))
     .flatMap(({ voters }) => voters.flatMap(({ member, up }) => [member, up]))
 }
 
 /**
- * Returns the first quorum that this step would break or weaken further, given the active steps. Returns undefined if
- * the step may start. Empty quorums are ignored. A healthy group of one or two can never spare a member, so one
- * member at a time may go down; the plan warns about that.
+ * Returns the first quorum that this step would break, given the running steps, or undefined if the step may start.
+ * A healthy group of one or two can never spare a member, so one may go down at a time; the plan warns about that.
  */
 export function findQuorumBlockingStep(
   step: Step,
@@ -199,12 +176,9 @@ export function findQuorumBlockingStep(
   plan: Plan,
   cache: Pick<FactCache, 'latest' | 'isFresh'>,
 ): HeldStep | undefined {
-  const facts = cache.latest()
-  const isNoOp =
-    step.goal.length > 0 && cache.isFresh(step.goal) && step.goal.every(check => checkHolds(check, facts))
-  if (isNoOp) return undefined
+  if (isGoalKnownToHold(step, cache)) return undefined
   const outagesOfActiveSteps = activeSteps.flatMap(other => other.during)
-  const atRisk = findBrokenQuorums(step, outagesOfActiveSteps, plan.quorums, facts).find(
+  const atRisk = findBrokenQuorums(step, outagesOfActiveSteps, plan.quorums, cache.latest()).find(
     // A step that is allowed to break a quorum must not overlap with other disruptive steps.
     ({ quorum }) => quorum.mayBreak === undefined || outagesOfActiveSteps.length > 0,
   )

@@ -6,11 +6,11 @@ import type { HeldStep } from './event.ts'
 import type { ExecuteOptions } from './execute.ts'
 import type { StepRun, StepState } from './fold.ts'
 import type { Recorder } from './recorder.ts'
-import { goalHolds, runStep } from './runStep.ts'
+import { isGoalKnownToHold, runStep } from './runStep.ts'
 import {
   type InDoubtTracker,
   trackStepsInDoubt,
-  areHostsAndLaneFree,
+  areHostsAndLockFree,
   findQuorumBlockingStep,
   areNeedsDone,
   sortByCriticalPath,
@@ -21,32 +21,24 @@ import {
 import type { StepContext } from './stepContext.ts'
 
 /**
- * A host runs one step at a time, except for steps that name each other in `beside`. If `--parallel` allows fewer steps
- * than are ready, the steps with the longest work waiting behind them start first.
- */
-
-/**
- * Starts each step as soon as its dependencies are done, its host and locks are free, and the quorums allow it
- * (see schedule.ts).
+ * Starts each step as soon as its dependencies are done, its host and locks are free, and no quorum would break.
+ * If more steps are ready than `--parallel` allows, the steps on the critical path start first.
  */
 export class Scheduler {
   /** Steps that have not started yet, in priority order. */
   private readonly waiting: Map<StepId, Step>
   private readonly running = new Map<StepId, { readonly step: Step; readonly ended: Promise<void> }>()
-  /**
-   * Steps with an unknown outcome may still be running on their hosts, so they block other steps until they are
-   * resolved.
-   */
+  /** Interrupted steps, which may still be running on their hosts and therefore block other steps. */
   private readonly inDoubt: InDoubtTracker
   private readonly inBatch = new Set<StepId>()
   /** Steps that a batch could not handle and that must run individually. */
   private readonly unbatchable = new Set<StepId>()
-  /** When batches are limited to one step (`oneByOne`): the steps whose jobs the host has already prepared. */
+  /** Steps whose job folders a host has created in advance. Used only when steps are sent one by one. */
   private readonly prepared = new Set<StepId>()
   /** Dependencies of the remaining steps after the steps of failed hosts were dropped. */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
   private droppedCount = 0
-  /** True if the quorums were queried again and no step has started since. */
+  /** True if the members of the blocking quorums were counted again, and no step has started since. */
   private hasRecounted = false
   private readonly plan: Plan
   private readonly recorder: Recorder
@@ -97,8 +89,7 @@ export class Scheduler {
           await Promise.race(runningSteps())
           continue
         }
-        // The quorum counts may be stale.
-        // Before giving up on the blocked steps, check once whether the missing members are back.
+        // Before giving up on steps that would break a quorum, check once whether the missing members are back.
         const voters = listVoterChecks(this.plan, held)
         if (this.hasRecounted || cache.isFresh(voters))
           return { unstartedCount: this.waiting.size + this.droppedCount, held }
@@ -125,7 +116,7 @@ export class Scheduler {
         continue
       }
       const active = [...[...running.values()].map(entry => entry.step), ...this.inDoubt.beside(step)]
-      if (!areHostsAndLaneFree(step, active)) continue
+      if (!areHostsAndLockFree(step, active)) continue
       const hold = findQuorumBlockingStep(step, active, this.plan, this.context.cache)
       if (hold) held.push(hold)
       else this.start(step, before)
@@ -145,11 +136,9 @@ export class Scheduler {
     this.running.set(step.id, { step, ended })
   }
 
-  /** Returns the batch that begins with this step, or an empty list if the step must run individually. */
   private findBatch(step: Step, before: StepRun): readonly Step[] {
     const { cache, world } = this.context
-    const isGoalMet = step.goal.length > 0 && cache.isFresh(step.goal) && goalHolds(step, cache)
-    if (before.state !== 'waiting' || isGoalMet) return []
+    if (before.state !== 'waiting' || isGoalKnownToHold(step, cache)) return []
     const candidates = this.prepared.has(step.id) ? [step] : this.waiting.values()
     return selectBatch(step, candidates, this.recorder.run, world, id => this.unbatchable.has(id))
   }
@@ -191,7 +180,7 @@ export class Scheduler {
     }
   }
 
-  /** True if no step is running and the scheduler has no state of its own, so that a checkpoint can be taken. */
+  /** True if nothing is running or half prepared, so that a simulation can take a checkpoint. */
   private isAtRest(): boolean {
     return (
       this.running.size === 0 &&
@@ -207,7 +196,6 @@ export class Scheduler {
   }
 }
 
-/** Records that the steps queued behind an incomplete step in the same batch never started. */
 export function recordUnstartedSteps(incomplete: Step, plan: Plan, { run, record }: Recorder): void {
   const steps = findUnstartedBatchSteps(incomplete, plan, run)
   if (steps.length > 0) record({ kind: 'came-back', host: incomplete.host, steps })

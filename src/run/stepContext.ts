@@ -26,7 +26,6 @@ export interface StepContext {
   readonly unlessBroken: <T>(promise: Promise<T>) => Promise<T>
 }
 
-/** Exception that carries a Failure to the code that records it. */
 export class StepFailed extends Error {
   override readonly name = 'StepFailed'
   readonly failure: Failure
@@ -47,20 +46,13 @@ export function toFailure(error: unknown, step: Step): Failure {
     return { why: 'fenced', host: error.host, detail: error.message, help }
   }
   if (error instanceof UnboundValueError) {
-    return {
-      why: 'unobservable',
-      host: error.ref.host,
-      detail: error.message,
-      help: 'check on the host by hand why runbook could not read this value, then resume the run',
-    }
+    const help = 'check on the host by hand why runbook could not read this value, then resume the run'
+    return { why: 'unobservable', host: error.ref.host, detail: error.message, help }
   }
   if (error instanceof UnresolvedReferenceError) {
-    return {
-      why: 'interrupted',
-      host: step.host,
-      detail: error.message,
-      help: 'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan',
-    }
+    const help =
+      'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan'
+    return { why: 'interrupted', host: step.host, detail: error.message, help }
   }
   throw error instanceof Error ? Object.assign(error, { step: step.id }) : error
 }

@@ -4,17 +4,12 @@ export interface StoredFile {
   readonly sha256: string
 }
 
-/** A stream of byte chunks of any size. */
 export type Bytes = AsyncIterable<Uint8Array>
 
-/**
- * An open backup store. Files are written atomically and are readable only by their owner. Encryption, if configured,
- * is transparent. All methods throw StoreError.
- */
+/** Storage for backups. Files are written atomically, and encrypted if configured. All methods throw StoreError. */
 export interface Store {
   /** Writes a file. @param expected returns the approximate size; called after the first chunk has arrived */
   put(name: string, bytes: Bytes, expected?: () => number | undefined): Promise<StoredFile>
-  /** Streams the bytes that were passed to `put`. */
   get(name: string): Bytes
   /** Decrypts a passphrase-protected OpenPGP message. */
   opened(bytes: Bytes, passphrase: string): Bytes
@@ -22,14 +17,10 @@ export interface Store {
   text(name: string): Promise<string | undefined>
   /** Lists the top-level folders, sorted. */
   folders(): Promise<readonly string[]>
-  /** Deletes a folder and its contents. */
   remove(folder: string): Promise<void>
 }
 
-/**
- * A store operation failed or returned wrong data. `mayBeDone` is true if a requested change may have happened
- * anyway.
- */
+/** An operation on the backup store failed. `mayBeDone` is true if the change may have happened anyway. */
 export class StoreError extends Error {
   override readonly name = 'DepotError'
   readonly help: string
@@ -46,10 +37,8 @@ export function recordFileName(name: string): string {
   return `${name}.record.json`
 }
 
-/** Metadata of a stored file. */
 export interface StoredRecord extends StoredFile {
   readonly format: 'runbook.kept/1'
-  /** Host that the file was copied from. */
   readonly host: string
   /** Time of the upload, in RFC 3339. */
   readonly keptAt: string

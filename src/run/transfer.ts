@@ -9,26 +9,21 @@ import { verifyArchive } from './verifyArchive.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 import { monotonicMs, type World } from './world.ts'
 
-/** Blocks per message (1 MiB). At most two messages are in memory: one in flight and one being processed. */
+/** Files are transferred in pieces of 1 MiB, and at most two pieces are in memory at a time. */
 const PIECE_BLOCKS = 16
 /** Bytes per streamed upload (64 MiB). At most this much is resent after a lost connection. */
 const UPLOAD_BYTES = 1024 * BLOCK_BYTES
 
-/**
- * Help text for a corrupt archive, which a resume cannot fix.
- * Journals are searched for this text, so it must not change.
- */
+/** Advice for a corrupt backup archive. Old journals are searched for this text, so it must not change. */
 export const BAD_ARCHIVE_HELP =
   'this set stays incomplete, and a resume would only check the same file again: make a new set. If that fails too, check the free space of the host and of the store'
-/** Help for a file that the store did not deliver, which may be a temporary problem. */
+/** Advice for a backup file that could not be read from the store, which may be a temporary problem. */
 export const UNREAD_ARCHIVE_HELP =
   'if the store was away, resume. If the file is gone or damaged, make a new set'
 
 /**
- * Transfers a large file between a host and a backup store, or uploads a local file to a host. An interrupted
- * transfer is safe to repeat: a stored file counts only once its record exists, and an upload only once the op has
- * ended.
- * @throws StepFailed, or another error that `toFailure` converts
+ * Transfers a large file between a host and a backup store, or uploads a local file to a host.
+ * An interrupted transfer is safe to repeat, because a partial file is never taken for a complete one.
  */
 export async function runTransferOp(
   step: Step,
@@ -52,14 +47,8 @@ export async function runTransferOp(
   const startMeter = (size: number | undefined): Meter =>
     createMeter(size, world.clock, log, () => {
       if (monotonicMs(world.clock) <= deadlineMs) return
-      throw new StepFailed({
-        why: 'timeout',
-        host,
-        op: index,
-        shown,
-        afterSeconds: op.timeoutSeconds,
-        lastLines: [],
-      })
+      const afterSeconds = op.timeoutSeconds
+      throw new StepFailed({ why: 'timeout', host, op: index, shown, afterSeconds, lastLines: [] })
     })
   try {
     await context.unlessBroken(runTransfer(startMeter, log))
@@ -70,31 +59,22 @@ export async function runTransferOp(
   record({ kind: 'op-ended', step: step.id, op: index, code: 0 })
 }
 
-type TransferRunner = (
-  startMeter: (size: number | undefined) => Meter,
-  log: (line: string) => void,
-) => Promise<void>
+type StartMeter = (size: number | undefined) => Meter
+type TransferRunner = (startMeter: StartMeter, log: (line: string) => void) => Promise<void>
 
-/** Returns the function that performs the transfer, or undefined if no store or local file access is available. */
 function selectTransferRunner(
   op: Transfer | FileUpload,
   host: HostName,
   context: StepContext,
 ): TransferRunner | undefined {
   const { openStore, stream } = context.world
-  if ('store' in op)
-    return (
-      openStore &&
-      ((startMeter, log) =>
-        runStoreTransfer(op, host, openStore(op.store, context.sessions), context, startMeter, log))
-    )
-  return (
-    stream &&
-    (async startMeter => {
-      const session = await context.sessions.to(host)
-      await uploadLocalFile(op, session, stream, startMeter)
-    })
-  )
+  if ('store' in op) {
+    if (openStore === undefined) return undefined
+    return (startMeter, log) =>
+      runStoreTransfer(op, host, openStore(op.store, context.sessions), context, startMeter, log)
+  }
+  if (stream === undefined) return undefined
+  return async startMeter => uploadLocalFile(op, await context.sessions.to(host), stream, startMeter)
 }
 
 async function runStoreTransfer(
@@ -102,7 +82,7 @@ async function runStoreTransfer(
   host: HostName,
   store: Store,
   context: StepContext,
-  startMeter: (size: number | undefined) => Meter,
+  startMeter: StartMeter,
   log: (line: string) => void,
 ): Promise<void> {
   const { world } = context
@@ -111,15 +91,11 @@ async function runStoreTransfer(
   if ('keep' in op) {
     let size: number | undefined
     const meterOf = (bytes: number | undefined): Meter => startMeter((size = bytes))
-    const kept = await store.put(op.as, streamFromHost(session, host, op.keep, meterOf), () => size)
-    const entry: StoredRecord = {
-      format: 'runbook.kept/1',
-      ...kept,
-      host,
-      keptAt: new Date(world.clock.now()).toISOString(),
-    }
+    const storedFile = await store.put(op.as, streamFromHost(session, host, op.keep, meterOf), () => size)
+    const keptAt = new Date(world.clock.now()).toISOString()
+    const entry: StoredRecord = { format: 'runbook.kept/1', ...storedFile, host, keptAt }
     await store.put(recordFileName(op.as), streamText(`${JSON.stringify(entry, null, 2)}\n`))
-    log(`${op.as}: ${String(kept.bytes)} bytes, sha256 ${kept.sha256}`)
+    log(`${op.as}: ${storedFile.bytes} bytes, sha256 ${storedFile.sha256}`)
     return
   }
   const storedRecord = await readRecord(store, op.fetch)
@@ -132,13 +108,8 @@ async function runStoreTransfer(
   const secret = op.passphrase === undefined ? undefined : world.secret(op.passphrase.secret)
   if (secret !== undefined) world.redact.add(secret)
   const hashedBytes = hashWhileStreaming(store.get(op.fetch), hash)
-  await streamToHost(
-    session,
-    op.to,
-    op.mode,
-    secret === undefined ? hashedBytes : store.opened(hashedBytes, secret),
-    startMeter(storedRecord.bytes),
-  )
+  const decrypted = secret === undefined ? hashedBytes : store.opened(hashedBytes, secret)
+  await streamToHost(session, op.to, op.mode, decrypted, startMeter(storedRecord.bytes))
   const sha256 = hash.digest('hex')
   if (sha256 !== op.sha256)
     throw new StoreError(
@@ -151,7 +122,7 @@ async function verifyStoredFiles(
   op: Extract<Transfer, { prove: unknown }>,
   store: Store,
   { world }: StepContext,
-  startMeter: (size: number | undefined) => Meter,
+  startMeter: StartMeter,
   log: (line: string) => void,
 ): Promise<void> {
   const sums: string[] = []
@@ -159,14 +130,11 @@ async function verifyStoredFiles(
     const storedRecord = await readRecord(store, name)
     const secret = proof.passphrase === undefined ? undefined : world.secret(proof.passphrase.secret)
     if (secret !== undefined) world.redact.add(secret)
-    const result = await verifyArchive(
-      store,
-      { name, proof, known: storedRecord, ...(secret !== undefined && { secret }) },
-      startMeter(storedRecord?.bytes),
-    )
+    const request = { name, proof, known: storedRecord, ...(secret !== undefined && { secret }) }
+    const result = await verifyArchive(store, request, startMeter(storedRecord?.bytes))
     if (result.wrong.length > 0)
       throw new StoreError(result.wrong.join('; '), result.isUnread ? UNREAD_ARCHIVE_HELP : BAD_ARCHIVE_HELP)
-    log(`${name}: ${String(result.entries)} entries, sha256 ${result.sha256}`)
+    log(`${name}: ${result.entries} entries, sha256 ${result.sha256}`)
     sums.push(`${result.sha256}  ${name.slice(name.lastIndexOf('/') + 1)}\n`)
   }
   await store.put(op.manifest, streamText(sums.join('')))
@@ -177,7 +145,7 @@ async function* streamFromHost(
   session: Session,
   host: HostName,
   path: string,
-  startMeter: (size: number | undefined) => Meter,
+  startMeter: StartMeter,
 ): Bytes {
   if (session.read === undefined)
     throw new StoreError(`${host} gives no large files`, 'use another transport')
@@ -200,23 +168,22 @@ async function* streamFromHost(
     }
     if (piece.bytes.length > 0) yield piece.bytes
     progress.add(piece.bytes.length)
-    if (isLast) {
-      progress.end()
-      return
-    }
+    if (isLast) break
   }
+  progress.end()
 }
 
 async function uploadLocalFile(
-  { send: file, sha256, bytes, to, mode, continues }: FileUpload,
+  { send: file, sha256, bytes, to, mode, continues: canResume }: FileUpload,
   session: Session,
   stream: NonNullable<World['stream']>,
-  measured: (size: number | undefined) => Meter,
+  startMeter: StartMeter,
 ): Promise<void> {
   // Read the last byte first, to detect a missing or short file before a partial copy is left on the host.
-  for await (const _ of stream({ file, sha256, from: Math.max(0, bytes - 1), length: Math.min(1, bytes) }));
-  const resumeOffset = continues === true ? await findResumeOffset(session, to, bytes) : 0
-  const progress = measured(bytes - resumeOffset)
+  const lastByte = stream({ file, sha256, from: Math.max(0, bytes - 1), length: Math.min(1, bytes) })
+  for await (const _ of lastByte);
+  const resumeOffset = canResume === true ? await findResumeOffset(session, to, bytes) : 0
+  const progress = startMeter(bytes - resumeOffset)
   for (let from = resumeOffset; from === 0 || from < bytes; from += UPLOAD_BYTES) {
     const length = Math.min(UPLOAD_BYTES, bytes - from)
     const read = (): Bytes => stream({ file, sha256, from, length })
@@ -232,7 +199,6 @@ async function findResumeOffset(session: Session, path: string, bytes: number): 
   return size > bytes ? 0 : Math.floor(size / BLOCK_BYTES) * BLOCK_BYTES
 }
 
-/** Writes a chunk to a file on the host. @throws StoreError unless the host confirms the write */
 async function writeChunkToHost(
   session: Session,
   ...[path, from, bytes, mode]: Parameters<NonNullable<Session['take']>>
@@ -255,25 +221,18 @@ async function streamToHost(
   bytes: Bytes,
   progress: Meter,
 ): Promise<void> {
-  let from = 0
+  let blockOffset = 0
   const put = async (piece: Uint8Array): Promise<void> => {
-    await writeChunkToHost(session, path, from, piece, mode)
+    await writeChunkToHost(session, path, blockOffset, piece, mode)
     progress.add(piece.length)
-    from += PIECE_BLOCKS
+    blockOffset += PIECE_BLOCKS
   }
-  let sent = false
-  for await (const piece of rechunk(bytes, PIECE_BLOCKS * BLOCK_BYTES)) {
-    await put(piece)
-    sent = true
-  }
-  if (!sent) await put(new Uint8Array())
+  for await (const piece of rechunk(bytes, PIECE_BLOCKS * BLOCK_BYTES)) await put(piece)
+  if (blockOffset === 0) await put(new Uint8Array())
   progress.end()
 }
 
-/**
- * Regroups a stream into chunks of the given size. The last chunk may be smaller.
- * @param size the chunk size, or a function that is called repeatedly to get the current size
- */
+/** Regroups a stream into chunks of `size` bytes. A function as `size` lets the chunk size change over time. */
 export async function* rechunk(bytes: Bytes, size: number | (() => number)): Bytes {
   const sizeOf = typeof size === 'number' ? () => size : size
   let parts: Uint8Array[] = []

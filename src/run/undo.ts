@@ -5,17 +5,15 @@ import type { Event } from './event.ts'
 import type { Run } from './fold.ts'
 
 export interface RollbackPlan {
-  /** Plan that undoes the run's changes in reverse order. */
   readonly plan: Plan
   /** The irreversible step at which the rollback stops. Absent if the whole run can be undone. */
   readonly noReturn?: Step
 }
 
 /**
- * Builds the plan that undoes a run, in reverse order, back to the latest step that has no undo. Steps whose goal was
- * already met are left alone. Failed steps and steps in doubt are included, since an undo with nothing to do is
- * skipped.
- * @param events the run's events; their order is used because timestamps from different machines are not comparable
+ * Builds the plan that undoes a run's steps in reverse order, back to the last irreversible step. Steps that failed or
+ * have an unknown outcome are undone too, since an undo with nothing to do is skipped.
+ * The order comes from `events`, because timestamps from different machines are not comparable.
  */
 export function planRollback(plan: Plan, run: Run, events: readonly Event[]): RollbackPlan {
   const endOrder = indexStepEnds(run, events)
@@ -26,11 +24,13 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
     })
     .reverse()
     .sort((a, b) => (endOrder.get(b.id) ?? Infinity) - (endOrder.get(a.id) ?? Infinity) || 0)
-  const last = touched.findIndex(step => step.undo === undefined)
-  const reversible = last === -1 ? touched : touched.slice(0, last)
+  const irreversibleIndex = touched.findIndex(step => step.undo === undefined)
+  const reversible = irreversibleIndex === -1 ? touched : touched.slice(0, irreversibleIndex)
   const leftBehind = new Set(reversible.flatMap(({ leaves = [] }) => leaves.map(factKey)))
-  const owed = plan.steps.filter(({ undo }) => undo?.goal.some(check => leftBehind.has(factKey(check))))
-  const undone = [...reversible.filter(step => !isChangeHandler(step)), ...owed]
+  const handlersToRerun = plan.steps.filter(({ undo }) =>
+    undo?.goal.some(check => leftBehind.has(factKey(check))),
+  )
+  const undone = [...reversible.filter(step => !isChangeHandler(step)), ...handlersToRerun]
   const steps = undone.map((step, i): Step => {
     const { undo } = step
     const before = undone[i - 1]
@@ -42,7 +42,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
       host: step.host,
       needs: before === undefined ? [] : [`undo:${before.id}`],
       requires: [],
-      // Treat members that the undo removes as down from its start, so that the quorum check covers the removal.
+      // An undo may remove a cluster member. Treat that member as down from the start, so the quorum check sees it.
       during: [...(undo?.goal ?? []), ...step.during],
       risk: step.risk === 'none' ? 'none' : 'interrupts',
       inDoubt: step.inDoubt,
@@ -54,7 +54,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
       ...(step.leaves && { leaves: step.leaves }),
     }
   })
-  const noReturn = touched[last]
+  const noReturn = touched[irreversibleIndex]
   return { plan: { ...plan, steps }, ...(noReturn && { noReturn }) }
 }
 

@@ -1,16 +1,13 @@
 import { createHash } from 'node:crypto'
 import type { ArchiveCriteria } from '../plan/step.ts'
-import type { Bytes, Store, StoredRecord } from './store.ts'
-import { StoreError } from './store.ts'
+import { type Bytes, type Store, type StoredRecord, StoreError } from './store.ts'
 import type { Meter } from './meter.ts'
 import { CorruptArchiveError, readTar } from './readTar.ts'
 import { verifyRegistryArchive } from './verifyRegistryArchive.ts'
 
-/** Result of verifying one stored file. */
 export interface VerifiedArchive {
   readonly bytes: number
   readonly sha256: string
-  /** Number of files in the archive. */
   readonly entries: number
   /** Problems found. Empty if the file is intact. */
   readonly wrong: readonly string[]
@@ -21,10 +18,7 @@ export interface VerifiedArchive {
 /** Maximum size of a JSON document, which is parsed in memory. */
 const MAX_JSON_BYTES = 4 * 1024 * 1024
 
-/**
- * Streams a stored file once, and checks its size and checksum against its record and its contents against `proof`.
- * Problems with the file or the store are returned in `wrong`, not thrown.
- */
+/** Reads a backup file once, checking its size, checksum and expected contents. Problems are returned, not thrown. */
 export async function verifyArchive(
   store: Pick<Store, 'get' | 'opened'>,
   request: {
@@ -59,16 +53,11 @@ export async function verifyArchive(
       wrong.push(...images.wrong.map(problem => `${name}: ${problem}`))
     } else names = await (proof.form === 'tar' ? listTarFiles(decrypted) : listJsonKeys(decrypted))
   } catch (error) {
-    if (!(error instanceof CorruptArchiveError)) {
-      if (!(error instanceof StoreError)) throw error
-      return {
-        bytes: size,
-        sha256: '',
-        entries: 0,
-        wrong: [`${name} could not be read back: ${error.message}`],
-        isUnread: true,
-      }
+    if (error instanceof StoreError) {
+      const problem = `${name} could not be read back: ${error.message}`
+      return { bytes: size, sha256: '', entries: 0, wrong: [problem], isUnread: true }
     }
+    if (!(error instanceof CorruptArchiveError)) throw error
     wrong.push(`${name} is corrupt: ${error.message}`)
   }
   progress?.end()
@@ -76,14 +65,14 @@ export async function verifyArchive(
   const entries = files ?? names.length
   if (known === undefined) wrong.unshift(`${name} has no record: it was never kept whole`)
   else if (stream.end && size < known.bytes)
-    wrong.unshift(`${name} is truncated: ${String(size)} of ${String(known.bytes)} bytes are there`)
+    wrong.unshift(`${name} is truncated: ${size} of ${known.bytes} bytes are there`)
   else if (sha256 !== known.sha256)
     wrong.unshift(
       `${name} is corrupt: its sha256 is ${sha256.slice(0, 12)}, and was ${known.sha256.slice(0, 12)}`,
     )
   if (wrong.length === 0) {
     if (entries < proof.atLeast)
-      wrong.push(`${name} holds ${String(entries)} files, and at least ${String(proof.atLeast)} belong in it`)
+      wrong.push(`${name} holds ${entries} files, and at least ${proof.atLeast} belong in it`)
     for (const entry of proof.entries) {
       const pattern = new RegExp(entry)
       if (!names.some(path => pattern.test(path))) wrong.push(`${name} holds no file like ${entry}`)

@@ -4,7 +4,7 @@ import type { Bytes } from './store.ts'
 /** Paths in the registry's storage layout. Digests appear without the 'sha256:' prefix. */
 const TAG = /(?:^|\/)repositories\/(.+)\/_manifests\/tags\/([^/]+)\/current\/link$/
 const MANIFEST = /(?:^|\/)repositories\/(.+)\/_manifests\/revisions\/sha256\/([0-9a-f]{64})\/link$/
-/** File that lists the folders of the tags that were already incomplete in the registry at backup time. */
+/** A file in the backup that lists the image tags that were already broken in the registry when it was backed up. */
 const INCOMPLETE = /(?:^|\/)incomplete$/
 const BLOB = /(?:^|\/)blobs\/sha256\/[0-9a-f]{2}\/([0-9a-f]{64})\/data$/
 
@@ -20,18 +20,12 @@ const MAX_LISTED_TAGS = 5
 export async function verifyRegistryArchive(
   bytes: Bytes,
 ): Promise<{ readonly files: number; readonly wrong: readonly string[] }> {
-  const tags: {
-    readonly folder: string
-    readonly name: string
-    readonly repository: string
-    readonly digest: string
-  }[] = []
+  const tags: { folder: string; name: string; repository: string; digest: string }[] = []
   const incomplete = new Set<string>()
   const manifests = new Set<string>()
   const revisions = new Set<string>()
   const blobs = new Set<string>()
-  /** Digests referenced by each manifest. */
-  const parts = new Map<string, readonly string[]>()
+  const referencesByManifest = new Map<string, readonly string[]>()
   let files = 0
   await readTar(bytes, ({ path, size }) => {
     files += 1
@@ -55,12 +49,12 @@ export async function verifyRegistryArchive(
     if (blob === undefined) return undefined
     blobs.add(blob)
     if (!manifests.has(blob) || size > MAX_MANIFEST_BYTES) return undefined
-    return text => parts.set(blob, listReferencedDigests(text))
+    return text => referencesByManifest.set(blob, listReferencedDigests(text))
   })
   const findMissingBlob = (digest: string, visited: readonly string[] = []): string | undefined => {
     if (!blobs.has(digest)) return digest
     if (visited.includes(digest)) return undefined
-    for (const part of parts.get(digest) ?? []) {
+    for (const part of referencesByManifest.get(digest) ?? []) {
       const missing = findMissingBlob(part, [...visited, digest])
       if (missing !== undefined) return missing
     }
@@ -71,16 +65,9 @@ export async function verifyRegistryArchive(
     const missing = revisions.has(`${repository}@${digest}`) ? findMissingBlob(digest) : digest
     return missing === undefined ? [] : [`${name} lacks sha256:${missing}`]
   })
-  const more = broken.length > MAX_LISTED_TAGS ? `, and ${String(broken.length - MAX_LISTED_TAGS)} more` : ''
-  return {
-    files,
-    wrong:
-      broken.length === 0
-        ? []
-        : [
-            `nobody could pull ${broken.slice(0, MAX_LISTED_TAGS).join(', ')}${more}: what they lack was lost on the way; make another set`,
-          ],
-  }
+  const more = broken.length > MAX_LISTED_TAGS ? `, and ${broken.length - MAX_LISTED_TAGS} more` : ''
+  const problem = `nobody could pull ${broken.slice(0, MAX_LISTED_TAGS).join(', ')}${more}: what they lack was lost on the way; make another set`
+  return { files, wrong: broken.length === 0 ? [] : [problem] }
 }
 
 interface Descriptor {

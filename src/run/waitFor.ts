@@ -12,21 +12,19 @@ import { createWakeableSleep } from './wake.ts'
 const READ_RETRY_MS = 30_000
 const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
-/**
- * Backoff factor for polling.
- * Without event notifications, a change is noticed within 0.5 s plus a tenth of the time waited so far.
- */
+/** Slow backoff, so that polling notices a change within 0.5 s plus a tenth of the time already waited. */
 const POLL_GROWTH = 1.1
-/** Interval at which all checks are polled, not just the last failing one, so that the progress display stays accurate. */
+/**
+ * While waiting, usually only one check is polled. All checks are polled this often, to update the progress display.
+ */
 const FULL_POLL_MS = 30_000
 /** A sleep that overruns by this much counts as a clock jump. Shorter overruns occur on a busy machine. */
 const CLOCK_JUMP_MS = 10_000
 const HELP = 'look at the host, then resume'
 
 /**
- * Reads the facts for these checks from the hosts, retrying for a while.
- * @param prefetch extra checks for the same round trip, which may stay unknown
- * @throws StepFailed or Unreachable if a fact stays unknown
+ * Queries the hosts for these checks. Retries for a while, then throws if a result is still unknown.
+ * @param prefetch extra checks for the same round trip, whose results may stay unknown
  */
 export async function readChecks(
   checks: readonly Check[],
@@ -50,9 +48,8 @@ export async function readChecks(
 }
 
 /**
- * Polls until all checks are true. Returns undefined on success, or the failure after the timeout. To spare the host,
- * only the last failing check is polled (it depends on the earlier ones) until its value changes.
- * @param alternative checks that also end the wait once all of them are true
+ * Polls until all `checks`, or all `alternative` checks, pass. Returns a failure on timeout.
+ * To spare the host, only the last failing check is polled until its result changes.
  */
 export async function waitUntil(
   step: Step,
@@ -72,38 +69,37 @@ export async function waitUntil(
     if (isReadOnly && context.stop.aborted) throw new StepFailed(createStopFailure(step))
     const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative]))
     const failing = checks.filter(check => !checkHolds(check, observed.facts))
-    const [missing] = failing
-    const last = failing.at(-1)
-    if (
-      !missing ||
-      !last ||
-      (alternative.length > 0 && alternative.every(check => checkHolds(check, observed.facts)))
-    )
-      return undefined
+    const [firstFailing] = failing
+    const lastFailing = failing.at(-1)
+    const isAlternativeMet =
+      alternative.length > 0 && alternative.every(check => checkHolds(check, observed.facts))
+    if (!firstFailing || !lastFailing || isAlternativeMet) return undefined
     const nowMs = clock.now()
     const elapsedSeconds = Math.round((nowMs - startedMs) / 1000)
     const lockedOutCheck = failing.find(({ host }) => isLoginFailure(observed.unreachable.get(host)))
     if (nowMs >= deadlineMs() || lockedOutCheck)
-      return describeUnmetCheck(lockedOutCheck ?? missing, observed, elapsedSeconds, context)
-    const value = observed.facts.get(factKey(missing))
-    const status = JSON.stringify([missing, value ?? null])
+      return describeUnmetCheck(lockedOutCheck ?? firstFailing, observed, elapsedSeconds, context)
+    const value = observed.facts.get(factKey(firstFailing))
+    const status = JSON.stringify([firstFailing, value ?? null])
     if (status !== lastStatus) {
-      context.record({ kind: 'waiting', step: step.id, for: missing, seen: value ?? null, elapsedSeconds })
+      context.record({
+        kind: 'waiting',
+        step: step.id,
+        for: firstFailing,
+        seen: value ?? null,
+        elapsedSeconds,
+      })
     }
     lastStatus = status
     const pollsLastOnly = checks.length > 1 && alternative.length === 0
-    const before = JSON.stringify(observed.facts.get(factKey(last)))
+    const before = JSON.stringify(observed.facts.get(factKey(lastFailing)))
     const hasLastChanged = async (): Promise<boolean> => {
-      const { facts, unreachable } = await context.unlessBroken(context.cache.ask([last]))
-      return unreachable.size > 0 || JSON.stringify(facts.get(factKey(last))) !== before
+      const { facts, unreachable } = await context.unlessBroken(context.cache.ask([lastFailing]))
+      return unreachable.size > 0 || JSON.stringify(facts.get(factKey(lastFailing))) !== before
     }
     do {
-      startedMs += await sleepAndDetectClockJump(
-        Math.min(pauseMs, deadlineMs() - clock.now()),
-        ms => sleep(ms, last),
-        context,
-        isReadOnly,
-      )
+      const sleepMs = Math.min(pauseMs, deadlineMs() - clock.now())
+      startedMs += await sleepAndDetectClockJump(sleepMs, ms => sleep(ms, lastFailing), context, isReadOnly)
       pauseMs = Math.min(pauseMs * POLL_GROWTH, POLL_MAX_MS)
     } while (
       pollsLastOnly &&
@@ -115,52 +111,42 @@ export async function waitUntil(
 }
 
 function describeUnmetCheck(
-  missing: Check,
+  check: Check,
   observed: Observed,
   elapsedSeconds: number,
   context: StepContext,
 ): Failure {
-  const connectionError = observed.unreachable.get(missing.host)
-  if (connectionError)
-    return {
-      why: 'unreachable',
-      host: connectionError.host,
-      detail: connectionError.message,
-      help: connectionError.help,
-    }
-  const value = observed.facts.get(factKey(missing))
-  if (value === undefined) {
-    const detail = `for ${elapsedSeconds} s nobody could tell whether ${showCheck(missing)}${formatUnknownReason(missing, observed)}`
-    return { why: 'unobservable', host: missing.host, detail, help: HELP }
+  const connectionError = observed.unreachable.get(check.host)
+  if (connectionError) {
+    const { host, message: detail, help } = connectionError
+    return { why: 'unreachable', host, detail, help }
   }
-  const reason = explainFactValue(missing, value, context)
-  const failure: Failure = { why: 'goal-not-met', check: missing, seen: value, afterSeconds: elapsedSeconds }
+  const value = observed.facts.get(factKey(check))
+  if (value === undefined) {
+    const detail = `for ${elapsedSeconds} s nobody could tell whether ${showCheck(check)}${formatUnknownReason(check, observed)}`
+    return { why: 'unobservable', host: check.host, detail, help: HELP }
+  }
+  const reason = explainFactValue(check, value, context)
+  const failure: Failure = { why: 'goal-not-met', check, seen: value, afterSeconds: elapsedSeconds }
   return reason === undefined ? failure : { ...failure, reason }
 }
 
-/** Returns a readable explanation of an unexpected query result, if the fact's definition provides one. */
 export function explainFactValue(check: Check, seen: Json, { world }: StepContext): string | undefined {
   return world.facts.get(check.fact)?.reason?.(seen, check.host)
 }
 
 /**
- * Waits for the preconditions that have a timeout.
- * These represent other operations that block the step, such as a running installer.
- * Stops early if the step is no longer needed. Returns a failure if a precondition is still false. Does not wait
- * for unknown facts.
+ * Waits for other work that blocks the step, such as a running installer. Such work is modelled as preconditions with a
+ * timeout. Returns a failure if the work is still going on after that timeout.
  */
 export async function waitForBlockingOperations(
   step: Step,
   context: StepContext,
 ): Promise<Extract<Failure, { why: 'goal-not-met' }> | undefined> {
-  const awaitablePreconditions = step.requires.filter(
-    precondition => precondition.withinSeconds !== undefined,
-  )
-  if (awaitablePreconditions.length === 0) return undefined
-  const { facts } = await context.unlessBroken(context.cache.ask(awaitablePreconditions))
-  const unmet = awaitablePreconditions.filter(
-    precondition => facts.has(factKey(precondition)) && !checkHolds(precondition, facts),
-  )
+  const awaitable = step.requires.filter(({ withinSeconds }) => withinSeconds !== undefined)
+  if (awaitable.length === 0) return undefined
+  const { facts } = await context.unlessBroken(context.cache.ask(awaitable))
+  const unmet = awaitable.filter(check => facts.has(factKey(check)) && !checkHolds(check, facts))
   if (unmet.length === 0) return undefined
   const longestSeconds = Math.max(...unmet.map(precondition => precondition.withinSeconds ?? 0))
   const checks = unmet.map(({ withinSeconds: _, ...check }) => check)
@@ -174,38 +160,32 @@ export function isWaitOnlyStep({ run }: Pick<Step, 'run'>): boolean {
   return run.every(op => 'await' in op)
 }
 
-/** Builds the failure for a step that was cancelled by a stop request. */
 export function createStopFailure({ host }: Step, detail = 'stopped while it only waited'): Failure {
   return { why: 'interrupted', host, detail, help: 'resume', refused: true }
 }
 
-/**
- * Sleeps, and returns how far the clock jumped forward meanwhile, so that callers can extend their deadline.
- * @param mayStop wake up early on a stop request
- */
+/** Sleeps, and returns how far the clock jumped meanwhile (as after a suspend), so that deadlines can be extended. */
 async function sleepAndDetectClockJump(
   ms: number,
   sleep: (ms: number) => Promise<void>,
   { world: { clock }, stop, unlessBroken }: StepContext,
-  mayStop = false,
+  wakesOnStop = false,
 ): Promise<number> {
   const untilMs = clock.now() + ms
-  await unlessBroken(mayStop ? waitUnlessStopped(sleep(ms), stop) : sleep(ms))
-  if (stop.aborted && mayStop) return 0
+  await unlessBroken(wakesOnStop ? waitUnlessStopped(sleep(ms), stop) : sleep(ms))
+  if (stop.aborted && wakesOnStop) return 0
   const oversleptMs = clock.now() - untilMs
   return oversleptMs < CLOCK_JUMP_MS ? 0 : oversleptMs
 }
 
 async function waitUnlessStopped(promise: Promise<void>, stop: AbortSignal): Promise<void> {
-  let end = (): void => undefined
-  const stopping = new Promise<void>(resolve => {
-    end = resolve
-  })
-  stop.addEventListener('abort', end, { once: true })
+  let onStop = (): void => undefined
+  const stopped = new Promise<void>(resolve => (onStop = resolve))
+  stop.addEventListener('abort', onStop, { once: true })
   try {
-    await Promise.race([promise, stopping])
+    await Promise.race([promise, stopped])
   } finally {
-    stop.removeEventListener('abort', end)
+    stop.removeEventListener('abort', onStop)
   }
 }
 
@@ -223,17 +203,18 @@ function formatUnknownReason(check: Check, observed: Observed): string {
 const SELF_RECOVERY_SECONDS = 180
 
 /**
- * Waits to see whether a step becomes unnecessary, if all its failing checks may pass by themselves (`mayFollow`).
- * Returns true if they do. Otherwise the step's checks and preconditions are read again.
+ * Returns true if the step's failing checks start to pass without any change, as after a reboot.
+ * Waits only if the step declares (`mayFollow`) that all of these checks can recover by themselves.
  */
 export async function waitForSelfRecovery(step: Step, context: StepContext): Promise<boolean> {
-  const { mayFollow, goal, requires, withinSeconds } = step
-  if (mayFollow === undefined) return false
+  const { mayFollow: selfRecovery, goal, requires, withinSeconds } = step
+  if (selfRecovery === undefined) return false
   const facts = context.cache.latest()
-  const missing = goal.filter(check => !checkHolds(check, facts))
-  const selfHealing = new Set(mayFollow.checks.map(check => JSON.stringify(check)))
-  if (!missing.every(check => selfHealing.has(JSON.stringify(check)))) return false
-  if (!(await waitUntil(step, goal, Math.min(withinSeconds, SELF_RECOVERY_SECONDS), context))) return true
+  const failingChecks = goal.filter(check => !checkHolds(check, facts))
+  const selfHealing = new Set(selfRecovery.checks.map(check => JSON.stringify(check)))
+  if (!failingChecks.every(check => selfHealing.has(JSON.stringify(check)))) return false
+  const timeoutFailure = await waitUntil(step, goal, Math.min(withinSeconds, SELF_RECOVERY_SECONDS), context)
+  if (!timeoutFailure) return true
   await readChecks([...goal, ...requires], context)
   return goal.every(check => checkHolds(check, context.cache.latest()))
 }

@@ -9,13 +9,12 @@ import type { Redact } from './redact.ts'
 export interface Clock {
   /** Milliseconds since the Unix epoch. */
   now(): number
-  /** Monotonic milliseconds. Absent if `now` cannot jump. */
+  /** Milliseconds on a monotonic clock. May be omitted if `now` never jumps, as in simulations. */
   passedMs?(): number
-  /** @param cancel frees the timer, so that an abandoned sleep does not keep the process alive. The sleep may then never end. */
+  /** Aborting `cancel` frees the timer so that the process can exit. The promise may then never resolve. */
   sleep(ms: number, cancel?: AbortSignal): Promise<void>
 }
 
-/** Returns monotonic time for measuring durations, unaffected by changes to the system clock. */
 export function monotonicMs(clock: Pick<Clock, 'now' | 'passedMs'>): number {
   return clock.passedMs?.() ?? clock.now()
 }
@@ -24,7 +23,6 @@ export interface FileRange {
   readonly file: string
   /** Checksum of the whole file at planning time. */
   readonly sha256: Digest
-  /** Offset and length in bytes. */
   readonly from: number
   readonly length: number
 }
@@ -32,7 +30,6 @@ export interface FileRange {
 /** External dependencies of a run, injected so that they can be simulated. */
 export interface World {
   readonly hosts: { readonly [name: HostName]: Host }
-  /** Id of the current run, if one is active. */
   readonly run?: string
   readonly connect: Connect
   readonly facts: ReadonlyMap<string, Fact>

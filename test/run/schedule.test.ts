@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Step, StepId } from '../../src/plan/step.ts'
-import { trackStepsInDoubt, areHostsAndLaneFree, sortByCriticalPath } from '../../src/run/schedule.ts'
+import { trackStepsInDoubt, areHostsAndLockFree, sortByCriticalPath } from '../../src/run/schedule.ts'
 import { join } from '../toy.ts'
 
 const on = (host: string, id: StepId, beside?: readonly StepId[]): Step => ({
@@ -15,11 +15,11 @@ describe('a host has one step at a time', () => {
   const other = on('a', 'other')
 
   it('but for those that a step names, whichever of them came first', () => {
-    expect([areHostsAndLaneFree(enter, [fetch]), areHostsAndLaneFree(fetch, [enter])]).toEqual([true, true])
+    expect([areHostsAndLockFree(enter, [fetch]), areHostsAndLockFree(fetch, [enter])]).toEqual([true, true])
     expect([
-      areHostsAndLaneFree(other, [fetch]),
-      areHostsAndLaneFree(fetch, [other]),
-      areHostsAndLaneFree(enter, [fetch, other]),
+      areHostsAndLockFree(other, [fetch]),
+      areHostsAndLockFree(fetch, [other]),
+      areHostsAndLockFree(enter, [fetch, other]),
     ]).toEqual([false, false, false])
   })
 
