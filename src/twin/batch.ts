@@ -1,4 +1,4 @@
-import { type Fence, Fenced, FENCED_CODE } from '../hosts/agent/lease.ts'
+import { type Fence, Fenced } from '../hosts/agent/lease.ts'
 import { CHECK_TIMEOUT_SECONDS } from '../hosts/protocol/batch.ts'
 import type { BatchCall, BatchEventWord } from '../hosts/protocol/batchCalls.ts'
 import type { Session } from '../hosts/session.ts'
@@ -6,32 +6,35 @@ import { buildPathProbe } from '../plan/pathProbe.ts'
 import { judgeAnswer } from '../plan/shellCheck.ts'
 import type { Exit } from '../plan/fact.ts'
 
-/** The operations of the simulated shell that a batch uses. */
 export interface BatchShell {
   readonly session: Session
-  readonly tell: (...words: readonly [BatchEventWord | 'over', ...string[]]) => void
-  readonly say: (text: string) => void
+  readonly writeEvent: (...words: readonly [BatchEventWord | 'over', ...string[]]) => void
+  readonly writeOutput: (text: string) => void
   /** Runs a command as a named job, or returns the result of the existing job. @throws Fenced */
   readonly run: (call: Extract<BatchCall, { call: 'effect' }>, fence: Fence | undefined) => Promise<Exit>
 }
 
-/** Simulates the shell functions of hosts/agent/batch.sh. Each channel needs its own interpreter. */
+/** Simulates the remote shell script that runs a batch of steps. Each SSH channel needs its own interpreter. */
 export function createBatchInterpreter(): (
   call: BatchCall,
   fence: Fence | undefined,
-  stage: BatchShell,
+  shell: BatchShell,
 ) => Promise<void> {
   let state: 'halt' | 'skip' | 'look' | 'act' = 'halt'
   let needsEffects = false
   let hasBegun = false
 
-  return async (call, fence, { session, tell, say, run }) => {
+  return async (call, fence, { session, writeEvent, writeOutput, run }) => {
+    const halt: typeof writeEvent = (...words) => {
+      state = 'halt'
+      writeEvent(...words)
+    }
     switch (call.call) {
       case 'batch':
         state = 'skip'
         return
       case 'step':
-        if (state === 'act') tell('done')
+        if (state === 'act') writeEvent('done')
         if (state !== 'halt') state = 'look'
         needsEffects = false
         hasBegun = false
@@ -49,54 +52,47 @@ export function createBatchInterpreter(): (
         const verdict = judgeAnswer(check, exit)
         if (verdict === 'holds') {
           if (role === 'needs') return
-          tell('seen', String(exit.code))
-          say(withNewline(exit.stdout.replace(/\n+$/, '')))
+          writeEvent('seen', String(exit.code))
+          writeOutput(withNewline(exit.stdout.replace(/\n+$/, '')))
           const [note = ''] = exit.stderr.split('\n')
-          if (note !== '') tell('noted')
-          say(withNewline(note))
+          if (note !== '') writeEvent('noted')
+          writeOutput(withNewline(note))
         } else if (role === 'goal' && verdict === 'lacks') needsEffects = true
-        else {
-          state = 'halt'
-          tell('halt', role === 'after' ? 'goal' : 'look')
-        }
+        else halt('halt', role === 'after' ? 'goal' : 'look')
         return
       }
       case 'act':
         if (state !== 'look') return
         state = needsEffects || call.always === true ? 'act' : 'skip'
-        if (state === 'skip') tell('already')
+        if (state === 'skip') writeEvent('already')
         return
       case 'effect':
       case 'put': {
         if (state !== 'act') return
-        if (!hasBegun && fence !== undefined && !(await isLeaseCurrent(session, fence))) {
-          state = 'halt'
-          tell('fenced')
-          return
-        }
-        if (!hasBegun) tell('begun')
-        hasBegun = true
-        const exit = await catchFenced(() =>
-          call.call === 'effect' ? run(call, fence) : session.write(call.path, call.bytes, call.mode, fence),
-        )
-        if (exit === FENCED_CODE) {
-          state = 'halt'
-          tell('fenced')
+        const exit = await catchLostLock(async () => {
+          if (!hasBegun && fence !== undefined && !(await isLeaseCurrent(session, fence))) return 'lock lost'
+          if (!hasBegun) writeEvent('begun')
+          hasBegun = true
+          return call.call === 'effect'
+            ? run(call, fence)
+            : session.write(call.path, call.bytes, call.mode, fence)
+        })
+        if (exit === 'lock lost') {
+          halt('fenced')
           return
         }
         if (exit.code !== 0 || exit.timedOut) state = 'halt'
-        if (exit.stdout !== '') tell('out')
-        say(exit.stdout)
-        if (exit.stderr !== '') tell('err')
-        say(exit.stderr)
-        if (exit.code === undefined) tell('ended', 'gone')
-        else tell('ended', exit.timedOut ? 'late' : 'rc', String(exit.code))
+        if (exit.stdout !== '') writeEvent('out')
+        writeOutput(exit.stdout)
+        if (exit.stderr !== '') writeEvent('err')
+        writeOutput(exit.stderr)
+        if (exit.code === undefined) writeEvent('ended', 'gone')
+        else writeEvent('ended', exit.timedOut ? 'late' : 'rc', String(exit.code))
         return
       }
       case 'over':
-        if (state === 'act') tell('done')
-        state = 'halt'
-        tell('over')
+        if (state === 'act') writeEvent('done')
+        halt('over')
     }
   }
 }
@@ -108,11 +104,11 @@ async function isLeaseCurrent(session: Session, { epoch, nonce }: Fence): Promis
   return lease?.epoch === epoch && lease.nonce === nonce && lease.ended === undefined
 }
 
-async function catchFenced(action: () => Promise<Exit>): Promise<Exit | typeof FENCED_CODE> {
+async function catchLostLock(action: () => Promise<Exit | 'lock lost'>): Promise<Exit | 'lock lost'> {
   try {
     return await action()
   } catch (error) {
-    if (error instanceof Fenced) return FENCED_CODE
+    if (error instanceof Fenced) return 'lock lost'
     throw error
   }
 }

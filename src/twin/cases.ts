@@ -11,17 +11,12 @@ const allFaultKinds = [...faultKinds, 'timed-out'] as const
 
 /** Formats faults as, for example, 'exit-1 at call 3, then timed-out at call 0 of the resume'. */
 export const describeFaults = (faults: FaultCase): string =>
-  faults
-    .map(({ kind, at }, i) => `${kind} at call ${String(at)}${i === 0 ? '' : ' of the resume'}`)
-    .join(', then ')
+  faults.map(({ kind, at }, i) => `${kind} at call ${at}${i === 0 ? '' : ' of the resume'}`).join(', then ')
 
 export const buildTimeoutCases = (calls: number): readonly FaultCase[] =>
   Array.from({ length: calls }, (_, at) => [{ at, kind: 'timed-out' as const }])
 
-/**
- * Draws `count` random cases with two faults each: one in the run and one in its resume.
- * @param random returns numbers from 0 up to, but excluding, 1
- */
+/** Draws random test cases with two faults each: one in the run, one in its resume. `random` is like Math.random. */
 export function drawFaultPairs(calls: number, count: number, random: () => number): readonly FaultCase[] {
   const randomBelow = (limit: number): number => Math.floor(random() * limit)
   const drawFault = (from: number): Fault | TimeoutFault => ({
@@ -39,14 +34,14 @@ export interface CaseSummary extends Pick<Rehearsal, 'calls' | 'cases' | 'inDoub
   readonly diverged: readonly string[]
 }
 
-/** Plays the fault cases that `selectCases` returns, given the number of calls in a fault-free run. */
+/** Simulates the plan once for each set of faults that `selectCases` returns, and summarizes the outcomes. */
 export async function playFaultCases(
   plan: Plan,
-  stage: SimulationSetup,
+  setup: SimulationSetup,
   selectCases: (calls: number) => readonly FaultCase[],
   onCase?: () => void,
 ): Promise<CaseSummary> {
-  const { whole, play } = await createTrials(plan, stage, {})
+  const { whole, play } = await createTrials(plan, setup, {})
   const cases = selectCases(whole.calls.count)
   const [stuck, diverged]: [string[], string[]] = [[], []]
   const leaking = new Set(findSecretLeaks(whole.secrets, [], [canonicalJson(plan)]).map(() => 'the plan'))
@@ -55,9 +50,9 @@ export async function playFaultCases(
     onCase?.()
     const { end, leaks } = await play(faults)
     for (const leak of leaks) leaking.add(leak)
-    if (end.came === 'elsewhere') diverged.push(`${describeFaults(faults)}: ended elsewhere: ${end.where}`)
-    else if (end.came === 'nowhere') stuck.push(`${describeFaults(faults)}: stuck at ${end.step}: ${end.why}`)
-    else if (end.came === 'to doubt') inDoubt += 1
+    if (end.kind === 'diverged') diverged.push(`${describeFaults(faults)}: ended elsewhere: ${end.where}`)
+    else if (end.kind === 'stuck') stuck.push(`${describeFaults(faults)}: stuck at ${end.step}: ${end.why}`)
+    else if (end.kind === 'needs-operator') inDoubt += 1
   }
   return { calls: whole.calls.count, cases: cases.length, inDoubt, stuck, diverged, leaks: [...leaking] }
 }

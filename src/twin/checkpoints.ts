@@ -6,12 +6,6 @@ import { applyEvent, type Run } from '../run/fold.ts'
 import type { FactCache } from '../run/factCache.ts'
 import { type Estate, SETTLED_MS } from './estate.ts'
 
-/**
- * Checkpoints speed up rehearsals, which simulate one plan thousands of times with different injected faults.
- * While the run and all hosts are idle, the rest of the run depends only on plain data. A fault case therefore
- * starts at the last checkpoint before its fault, and stops at the first state whose outcome is already known.
- */
-
 /** The state of a simulation while no step or remote command is running. */
 export interface IdleState {
   readonly estate: Estate
@@ -22,12 +16,13 @@ export interface IdleState {
   readonly secrets: ReadonlySet<string>
 }
 
-/** A snapshot from which a simulation can be continued any number of times. */
+/**
+ * A snapshot of an idle simulation. A rehearsal simulates one plan thousands of times with different faults, so each
+ * case starts at the last snapshot before its fault, and stops at the first state whose outcome is already known.
+ */
 export interface Checkpoint {
-  /** Number of remote calls made before this checkpoint. */
   readonly calls: number
   readonly nowMs: number
-  /** The state of the simulated hosts, serialized as JSON. */
   readonly estate: string
   readonly run: Run
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
@@ -38,28 +33,25 @@ export interface Checkpoint {
 
 export function createCheckpoint(
   { estate, nowMs, run, knowledge: cache, secrets }: IdleState & { readonly knowledge: FactCache },
-  calls: number,
-  asked: readonly FactRef[],
+  remoteCallCount: number,
+  planQueries: readonly FactRef[],
 ): Checkpoint {
-  const refs = asked.filter(ref => cache.isFresh([ref]))
+  const freshQueries = planQueries.filter(ref => cache.isFresh([ref]))
   return {
-    calls,
+    calls: remoteCallCount,
     nowMs,
     estate: JSON.stringify(estate),
     run: { ...run, steps: new Map(run.steps) },
-    observed: { facts: new Map(cache.latest()), refs },
-    asked,
+    observed: { facts: new Map(cache.latest()), refs: freshQueries },
+    asked: planQueries,
     secrets: [...secrets],
   }
 }
 
-/**
- * Hashes everything that the rest of a run depends on. Equal hashes imply the same outcome. Equivalent states may hash
- * differently, which only costs time.
- */
-export function hashIdleState(plan: Plan, moment: IdleState): string {
-  const { estate, nowMs, knowledge: cache, secrets } = moment
-  const run = cache ? moment.run : asResumed(moment.run)
+/** Hashes everything that the rest of a simulated run depends on, so that equal hashes imply the same outcome. */
+export function hashIdleState(plan: Plan, state: IdleState): string {
+  const { estate, nowMs, knowledge: cache, secrets } = state
+  const run = cache ? state.run : asResumed(state.run)
   const hosts = Object.entries(estate.hosts).map(([name, host]) => [
     name,
     { ...host, jobs: Object.entries(host.jobs).filter(([job]) => isJobStillRelevant(job, run)) },
@@ -67,13 +59,13 @@ export function hashIdleState(plan: Plan, moment: IdleState): string {
   const steps = plan.steps.flatMap(({ id }) => {
     const step = run.steps.get(id)
     if (step === undefined || step.state === 'done') return []
-    const { state, attempt, ended, open, touched, sent, behind } = step
-    return [[id, state, attempt, ended, open, touched, sent, behind]]
+    const { attempt, ended, open, touched, sent, behind } = step
+    return [[id, step.state, attempt, ended, open, touched, sent, behind]]
   })
   return createHash('sha256')
     .update(makeTimestampsRelative(JSON.stringify([hosts, estate.shared]), nowMs))
     .update(JSON.stringify([steps, [...secrets].sort()]))
-    .update(cache ? knownStateKey(plan, run, cache) : '')
+    .update(cache ? serializeSchedulingState(plan, run, cache) : '')
     .digest('base64')
 }
 
@@ -82,11 +74,8 @@ function asResumed(run: Run): Run {
   return applyEvent(run, { kind: 'run-started', at: '', run: id, plan, name: '', steps: 0, resumed: true })
 }
 
-/**
- * Serializes the cached facts that affect scheduling: which steps are known to be done, and the state of quorum
- * members.
- */
-function knownStateKey(plan: Plan, run: Run, cache: FactCache): string {
+/** Serializes the cached query results that affect scheduling: which steps seem done and which members are up. */
+function serializeSchedulingState(plan: Plan, run: Run, cache: FactCache): string {
   const cachedFacts = cache.latest()
   const goalsMet = plan.steps
     .filter(({ id }) => run.steps.get(id)?.state !== 'done')
@@ -111,20 +100,21 @@ function isJobStillRelevant(job: string, run: Run): boolean {
 /** Matches timestamp members in JSON: names that end in `Ms`, except durations such as `afterMs`. */
 const TIMESTAMP_MEMBER = /(?<!fter)Ms":(\d+)/g
 
-/** Replaces recent timestamps with their age, and old timestamps with their rank. */
+/** Makes states at different times comparable: recent timestamps become their age, and old timestamps their rank. */
 function makeTimestampsRelative(json: string, nowMs: number): string {
-  const isSettled = (atMs: number, before: string): boolean =>
-    atMs <= nowMs - SETTLED_MS && !before.endsWith('From')
-  const settled = new Set<number>()
-  for (const { 1: digits, index } of json.matchAll(TIMESTAMP_MEMBER)) {
-    const atMs = Number(digits)
-    if (isSettled(atMs, json.slice(index - 4, index))) settled.add(atMs)
-  }
-  const places = new Map([...settled].sort((a, b) => a - b).map((atMs, place) => [atMs, place]))
+  const isOld = (timestampMs: number, matchIndex: number): boolean =>
+    timestampMs <= nowMs - SETTLED_MS && !json.endsWith('From', matchIndex)
+  const oldTimestamps = new Set<number>()
+  for (const { 1: digits, index } of json.matchAll(TIMESTAMP_MEMBER))
+    if (isOld(Number(digits), index)) oldTimestamps.add(Number(digits))
+  const ranks = new Map(
+    [...oldTimestamps].sort((a, b) => a - b).map((timestampMs, rank) => [timestampMs, rank]),
+  )
   return json.replace(TIMESTAMP_MEMBER, (_, digits: string, index: number) => {
-    const atMs = Number(digits)
-    return isSettled(atMs, json.slice(index - 4, index))
-      ? `Ms":"${String(places.get(atMs))}th"`
-      : `Ms":"${String(nowMs - atMs)} ago"`
+    const timestampMs = Number(digits)
+    const relativeTime = isOld(timestampMs, index)
+      ? `${String(ranks.get(timestampMs))}th`
+      : `${nowMs - timestampMs} ago`
+    return `Ms":"${relativeTime}"`
   })
 }

@@ -15,7 +15,7 @@ import type { VirtualClock } from './clock.ts'
 import {
   applyRunStoreAction,
   applyLeaseAction,
-  isFenceCurrent,
+  holdsNewestLease,
   ensureLeaseState,
   emptyLeaseState,
 } from './lease.ts'
@@ -33,13 +33,46 @@ export interface TwinOptions {
 }
 
 const NOT_MODELLED_CODE = 127
-const TIMEOUT_RESULT: Exit = {
+export const TIMEOUT_RESULT: Exit = {
   code: TIMED_OUT,
   stdout: '',
   stderr: 'stopped at its time limit',
   timedOut: true,
 }
 const unknownResult = (detail: string): Exit => ({ code: undefined, stdout: '', stderr: detail })
+
+function createCommandRunner(estate: Estate, models: readonly CommandModel[], clock: VirtualClock) {
+  const simulateCommand = (line: CommandLine, name: HostName): Exit | PendingCommand | undefined => {
+    for (const model of models) {
+      const answer = model(line, name, estate, inner => simulateCommand(inner, name))
+      if (answer !== undefined) return answer
+    }
+    return undefined
+  }
+
+  return (line: CommandLine, name: HostName, timeoutMs: number): Exit | Promise<Exit> => {
+    estate.clockMs = clock.now()
+    const answer = simulateCommand(line, name)
+    if (answer === undefined) {
+      const stderr = `${line.argv[0] ?? ''}: not modelled: ${line.argv.join(' ')}`
+      return { code: NOT_MODELLED_CODE, stdout: '', stderr }
+    }
+    if (!('finish' in answer)) return answer
+    const afterDelay = (delayMs: number, action: () => Exit): Promise<Exit> =>
+      clock.sleep(delayMs).then(() => {
+        estate.clockMs = clock.now()
+        return action()
+      })
+    if (answer.tookMs <= timeoutMs) return afterDelay(answer.tookMs, () => answer.finish(estate))
+    if (answer.stop)
+      return afterDelay(timeoutMs, () => {
+        answer.stop?.(estate)
+        return TIMEOUT_RESULT
+      })
+    if (answer.goesOn) void afterDelay(answer.tookMs, () => answer.finish(estate))
+    return clock.sleep(timeoutMs).then(() => TIMEOUT_RESULT)
+  }
+}
 
 /** Opens sessions to simulated hosts. Like real hosts, these remember jobs by name across controller restarts. */
 export function connectTwin(
@@ -50,41 +83,7 @@ export function connectTwin(
 ): Connect {
   const running = new Map<string, Promise<Exit>>()
 
-  const answerTo = (line: CommandLine, name: HostName): Exit | PendingCommand | undefined => {
-    for (const model of models) {
-      const answer = model(line, name, estate, inner => answerTo(inner, name))
-      if (answer !== undefined) return answer
-    }
-    return undefined
-  }
-
-  const run = (line: CommandLine, name: HostName, timeoutMs: number): Exit | Promise<Exit> => {
-    estate.clockMs = clock.now()
-    const answer = answerTo(line, name)
-    if (answer === undefined)
-      return {
-        code: NOT_MODELLED_CODE,
-        stdout: '',
-        stderr: `${line.argv[0] ?? ''}: not modelled: ${line.argv.join(' ')}`,
-      }
-    if (!('finish' in answer)) return answer
-    if (answer.tookMs > timeoutMs && answer.stop)
-      return clock.sleep(timeoutMs).then(() => {
-        estate.clockMs = clock.now()
-        answer.stop?.(estate)
-        return TIMEOUT_RESULT
-      })
-    if (answer.tookMs > timeoutMs && answer.goesOn)
-      void clock.sleep(answer.tookMs).then(() => {
-        estate.clockMs = clock.now()
-        answer.finish(estate)
-      })
-    if (answer.tookMs > timeoutMs) return clock.sleep(timeoutMs).then(() => TIMEOUT_RESULT)
-    return clock.sleep(answer.tookMs).then(() => {
-      estate.clockMs = clock.now()
-      return answer.finish(estate)
-    })
-  }
+  const run = createCommandRunner(estate, models, clock)
 
   const uptimeSeconds = options.uptimeSeconds ?? (() => Math.floor(clock.now() / 1000))
   const runAsync = async <T>(act: () => T): Promise<T> => {
@@ -96,37 +95,29 @@ export function connectTwin(
 
   const hostOf = (name: HostName): EstateHost => {
     const host = estate.hosts[name]
-    if (!host?.up) {
-      throw new Unreachable(
-        name,
-        'timeout',
-        `${name} does not answer`,
-        `see whether the host is switched on, or leave it out`,
-      )
-    }
-    return host
+    if (host?.up) return host
+    const help = 'see whether the host is switched on, or leave it out'
+    throw new Unreachable(name, 'timeout', `${name} does not answer`, help)
   }
 
-  return target => {
-    const { name } = target
+  return ({ name }) => {
     const session: Session = {
       async probe(lines, { timeoutMs, onLease }) {
         const status = lease({ verb: 'look' })
         onLease?.(status)
         const exits: Exit[] = []
         let before = options.guardProbes ? snapshot() : ''
-        // The read-only commands since the last state snapshot.
-        // Changes made while a slow command is awaited are not attributed to them.
-        let asked: CommandLine[] = []
+        // The queries that ran since the last snapshot, to be named in the error if the simulated state has changed.
+        let queriesSinceSnapshot: CommandLine[] = []
         const guard = (): void => {
           if (options.guardProbes && snapshot() !== before)
             throw new Error(
-              `a probe changed the estate: ${asked.map(({ argv }) => argv.join(' ')).join('; ')}`,
+              `a probe changed the estate: ${queriesSinceSnapshot.map(({ argv }) => argv.join(' ')).join('; ')}`,
             )
         }
         for (const line of lines) {
           options.heard?.(name, line, 'probe')
-          asked.push(line)
+          queriesSinceSnapshot.push(line)
           const exit = run(line, name, timeoutMs)
           if (!(exit instanceof Promise)) {
             exits.push(exit)
@@ -135,7 +126,7 @@ export function connectTwin(
           guard()
           exits.push(await exit)
           before = options.guardProbes ? snapshot() : ''
-          asked = []
+          queriesSinceSnapshot = []
         }
         guard()
         return exits.map(exit =>
@@ -174,23 +165,21 @@ export function connectTwin(
       audit: lines =>
         runAsync(() => {
           const { audit } = ensureLeaseState(hostOf(name))
-          return audit
-            .slice(-lines)
-            .map(line => `${line}\n`)
-            .join('')
+          const lastLines = audit.slice(-lines)
+          return lastLines.map(line => `${line}\n`).join('')
         }),
       close: () => Promise.resolve(),
     }
 
     function lease(act: LeaseAction): LeaseStatus {
       const host = hostOf(name)
-      // Reading the lease must not create lease state on the host.
-      const custody = act.verb === 'look' ? (host.custody ?? emptyLeaseState()) : ensureLeaseState(host)
-      return applyLeaseAction(custody, act, uptimeSeconds(name))
+      // Reading the lock must leave the simulated host's state unchanged.
+      const leaseState = act.verb === 'look' ? (host.custody ?? emptyLeaseState()) : ensureLeaseState(host)
+      return applyLeaseAction(leaseState, act, uptimeSeconds(name))
     }
 
     function assertLeaseCurrent(host: EstateHost, fence: Fence | undefined): void {
-      if (fence !== undefined && !isFenceCurrent(host, fence)) throw new Fenced(name)
+      if (fence !== undefined && !holdsNewestLease(host, fence)) throw new Fenced(name)
     }
 
     async function exec(
@@ -199,10 +188,10 @@ export function connectTwin(
     ): Promise<Exit> {
       const host = hostOf(name)
       const key = `${name} ${job}`
-      const known = host.jobs[job] as unknown as { exit?: Exit } | undefined
+      const existingJob = host.jobs[job] as unknown as { exit?: Exit } | undefined
       let ended: Promise<Exit>
-      if (known?.exit) ended = Promise.resolve(known.exit)
-      else if (known)
+      if (existingJob?.exit) ended = Promise.resolve(existingJob.exit)
+      else if (existingJob)
         ended = running.get(key) ?? Promise.resolve(unknownResult('the job is gone and left no exit'))
       else if (attachOnly) return unknownResult('the host knows no such job')
       else {
@@ -220,12 +209,8 @@ export function connectTwin(
         running.set(key, ended)
       }
       const exit = await ended
-      for (const [stream, text] of [
-        ['out', exit.stdout],
-        ['err', exit.stderr],
-      ] as const) {
-        for (const shown of text.split('\n')) if (shown !== '') onLine(stream, shown)
-      }
+      for (const text of exit.stdout.split('\n')) if (text !== '') onLine('out', text)
+      for (const text of exit.stderr.split('\n')) if (text !== '') onLine('err', text)
       return exit
     }
     return new Promise(resolve => {

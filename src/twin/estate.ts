@@ -23,17 +23,15 @@ export interface Estate {
   shared: { [key: string]: MutableJson }
 }
 
-/** Timestamps older than this are compared only by their order, not by their age. */
+/** When simulated states are compared, timestamps older than this count only by their order, not by their age. */
 export const SETTLED_MS = 60_000
 
 export type MutableJson = null | boolean | number | string | MutableJson[] | { [key: string]: MutableJson }
 
 export interface EstateHost {
-  /** True if the host is reachable over the network. */
   up: boolean
   /** Files by path. Directory paths end with '/'. The content of a large file is 'sha256:' plus its digest. */
   files: { [path: string]: { content: string; mode: string } }
-  /** Running and finished jobs by name. */
   jobs: { [name: string]: MutableJson }
   /** The host's leases, audit log and stored run records. */
   custody?: HostLeaseState
@@ -41,10 +39,7 @@ export interface EstateHost {
   state: { [key: string]: MutableJson }
 }
 
-/**
- * A simulated command that takes time. `finish` is called after `tookMs` of virtual time and returns the result. Until
- * then, other commands see the partial state.
- */
+/** A simulated command that takes time. `finish` is called after `tookMs` of virtual time and returns the result. */
 export interface PendingCommand {
   readonly tookMs: number
   /** True if the work continues after the command times out, for example in a separate container. */

@@ -1,5 +1,5 @@
-import { type Batch, runBatchSequentially } from '../hosts/protocol/batch.ts'
-import { type Connect, type Session, type ByteSource, Unreachable } from '../hosts/session.ts'
+import { type Batch, type BatchStop, runBatchSequentially } from '../hosts/protocol/batch.ts'
+import { type Connect, type Session, Unreachable } from '../hosts/session.ts'
 
 export const faultKinds = ['refused', 'reply-lost', 'exit-1', 'killed-before', 'killed-after'] as const
 /** A fault to inject. `at` is the zero-based index of the remote call, counted across all hosts. */
@@ -21,6 +21,8 @@ export interface CallCounter {
   dead: boolean
 }
 
+const RESUME_HELP = 'resume when the host answers again'
+
 const silentListener: Batch['listener'] = {
   already: () => undefined,
   begun: () => undefined,
@@ -41,12 +43,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
     if (probe) calls.probes.add(calls.count)
     const faultKind = calls.count++ === fault?.at ? fault.kind : undefined
     const lost = (): Unreachable =>
-      new Unreachable(
-        host,
-        'lost',
-        `the connection to ${host} was lost`,
-        'resume when the host answers again',
-      )
+      new Unreachable(host, 'lost', `the connection to ${host} was lost`, RESUME_HELP)
     switch (faultKind) {
       case undefined:
         return call()
@@ -70,38 +67,28 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
   return async host => {
     const session = await connect(host)
     const failed = { code: 1, stdout: '', stderr: 'injected failure' }
-    /**
-     * Wraps a session to count its calls.
-     * Queries inside a batch do not count as read-only, because the host continues the batch after them.
-     */
+    const inject = <T>(call: () => Promise<T>, failedResult: T, isQuery = false): Promise<T> =>
+      callWithFault(host.name, call, failedResult, isQuery)
     const wrapSession = (isOutsideBatch: boolean): Session => ({
-      probe: (lines, options) =>
-        callWithFault(
-          host.name,
-          () => session.probe(lines, options),
-          lines.map(() => failed),
-          isOutsideBatch,
-        ),
-      exec: (line, options) => callWithFault(host.name, () => session.exec(line, options), failed),
-      write: (path, content, mode) =>
-        callWithFault(host.name, () => session.write(path, content, mode), failed),
-      ...(session.read !== undefined && {
-        read: (path: string, from: number, blocks: number) =>
-          callWithFault(host.name, async () => session.read?.(path, from, blocks), undefined, isOutsideBatch),
+      // A query inside a batch does not count as read-only, because the host goes on to make changes after it.
+      probe(lines, options) {
+        const allFailed = lines.map(() => failed)
+        return inject(() => session.probe(lines, options), allFailed, isOutsideBatch)
+      },
+      exec: (line, options) => inject(() => session.exec(line, options), failed),
+      write: (path, content, mode) => inject(() => session.write(path, content, mode), failed),
+      ...(session.read && {
+        read: (...range) => inject(async () => session.read?.(...range), undefined, isOutsideBatch),
       }),
-      ...(session.take !== undefined && {
-        take: (path: string, from: number, bytes: Uint8Array | ByteSource, mode: string) =>
-          callWithFault(
-            host.name,
-            async () => (await session.take?.(path, from, bytes, mode)) ?? failed,
-            failed,
-          ),
+      ...(session.take && {
+        take: (path, from, bytes, mode) =>
+          inject(async () => (await session.take?.(path, from, bytes, mode)) ?? failed, failed),
       }),
       ...(session.batch !== undefined && { batch: runBatch }),
       close: () => session.close(),
     })
     /** Runs a batch step by step, so that each check and effect counts as a separate call. */
-    async function runBatch(batch: Batch): Promise<Awaited<ReturnType<typeof runBatchSequentially>>> {
+    async function runBatch(batch: Batch): Promise<BatchStop | undefined> {
       let finishedSteps = 0
       const listener = {
         ...batch.listener,
@@ -132,7 +119,8 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
 
 /** Maps equivalent faults to one fault. For a read-only query, a lost reply is the same as a lost request. */
 export function canonicalFault(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
-  if (!calls.probes.has(fault.at)) return fault
+  const hitsReadOnlyCall = calls.probes.has(fault.at)
+  if (!hitsReadOnlyCall) return fault
   if (fault.kind === 'reply-lost') return { at: fault.at, kind: 'refused' }
   return fault.kind === 'killed-after' ? { at: fault.at, kind: 'killed-before' } : fault
 }

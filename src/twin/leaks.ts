@@ -50,14 +50,14 @@ export function findSecretLeaks(
 ): readonly string[] {
   const distinct = new Map([...secrets].flatMap(encodingsOfSecret).map(form => [form.plain, form]))
   if (distinct.size === 0) return []
-  const [eventsJson, lines] = [JSON.stringify(events), argv.join('\n')]
+  const [eventsJson, commandLines] = [JSON.stringify(events), argv.join('\n')]
   return [...distinct.values()].flatMap(({ plain, inJson }) => [
     ...(eventsJson.includes(inJson)
       ? events
           .filter(event => JSON.stringify(event).includes(inJson))
           .map(event => `${event.kind} ${'step' in event ? event.step : ''}`)
       : []),
-    ...(lines.includes(plain)
+    ...(commandLines.includes(plain)
       ? argv.filter(line => line.includes(plain)).map(line => `argv of ${line.split(' ')[0] ?? ''}`)
       : []),
   ])

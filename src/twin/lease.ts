@@ -10,19 +10,23 @@ export function emptyLeaseState(): HostLeaseState {
   return { leases: [], audit: [], kept: {} }
 }
 
-export function isFenceCurrent(host: EstateHost, fence: Fence): boolean {
+export function holdsNewestLease(host: EstateHost, lockToken: Fence): boolean {
   const leases = host.custody?.leases ?? []
-  const newest = leases.at(-1)
-  return leases.length === fence.epoch && newest?.nonce === fence.nonce && newest.ended === undefined
+  const newestLease = leases.at(-1)
+  return (
+    leases.length === lockToken.epoch &&
+    newestLease?.nonce === lockToken.nonce &&
+    newestLease.ended === undefined
+  )
 }
 
-/** Simulates the shell function `rb_lease`. An uptime below the last heartbeat means that the host has rebooted. */
+/** Applies a lock request to a simulated host. An uptime below that of the last heartbeat means the host rebooted. */
 export function applyLeaseAction(
-  custody: HostLeaseState,
+  leaseState: HostLeaseState,
   action: LeaseAction,
   uptimeSeconds: number,
 ): LeaseStatus {
-  const { leases, audit } = custody
+  const { leases, audit } = leaseState
   const newest = leases.at(-1)
   const isFree = newest === undefined || newest.ended !== undefined
   if (action.verb === 'take') {
@@ -37,14 +41,14 @@ export function applyLeaseAction(
       if (action.audit !== '') audit.push(action.audit)
     }
   }
-  const now = leases.at(-1)
-  const ageSeconds = uptimeSeconds - (now?.beatSeconds ?? uptimeSeconds)
+  const current = leases.at(-1)
+  const ageSeconds = uptimeSeconds - (current?.beatSeconds ?? uptimeSeconds)
   return {
     epoch: leases.length,
-    nonce: now?.nonce ?? '',
+    nonce: current?.nonce ?? '',
     ageSeconds: ageSeconds < 0 ? undefined : ageSeconds,
-    record: now?.record ?? '',
-    ...(now?.ended !== undefined && { ended: now.ended }),
+    record: current?.record ?? '',
+    ...(current?.ended !== undefined && { ended: current.ended }),
   }
 }
 

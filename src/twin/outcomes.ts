@@ -5,27 +5,26 @@ import type { SimulatedRun } from './play.ts'
 
 /** The outcome of a simulated run with an injected fault, after resuming. */
 export type CaseOutcome =
-  | { readonly came: 'through' }
+  | { readonly kind: 'recovered' }
   /** The run finished, but the hosts ended up in a different state than after a fault-free run. */
-  | { readonly came: 'elsewhere'; readonly where: string }
+  | { readonly kind: 'diverged'; readonly where: string }
   /** The run stopped at a step that, by design, asks the operator when its outcome is unknown. */
-  | { readonly came: 'to doubt' }
+  | { readonly kind: 'needs-operator' }
   /** The run got stuck and resuming did not help. */
-  | { readonly came: 'nowhere'; readonly step: StepId; readonly why: string }
+  | { readonly kind: 'stuck'; readonly step: StepId; readonly why: string }
 
-/** @param expected the normalized state of the hosts after a fault-free run */
-export function classifyOutcome(plan: Plan, expected: string, end: SimulatedRun): CaseOutcome {
-  if (end.run.outcome === 'done') {
-    const actual = normalizeEstate(end.estate)
-    return actual === expected
-      ? { came: 'through' }
-      : { came: 'elsewhere', where: describeFirstDifference(expected, actual) }
+export function classifyOutcome(plan: Plan, expectedState: string, result: SimulatedRun): CaseOutcome {
+  if (result.run.outcome === 'done') {
+    const actualState = normalizeEstate(result.estate)
+    return actualState === expectedState
+      ? { kind: 'recovered' }
+      : { kind: 'diverged', where: describeFirstDifference(expectedState, actualState) }
   }
-  const { step, why } = findStoppingPoint(end)
+  const { step, why } = findStoppingPoint(result)
   const asksWhenInDoubt = plan.steps.find(({ id }) => id === step)?.inDoubt === 'ask'
-  return asksWhenInDoubt && end.run.steps.get(step)?.state === 'in-doubt'
-    ? { came: 'to doubt' }
-    : { came: 'nowhere', step, why }
+  return asksWhenInDoubt && result.run.steps.get(step)?.state === 'in-doubt'
+    ? { kind: 'needs-operator' }
+    : { kind: 'stuck', step, why }
 }
 
 export function findStoppingPoint({ run, events }: SimulatedRun): {
@@ -33,12 +32,12 @@ export function findStoppingPoint({ run, events }: SimulatedRun): {
   readonly why: string
 } {
   for (const [step, { failure }] of run.steps) if (failure) return { step, why: canonicalJson(failure) }
-  const last = events.at(-1)
-  const [held] = last?.kind === 'run-ended' ? (last.held ?? []) : []
-  if (held)
+  const lastEvent = events.at(-1)
+  const [blockedStep] = lastEvent?.kind === 'run-ended' ? (lastEvent.held ?? []) : []
+  if (blockedStep)
     return {
-      step: held.step,
-      why: `the step was not run, because it would leave only ${held.up} of ${held.members} members of ${held.quorum} up`,
+      step: blockedStep.step,
+      why: `the step was not run, because it would leave only ${blockedStep.up} of ${blockedStep.members} members of ${blockedStep.quorum} up`,
     }
   return {
     step: '',
@@ -64,8 +63,9 @@ function stripTimestamps(value: unknown): unknown {
   )
 }
 
-function describeFirstDifference(a: string, b: string): string {
-  let at = 0
-  while (at < a.length && a[at] === b[at]) at += 1
-  return `…${a.slice(Math.max(0, at - 80), at + 120)}… became …${b.slice(Math.max(0, at - 80), at + 120)}…`
+function describeFirstDifference(expected: string, actual: string): string {
+  let index = 0
+  while (index < expected.length && expected[index] === actual[index]) index += 1
+  const excerpt = (text: string): string => text.slice(Math.max(0, index - 80), index + 120)
+  return `…${excerpt(expected)}… became …${excerpt(actual)}…`
 }

@@ -4,7 +4,7 @@ import type { Fact } from '../plan/fact.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Digest, Plan } from '../plan/step.ts'
 import type { Event } from '../run/event.ts'
-import { execute } from '../run/execute.ts'
+import { execute, type ExecuteOptions } from '../run/execute.ts'
 import { applyEvents, createRunState, type Run } from '../run/fold.ts'
 import { readFactsFromHosts } from '../run/observe.ts'
 import { createRedact } from '../run/redact.ts'
@@ -24,7 +24,6 @@ export interface SimulationSetup {
   readonly facts: ReadonlyMap<string, Fact>
   readonly secret: (reference: string) => string
   readonly file: (file: string, sha256: Digest) => string
-  /** Maximum number of steps that run concurrently. */
   readonly width: number
   readonly twin?: TwinOptions
   /** Answers the plan's interactive questions. If absent, every question fails. */
@@ -39,7 +38,6 @@ export interface SimulatedRun {
   readonly calls: CallCounter
   /** The command lines that reached a host. */
   readonly argv: readonly string[]
-  /** All secret values that the run used. */
   readonly secrets: ReadonlySet<string>
   /** The events and command lines in which a secret appeared unmasked. */
   readonly leaks: readonly string[]
@@ -49,7 +47,7 @@ export interface CheckpointOptions {
   /** The checkpoint to start from. If absent, the run starts from the beginning. */
   readonly from?: Checkpoint
   /** Called whenever the run and all hosts are idle. Returning true stops the run because its outcome is already known. */
-  readonly atRest: (moment: IdleState, at: RunPosition) => boolean
+  readonly atRest: (state: IdleState, at: RunPosition) => boolean
 }
 
 export interface RunPosition {
@@ -71,43 +69,43 @@ const REHEARSAL_RUN_ID = 'rehearsal'
  */
 export async function simulateRun(
   plan: Plan,
-  stage: SimulationSetup,
-  twin: TwinOptions,
+  setup: SimulationSetup,
+  options: TwinOptions,
   ...faults: readonly (Fault | TimeoutFault)[]
 ): Promise<SimulatedRun> {
-  return simulateFromCheckpoint(plan, stage, twin, faults)
+  return simulateFromCheckpoint(plan, setup, options, faults)
 }
 
 /** Like `simulateRun`, but can start and stop at checkpoints. `events` and `argv` cover only the simulated portion. */
 export async function simulateFromCheckpoint(
   plan: Plan,
-  stage: SimulationSetup,
+  setup: SimulationSetup,
   twin: TwinOptions,
   faults: readonly (Fault | TimeoutFault)[],
   checkpoints?: CheckpointOptions,
 ): Promise<SimulatedRun & Pick<RunPosition, 'part'>> {
   const from = checkpoints?.from
-  const estate = from ? (JSON.parse(from.estate) as Estate) : structuredClone(stage.estate)
+  const estate = from ? (JSON.parse(from.estate) as Estate) : structuredClone(setup.estate)
   const clock = createVirtualClock(from?.nowMs ?? estate.clockMs)
-  const heard = new Set<CommandLine>()
+  const receivedCommands = new Set<CommandLine>()
   const twinOptions: TwinOptions = {
-    ...stage.twin,
+    ...setup.twin,
     ...twin,
     heard: (host, line, how) => {
-      heard.add(line)
+      receivedCommands.add(line)
       twin.heard?.(host, line, how)
     },
   }
-  const connect = connectTwin(estate, stage.models, clock, twinOptions)
+  const connect = connectTwin(estate, setup.models, clock, twinOptions)
   const { redact, secrets } = recordSecrets(createRedact())
   for (const secret of from?.secrets ?? []) redact.add(secret)
   const world: World = {
     hosts: plan.hosts,
     connect,
-    facts: stage.facts,
-    secret: stage.secret,
-    file: stage.file,
-    ask: stage.ask ?? (question => Promise.reject(new Error(`nobody is there to answer: ${question}`))),
+    facts: setup.facts,
+    secret: setup.secret,
+    file: setup.file,
+    ask: setup.ask ?? (question => Promise.reject(new Error(`nobody is there to answer: ${question}`))),
     clock,
     redact,
     openStore: () => createSimulatedStore(estate),
@@ -121,12 +119,12 @@ export async function simulateFromCheckpoint(
     const fault = faults[part]
     const faultyConnect =
       fault?.kind === 'timed-out' ? injectTimeout(connect, calls, fault) : injectFault(connect, calls, fault)
-    const reportCheckpoint = (known: Pick<IdleState, 'run' | 'knowledge'>): void => {
+    const reportCheckpoint = (progress: Pick<IdleState, 'run' | 'knowledge'>): void => {
       if (checkpoints === undefined || clock.sleepers() > 0) return
       const isFree = part >= faults.length - 1 && (fault === undefined || calls.count > fault.at)
       const at = { calls: calls.count, isFree, part }
-      if (!checkpoints.atRest({ estate, nowMs: clock.now(), secrets, ...known }, at)) return
-      run = known.run
+      if (!checkpoints.atRest({ estate, nowMs: clock.now(), secrets, ...progress }, at)) return
+      run = progress.run
       throw new OutcomeAlreadyKnown()
     }
     // Take a checkpoint before resuming, but only if no host is still running a command.
@@ -139,27 +137,20 @@ export async function simulateFromCheckpoint(
       part === 0 && from
         ? from.observed
         : { refs, ...(await readFactsFromHosts(refs, world, openSessions(plan.hosts, connect))) }
-    return execute(
-      plan,
-      { ...world, connect: faultyConnect },
-      {
-        runId: REHEARSAL_RUN_ID,
-        ...(from && { before: from.run }),
-        past: [...events],
-        observed,
-        width: stage.width,
-        signal: new AbortController().signal,
-        emit: event => {
-          if (calls.dead) throw new ControllerKilled()
-          events.push(event)
-        },
-        ...(checkpoints && {
-          atRest: (run, cache) => {
-            reportCheckpoint({ run, knowledge: cache })
-          },
-        }),
+    const options: ExecuteOptions = {
+      runId: REHEARSAL_RUN_ID,
+      ...(from && { before: from.run }),
+      past: [...events],
+      observed,
+      width: setup.width,
+      signal: new AbortController().signal,
+      emit: event => {
+        if (calls.dead) throw new ControllerKilled()
+        events.push(event)
       },
-    )
+      ...(checkpoints && { atRest: (run, cache) => reportCheckpoint({ run, knowledge: cache }) }),
+    }
+    return execute(plan, { ...world, connect: faultyConnect }, options)
   }
   const uncounted = (): CallCounter => ({ count: 0, probes: new Set(), dead: false })
   const calls = { ...uncounted(), count: from?.calls ?? 0 }
@@ -179,16 +170,14 @@ export async function simulateFromCheckpoint(
     if (isKnown || run?.outcome === 'done' || part === faults.length) break
   }
   if (!run) throw new Error('the run was killed without a fault')
-  const argv = [...heard].map(line => line.argv.join(' '))
+  const argv = [...receivedCommands].map(line => line.argv.join(' '))
   return { estate, events, run, calls, argv, secrets, leaks: findSecretLeaks(secrets, events, argv), part }
 }
 
-function replayEvents(plan: Plan, events: readonly Event[], before?: Run): Run {
-  const [first] = events
-  return applyEvents(
-    before ?? createRunState(REHEARSAL_RUN_ID, plan, first?.kind === 'run-started' ? first.plan : ''),
-    events,
-  )
+function replayEvents(plan: Plan, events: readonly Event[], initialState?: Run): Run {
+  const [firstEvent] = events
+  const planDigest = firstEvent?.kind === 'run-started' ? firstEvent.plan : ''
+  return applyEvents(initialState ?? createRunState(REHEARSAL_RUN_ID, plan, planDigest), events)
 }
 
 const serializeSteps = ({ steps }: Run): string => JSON.stringify([...steps])

@@ -8,62 +8,61 @@ import { type AgentCall, unescapeBytes } from '../hosts/protocol/calls.ts'
  * @throws SyntaxError on any other input
  */
 export function createCallParser(): (text: string) => AgentCall[] {
-  let rest = ''
+  let unparsed = ''
   return text => {
-    rest += text
+    unparsed += text
     const calls: AgentCall[] = []
     for (;;) {
-      const end = findLineEnd(rest)
+      const end = findUnquotedNewline(unparsed)
       if (end === undefined) return calls
-      calls.push(parseCall(rest.slice(0, end)))
-      rest = rest.slice(end + 1)
+      calls.push(parseCall(unparsed.slice(0, end)))
+      unparsed = unparsed.slice(end + 1)
     }
   }
 }
 
-/** Returns the index of the first newline outside quotes, or undefined if the line is incomplete. */
-function findLineEnd(text: string): number | undefined {
-  let from = 0
+function findUnquotedNewline(text: string): number | undefined {
+  let searchFrom = 0
   for (;;) {
-    const newline = text.indexOf('\n', from)
-    const quoteAt = text.indexOf("'", from)
-    if (newline === -1 && quoteAt === -1) return undefined
-    if (newline !== -1 && (quoteAt === -1 || newline < quoteAt)) return newline
-    if (text[quoteAt - 1] === '\\') {
-      from = quoteAt + 1
+    const newline = text.indexOf('\n', searchFrom)
+    const openingQuote = text.indexOf("'", searchFrom)
+    if (newline === -1 && openingQuote === -1) return undefined
+    if (newline !== -1 && (openingQuote === -1 || newline < openingQuote)) return newline
+    if (text[openingQuote - 1] === '\\') {
+      searchFrom = openingQuote + 1
       continue
     }
-    const close = text.indexOf("'", quoteAt + 1)
-    if (close === -1) return undefined
-    from = close + 1
+    const closingQuote = text.indexOf("'", openingQuote + 1)
+    if (closingQuote === -1) return undefined
+    searchFrom = closingQuote + 1
   }
 }
 
 export function parseShellWords(line: string): string[] {
   const words: string[] = []
-  let at = 0
-  while (at < line.length) {
+  let index = 0
+  while (index < line.length) {
     let word = ''
-    const begin = at
-    while (at < line.length && line[at] !== ' ') {
-      if (line[at] === "'") {
-        const close = line.indexOf("'", at + 1)
+    const begin = index
+    while (index < line.length && line[index] !== ' ') {
+      if (line[index] === "'") {
+        const close = line.indexOf("'", index + 1)
         if (close === -1) throw new SyntaxError('a quote is not closed')
-        word += line.slice(at + 1, close)
-        at = close + 1
-      } else if (line.startsWith("\\'", at)) {
+        word += line.slice(index + 1, close)
+        index = close + 1
+      } else if (line.startsWith("\\'", index)) {
         word += "'"
-        at += 2
+        index += 2
       } else {
-        const bare = /^[A-Za-z0-9_@%+=:,./-]+/.exec(line.slice(at, at + 4096))?.[0]
-        if (bare === undefined) throw new SyntaxError(`unexpected character ${JSON.stringify(line[at])}`)
+        const bare = /^[A-Za-z0-9_@%+=:,./-]+/.exec(line.slice(index, index + 4096))?.[0]
+        if (bare === undefined) throw new SyntaxError(`unexpected character ${JSON.stringify(line[index])}`)
         word += bare
-        at += bare.length
+        index += bare.length
       }
     }
-    if (at === begin) throw new SyntaxError('unexpected space')
+    if (index === begin) throw new SyntaxError('unexpected space')
     words.push(word)
-    at += 1
+    index += 1
   }
   return words
 }
@@ -72,17 +71,21 @@ function parseCall(text: string): AgentCall {
   if (!text.startsWith('{ rb_') || !text.endsWith('; }'))
     throw new SyntaxError(`not a call: ${text.slice(0, 80)}`)
   const [name = '', ...words] = parseShellWords(text.slice(2, -3))
-  const word = (at: number): string => {
-    const found = words[at]
-    if (found === undefined) throw new SyntaxError(`${name} has too few words`)
-    return found
+  const word = (index: number): string => {
+    const value = words[index]
+    if (value === undefined) throw new SyntaxError(`${name} has too few words`)
+    return value
   }
-  const number = (at: number): number => {
-    const found = Number(word(at))
-    if (!Number.isFinite(found) || found < 0)
-      throw new SyntaxError(`${name}: ${JSON.stringify(word(at))} is not a number`)
-    return found
+  const number = (index: number): number => {
+    const value = Number(word(index))
+    if (!Number.isFinite(value) || value < 0)
+      throw new SyntaxError(`${name}: ${JSON.stringify(word(index))} is not a number`)
+    return value
   }
+  const jobName = (index: number): string => decodeURIComponent(word(index))
+  const commandFrom = (index: number): CommandLine => parseCommandLine(words.slice(index))
+  const role = (): CheckRole => parseCheckRole(word(0))
+  const patterns = () => ({ holds: word(2), known: [word(3), word(4)] as const })
   switch (name) {
     case 'rb_hello':
       return { call: 'hello', nonce: word(0), env: Object.fromEntries(words.slice(1).map(splitAssignment)) }
@@ -96,50 +99,34 @@ function parseCall(text: string): AgentCall {
     case 'rb_paths':
       return { call: 'paths', id: number(0), seconds: number(1), files: number(2), paths: words.slice(3) }
     case 'rb_job':
-      return {
-        call: 'job',
-        id: number(0),
-        name: decodeURIComponent(word(1)),
-        seconds: number(2),
-        line: parseCommandLine(words.slice(3)),
-      }
-    case 'rb_follow':
-      return {
-        call: 'follow',
-        id: number(0),
-        name: decodeURIComponent(word(1)),
-        out: number(2),
-        err: number(3),
-        delays: words.slice(4).map(Number),
-      }
+      return { call: 'job', id: number(0), name: jobName(1), seconds: number(2), line: commandFrom(3) }
+    case 'rb_follow': {
+      const delays = words.slice(4).map(Number)
+      return { call: 'follow', id: number(0), name: jobName(1), out: number(2), err: number(3), delays }
+    }
     case 'rb_batch':
       return { call: 'batch', names: words.map(decodeURIComponent) }
     case 'rb_step':
       return { call: 'step' }
     case 'rb_there':
-      return { call: 'there', role: parseCheckRole(word(0)), path: word(1) }
-    case 'rb_see': {
-      const asks = word(1) === 'file' ? 'file' : 'path'
+      return { call: 'there', role: role(), path: word(1) }
+    case 'rb_see':
       return {
-        ...{ call: 'see', role: parseCheckRole(word(0)), asks },
-        ...{ holds: word(2), known: [word(3), word(4)], path: word(5) },
+        call: 'see',
+        role: role(),
+        asks: word(1) === 'file' ? 'file' : 'path',
+        ...patterns(),
+        path: word(5),
       }
-    }
     case 'rb_glance':
-      return {
-        ...{ call: 'glance', role: parseCheckRole(word(0)), seconds: number(1) },
-        ...{ holds: word(2), known: [word(3), word(4)], line: parseCommandLine(words.slice(5)) },
-      }
+      return { call: 'glance', role: role(), seconds: number(1), ...patterns(), line: commandFrom(5) }
     case 'rb_act':
       return { call: 'act', ...(words[0] === 'always' && { always: true }) }
     case 'rb_over':
       return { call: 'over' }
     case 'rb_effect':
     case 'rb_plain':
-      return {
-        ...{ call: 'effect', name: decodeURIComponent(word(0)), seconds: number(1) },
-        line: parseCommandLine(words.slice(2)),
-      }
+      return { call: 'effect', name: jobName(0), seconds: number(1), line: commandFrom(2) }
     case 'rb_put':
       return { call: 'put', path: word(0), mode: word(1), bytes: unescapeBytes(word(2)) }
     case 'rb_open':
@@ -159,39 +146,29 @@ function parseCall(text: string): AgentCall {
       return { call: 'keep', id: number(0), act: parseRunStoreAction(words.slice(1)) }
     case 'rb_read':
       return { call: 'read', id: number(0), path: word(1), from: number(2), blocks: number(3) }
-    case 'rb_take':
-      // The raw bytes follow on the channel, so this buffer is only a placeholder of the right length.
-      return {
-        call: 'take',
-        id: number(0),
-        path: word(1),
-        from: number(2),
-        mode: word(3),
-        bytes: new Uint8Array(number(4)),
-      }
+    case 'rb_take': {
+      // The file's bytes follow separately on the channel, so this buffer only records their number.
+      const bytes = new Uint8Array(number(4))
+      return { call: 'take', id: number(0), path: word(1), from: number(2), mode: word(3), bytes }
+    }
     default:
       throw new SyntaxError(`unknown call ${name}`)
   }
 }
 
 function splitAssignment(text: string): [string, string] {
-  const at = text.indexOf('=')
-  return [text.slice(0, at), text.slice(at + 1)]
+  const equalsIndex = text.indexOf('=')
+  return [text.slice(0, equalsIndex), text.slice(equalsIndex + 1)]
 }
 
 function parseCheckRole(word: string): CheckRole {
   if (word !== 'needs' && word !== 'goal' && word !== 'after')
-    throw new SyntaxError(`a look before or after? ${word}`)
+    throw new SyntaxError(`unknown check role: ${word}`)
   return word
 }
 
-function parseLeaseAction([
-  verb,
-  epoch = '',
-  nonce = '',
-  record = '',
-  audit = '',
-]: readonly string[]): LeaseAction {
+function parseLeaseAction(words: readonly string[]): LeaseAction {
+  const [verb, epoch = '', nonce = '', record = '', audit = ''] = words
   const records = { record: unescapeText(record), audit: unescapeText(audit) }
   switch (verb) {
     case 'look':
@@ -218,7 +195,7 @@ function parseRunStoreAction([verb, path = '', offset = '', bytes = '']: readonl
     case 'put':
       return { verb, path, offset: Number(offset), bytes: unescapeBytes(bytes) }
     default:
-      throw new SyntaxError(`unknown act on what is kept: ${verb ?? ''}`)
+      throw new SyntaxError(`unknown action on stored run records: ${verb ?? ''}`)
   }
 }
 
@@ -226,12 +203,11 @@ function unescapeText(escaped: string): string {
   return new TextDecoder().decode(unescapeBytes(escaped))
 }
 
-function parseCommandLine([stdin = '', count = '', ...rest]: readonly string[]): CommandLine {
-  const names = Number(count)
-  if (!Number.isInteger(names) || rest.length < 2 * names + 1)
+function parseCommandLine([stdin = '', envCount = '', ...words]: readonly string[]): CommandLine {
+  const argvStart = 2 * Number(envCount)
+  if (!Number.isInteger(Number(envCount)) || words.length <= argvStart)
     throw new SyntaxError('a command line has too few words')
   const env: { [name: string]: string } = {}
-  for (let i = 0; i < names; i++) env[rest[2 * i] ?? ''] = rest[2 * i + 1] ?? ''
-  const argv = rest.slice(2 * names)
-  return { argv, env, ...(stdin === '-' ? {} : { stdin: new TextDecoder().decode(unescapeBytes(stdin)) }) }
+  for (let i = 0; i < argvStart; i += 2) env[words[i] ?? ''] = words[i + 1] ?? ''
+  return { argv: words.slice(argvStart), env, ...(stdin !== '-' && { stdin: unescapeText(stdin) }) }
 }

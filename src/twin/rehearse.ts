@@ -28,7 +28,7 @@ export interface Rehearsal {
   readonly diverged: readonly { readonly fault: Fault; readonly where: string }[]
   /** Number of cases that stopped, by design, to ask the operator about an unknown outcome. */
   readonly inDoubt: number
-  /** Steps whose desired state did not hold after the fault-free run. */
+  /** Success checks that did not pass after the run without faults. */
   readonly unfaithful: readonly string[]
   /** Steps whose executed commands differ from the planned commands. */
   readonly unplanned: readonly string[]
@@ -39,12 +39,12 @@ export interface Rehearsal {
 /** Runs the plan once without faults, then once per remote call and fault kind, resuming after each fault. */
 export async function rehearse(
   plan: Plan,
-  stage: SimulationSetup,
+  setup: SimulationSetup,
   /** Selects the faults to inject. `calls` is the number of calls in the fault-free run. */
   shouldPlay: (fault: Fault, calls: number) => boolean = () => true,
   onCase?: () => void,
 ): Promise<Rehearsal> {
-  const { whole, play } = await createTrials(plan, stage, { guardProbes: true })
+  const { whole, play } = await createTrials(plan, setup, { guardProbes: true })
   const stuck: { fault: Fault; step: StepId; why: string }[] = []
   const diverged: { fault: Fault; where: string }[] = []
   const leaking = new Set(whole.leaks)
@@ -64,35 +64,35 @@ export async function rehearse(
       played += 1
       const { end, leaks } = await play([fault])
       for (const leak of leaks) leaking.add(leak)
-      if (end.came === 'elsewhere') diverged.push({ fault, where: end.where })
-      else if (end.came === 'nowhere') stuck.push({ fault, step: end.step, why: end.why })
-      else if (end.came === 'to doubt') inDoubt += 1
+      if (end.kind === 'diverged') diverged.push({ fault, where: end.where })
+      else if (end.kind === 'stuck') stuck.push({ fault, step: end.step, why: end.why })
+      else if (end.kind === 'needs-operator') inDoubt += 1
     }
   }
   const counts = { calls: whole.calls.count, cases, played, stuck, diverged, inDoubt, leaks: [...leaking] }
-  return { ...counts, ...(await compareWithPreview(plan, stage, whole)) }
+  return { ...counts, ...(await compareWithPreview(plan, setup, whole)) }
 }
 
 async function compareWithPreview(
   plan: Plan,
-  stage: SimulationSetup,
+  setup: SimulationSetup,
   whole: SimulatedRun,
 ): Promise<Pick<Rehearsal, 'unfaithful' | 'unplanned'>> {
-  const { facts: before } = await observeSimulatedFacts(plan, stage, stage.estate)
-  const { facts: after } = await observeSimulatedFacts(plan, stage, whole.estate)
-  const promised = new Map<string, Check>()
-  // Skip temporary steps such as drains, whose desired state no longer holds once the steps they support are done.
+  const { facts: before } = await observeSimulatedFacts(plan, setup, setup.estate)
+  const { facts: after } = await observeSimulatedFacts(plan, setup, whole.estate)
+  const goalChecks = new Map<string, Check>()
+  // Ignore temporary steps, such as draining a host, whose effect is meant to be reversed later in the run.
   const lasting = plan.steps.filter(({ onlyFor }) => !onlyFor?.every(check => checkHolds(check, after)))
   for (const step of lasting)
-    for (const check of step.goal) promised.set(`${factKey(check)} ${canonicalJson(check.is)}`, check)
-  const unfaithful = [...promised.values()].filter(check => !checkHolds(check, after)).map(showCheck)
-  const will = new Map(forecastPlan(plan, before).map(outlook => [outlook.step, outlook.will]))
+    for (const check of step.goal) goalChecks.set(`${factKey(check)} ${canonicalJson(check.is)}`, check)
+  const unfaithful = [...goalChecks.values()].filter(check => !checkHolds(check, after)).map(showCheck)
+  const forecasts = new Map(forecastPlan(plan, before).map(forecast => [forecast.step, forecast.will]))
   const unplanned = plan.steps.flatMap(({ id, run }) => {
     const ran = whole.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
     )
     // A step with an uncertain forecast may be skipped, but if the step runs, its commands must match the plan.
-    const runs = will.get(id) === 'run' || (will.get(id) === 'depend' && ran.length > 0)
+    const runs = forecasts.get(id) === 'run' || (forecasts.get(id) === 'depend' && ran.length > 0)
     const planned = runs ? run.filter(op => !('await' in op || 'ask' in op)).map(showOp) : []
     if (canonicalJson(ran) === canonicalJson(planned)) return []
     return [`${id}: planned ${canonicalJson(planned)}, ran ${canonicalJson(ran)}`]
@@ -100,15 +100,15 @@ async function compareWithPreview(
   return { unfaithful, unplanned }
 }
 
-async function observeSimulatedFacts(plan: Plan, stage: SimulationSetup, estate: Estate) {
-  const copy = structuredClone(estate)
-  const clock = createVirtualClock(copy.clockMs)
+async function observeSimulatedFacts(plan: Plan, setup: SimulationSetup, estate: Estate) {
+  const stateCopy = structuredClone(estate)
+  const clock = createVirtualClock(stateCopy.clockMs)
   const world: World = {
     hosts: plan.hosts,
-    connect: connectTwin(copy, stage.models, clock),
-    facts: stage.facts,
-    secret: stage.secret,
-    file: stage.file,
+    connect: connectTwin(stateCopy, setup.models, clock),
+    facts: setup.facts,
+    secret: setup.secret,
+    file: setup.file,
     ask: () => Promise.reject(new Error('nobody is there')),
     clock,
     redact: createRedact(),

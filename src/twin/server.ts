@@ -26,18 +26,15 @@ export interface TwinServers {
   close(): Promise<void>
 }
 
-/**
- * Starts a real SSH server on loopback for each simulated host, so that rehearsals use the real transport. The servers
- * parse the protocol as data and never run a shell.
- */
+/** Starts an SSH server on loopback for each simulated host, to exercise the real SSH client. No shell is ever run. */
 export async function serveTwin(
   connect: Connect,
   hosts: readonly Host[],
   options: ServeOptions = {},
 ): Promise<TwinServers> {
-  const { default: lib } = await import('ssh2')
-  const client = generateKeyPair(lib)
-  const allowed = parseKeyOrThrow(lib, client.public)
+  const { default: ssh2Module } = await import('ssh2')
+  const client = generateKeyPair(ssh2Module)
+  const allowed = parseKeyOrThrow(ssh2Module, client.public)
   const ports: { [name: HostName]: number } = {}
   const listeners: Server[] = []
   const sockets = new Map<HostName, Set<Socket>>()
@@ -45,7 +42,7 @@ export async function serveTwin(
   const addressOf = options.address ?? (() => '127.0.0.1')
 
   for (const host of hosts) {
-    const key = generateKeyPair(lib)
+    const key = generateKeyPair(ssh2Module)
     const jobs = new Map<string, Job>()
     const open = new Set<Socket>()
     sockets.set(host.name, open)
@@ -53,7 +50,7 @@ export async function serveTwin(
     const listener = createServer({ noDelay: true }, socket => {
       open.add(socket)
       socket.on('close', () => open.delete(socket))
-      const server = new lib.Server({
+      const server = new ssh2Module.Server({
         hostKeys: [key.private],
         ...(options.banner === undefined ? {} : { banner: options.banner }),
       })
@@ -70,8 +67,8 @@ export async function serveTwin(
     const port = (listener.address() as AddressInfo).port
     ports[host.name] = port
     listeners.push(listener)
-    const publicKey = parseKeyOrThrow(lib, key.public)
-    knownHosts += `[${addressOf(host.name)}]:${String(port)} ${publicKey.type} ${publicKey.getPublicSSH().toString('base64')}\n`
+    const publicKey = parseKeyOrThrow(ssh2Module, key.public)
+    knownHosts += `[${addressOf(host.name)}]:${port} ${publicKey.type} ${publicKey.getPublicSSH().toString('base64')}\n`
   }
 
   const dropConnections = (name?: HostName): void => {
@@ -96,31 +93,25 @@ export async function serveTwin(
     dropConnections,
     async close() {
       dropConnections()
-      await Promise.all(
-        listeners.map(
-          listener =>
-            new Promise<void>(resolve =>
-              listener.close(() => {
-                resolve()
-              }),
-            ),
-        ),
-      )
+      await Promise.all(listeners.map(listener => new Promise(resolve => listener.close(resolve))))
     },
   }
 }
 
-/** Retries because ssh2 occasionally generates a key that its own parser rejects. */
-export function generateKeyPair(lib: typeof ssh2): { readonly private: string; readonly public: string } {
+/** Generates keys until one parses, because ssh2 occasionally generates a key that its own parser rejects. */
+export function generateKeyPair(ssh2Module: typeof ssh2): {
+  readonly private: string
+  readonly public: string
+} {
   for (;;) {
-    const pair = lib.utils.generateKeyPairSync('ed25519')
-    const both = [lib.utils.parseKey(pair.public), lib.utils.parseKey(pair.private)]
-    if (!both.some(key => key instanceof Error)) return pair
+    const pair = ssh2Module.utils.generateKeyPairSync('ed25519')
+    const parsedKeys = [ssh2Module.utils.parseKey(pair.public), ssh2Module.utils.parseKey(pair.private)]
+    if (!parsedKeys.some(key => key instanceof Error)) return pair
   }
 }
 
-function parseKeyOrThrow(lib: typeof ssh2, key: string): ssh2.ParsedKey {
-  const result = lib.utils.parseKey(key)
+function parseKeyOrThrow(ssh2Module: typeof ssh2, key: string): ssh2.ParsedKey {
+  const result = ssh2Module.utils.parseKey(key)
   if (result instanceof Error) throw result
   return result
 }
@@ -146,33 +137,24 @@ function serveConnection(
     }
     sessions += 1
     const channelSession = accept()
-    channelSession.on('close', () => {
-      sessions -= 1
-    })
+    channelSession.on('close', () => (sessions -= 1))
     channelSession.on('exec', (acceptExec, rejectExec, { command }) => {
       if (command === shellStartCommand(host.sudo))
         serveShell(acceptExec(), host, session, jobs, options, drop)
       else rejectExec()
     })
   })
-  connection.on('tcpip', (_accept, reject) => {
-    reject()
-  })
+  connection.on('tcpip', (_accept, reject) => reject())
 }
 
-function acceptOnlyKey(connection: ssh2.Connection, host: Host, allowed: ssh2.ParsedKey): void {
-  connection.on('authentication', context => {
-    if (context.method !== 'publickey' || context.username !== host.user) {
-      context.reject(['publickey'])
-      return
-    }
-    const isAllowedKey = context.key.data.equals(allowed.getPublicSSH())
-    if (
-      isAllowedKey &&
-      (context.signature === undefined ||
-        allowed.verify(context.blob ?? Buffer.alloc(0), context.signature, context.hashAlgo))
-    ) {
-      context.accept()
-    } else context.reject(['publickey'])
-  })
+function acceptOnlyKey(connection: ssh2.Connection, host: Host, allowedKey: ssh2.ParsedKey): void {
+  const isValid = (attempt: ssh2.AuthContext): boolean => {
+    if (attempt.method !== 'publickey' || attempt.username !== host.user) return false
+    const { key, signature, blob = Buffer.alloc(0), hashAlgo } = attempt
+    if (!key.data.equals(allowedKey.getPublicSSH())) return false
+    return signature === undefined || allowedKey.verify(blob, signature, hashAlgo)
+  }
+  connection.on('authentication', attempt =>
+    isValid(attempt) ? attempt.accept() : attempt.reject(['publickey']),
+  )
 }

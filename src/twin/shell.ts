@@ -10,6 +10,8 @@ import { buildPathProbe } from '../plan/pathProbe.ts'
 import { createCallParser } from './readCalls.ts'
 import type { AgentCall } from '../hosts/protocol/calls.ts'
 import { createBatchInterpreter } from './batch.ts'
+import { errorMessage, toError } from '../hosts/errors.ts'
+import { resultWithinTimeout } from '../hosts/timeout.ts'
 
 export interface ShellOptions {
   /** The password that sudo accepts. If absent, any password is accepted. */
@@ -25,7 +27,7 @@ export interface Job {
   readonly done: Promise<void>
 }
 
-/** Simulates the remote `sh` and its agent functions on one SSH channel. */
+/** Simulates, on one SSH channel, the remote shell and the shell functions that runbook defines in it. */
 export function serveShell(
   channel: ssh2.ServerChannel,
   host: Host,
@@ -35,214 +37,116 @@ export function serveShell(
   drop: () => void,
 ): void {
   const decoder = new TextDecoder()
-  const read = createCallParser()
+  const parseCalls = createCallParser()
   const batch = createBatchInterpreter()
   let expected = typeof host.sudo === 'object' ? undefined : BASE_SCRIPT
   let text = ''
   let nonce = ''
-  let gone = false
+  let isClosed = false
   let queue = Promise.resolve()
   let fence: Fence | undefined
   /** Set while a `take` call is reading raw bytes from the channel. */
-  let raw:
+  let upload:
     | { readonly wanted: number; readonly parts: Uint8Array[]; readonly done: (all: Uint8Array) => void }
     | undefined
   let file: { readonly path: string; readonly mode: string; readonly parts: Uint8Array[] } | undefined
 
   const stop = (reason: string): void => {
-    gone = true
+    isClosed = true
     channel.stderr.write(`twin: ${reason}\n`)
     channel.exit(2)
     channel.end()
   }
   const writeMarker = (...words: readonly string[]): void => {
-    if (gone) return
+    if (isClosed) return
     channel.write(formatMarker(nonce, words))
     channel.stderr.write(formatMarker(nonce, words))
   }
-  const endCall = ({ id }: { readonly id: number }, ...status: readonly string[]): void => {
-    writeMarker('e', String(id), ...status)
-  }
   const writeOutput = (stdout: string | Uint8Array, stderr: string | Uint8Array): void => {
-    if (gone) return
+    if (isClosed) return
     if (stdout.length > 0) channel.write(stdout)
     if (stderr.length > 0) channel.stderr.write(stderr)
   }
 
-  const handleCall = async (call: AgentCall): Promise<void> => {
-    const session = await connected
-    // A `take` call writes its own start marker, once the channel is ready for raw bytes.
-    if ('id' in call && call.call !== 'take') writeMarker('b', String(call.id))
+  const consumeFence = (): Fence | undefined => {
+    const current = fence
+    fence = undefined
+    return current
+  }
+
+  /** Returns the reply for a remote call, or undefined for calls that the protocol does not answer individually. */
+  const handleCall = async (call: AgentCall, session: Session): Promise<Reply | undefined> => {
     switch (call.call) {
       case 'hello':
         nonce = call.nonce
         writeMarker('hello', '0')
-        return
+        return undefined
       case 'more':
         if (!ON_DEMAND_SCRIPTS.includes(call.text)) stop('this is not the prelude of this version')
-        return
-      // Simulated hosts run no HTTP servers, so reject combined HTTP requests.
-      // Each query then falls back to its own command.
-      case 'joint':
-        endCall(call, '127')
-        return
-      case 'fallback':
-      case 'probe': {
-        const [exit] = await session.probe([call.line], { timeoutMs: (call.seconds || 30) * 1000 })
-        if (exit === undefined) throw new Error('no answer')
-        writeOutput(exit.stdout, exit.stderr)
-        endCall(call, String(exit.code ?? 137))
-        return
-      }
-      case 'paths': {
-        const lines = call.paths.map((path, i) => ({
-          argv: buildPathProbe(i < call.files ? 'file' : 'path', path),
-          env: {},
-        }))
-        const exits = await session.probe(lines, { timeoutMs: call.seconds * 1000 })
-        for (const [i, { code, stdout, stderr }] of exits.entries()) {
-          const [stat = '', sum = ''] = stdout.split('\n')
-          const path = call.paths[i] ?? ''
-          if (code === 0)
-            writeOutput(`${stat}|${path}\n${sum === '' ? '' : sum.replace(/-$/, `${path}\n`)}`, '')
-          else writeOutput('', stderr)
-        }
-        endCall(call, '0')
-        return
-      }
+        return undefined
+      case 'fence':
+        fence = { epoch: call.epoch, nonce: call.nonce }
+        return undefined
       case 'job': {
+        const callFence = consumeFence()
         if (jobs.get(call.name)?.exit !== undefined || !jobs.has(call.name))
-          jobs.set(call.name, startJob(session, call.name, call.line, call.seconds, fence))
-        fence = undefined
-        endCall(call, '0')
-        return
+          jobs.set(call.name, startJob(session, call.name, call.line, call.seconds, callFence))
+        return { status: ['0'] }
       }
-      case 'follow': {
-        const job = jobs.get(call.name)
-        const limitMs = 1000 * call.delays.reduce((sum, delay) => sum + delay, 0)
-        if (job !== undefined) await waitWithTimeout(job.done, limitMs)
-        if (job?.failed instanceof Fenced) {
-          jobs.delete(call.name)
-          endCall(call, 'fenced')
-          return
-        }
-        if (job?.failed !== undefined) throw job.failed
-        writeOutput(
-          bytesFromOffset(job?.exit?.stdout, call.out),
-          bytesFromOffset(job?.exit?.stderr, call.err),
-        )
-        endCall(call, ...jobStateWords(job))
-        return
-      }
+      case 'follow':
+        return followJob(call, jobs)
       case 'open':
         file = { path: call.path, mode: call.mode, parts: [] }
-        endCall(call, '0')
-        return
+        return { status: ['0'] }
       case 'data':
         file?.parts.push(call.bytes)
-        return
+        return undefined
       case 'close': {
         const written = file
         file = undefined
-        const callFence = fence
-        fence = undefined
-        try {
-          const exit =
-            written === undefined
-              ? undefined
-              : await session.write(written.path, Buffer.concat(written.parts), written.mode, callFence)
-          writeOutput(exit?.stdout ?? '', exit?.stderr ?? '')
-          endCall(call, String(exit?.code ?? 1))
-        } catch (error) {
-          if (!(error instanceof Fenced)) throw error
-          endCall(call, String(FENCED_CODE))
-        }
-        return
-      }
-      case 'fence':
-        fence = { epoch: call.epoch, nonce: call.nonce }
-        return
-      case 'batch':
-      case 'step':
-      case 'there':
-      case 'see':
-      case 'glance':
-      case 'act':
-      case 'effect':
-      case 'put':
-      case 'over': {
-        const run = async (
-          effect: Extract<AgentCall, { call: 'effect' }>,
-          callFence: Fence | undefined,
-        ): Promise<Exit> => {
-          const job =
-            jobs.get(effect.name) ?? startJob(session, effect.name, effect.line, effect.seconds, callFence)
-          jobs.set(effect.name, job)
-          await job.done
-          if (job.failed instanceof Fenced) jobs.delete(effect.name)
-          if (job.failed !== undefined) throw job.failed
-          return job.exit ?? { code: undefined, stdout: '', stderr: '' }
-        }
-        const tell = (...words: readonly string[]): void => {
-          if (!gone) channel.write(formatMarker(nonce, ['w', ...words]))
-        }
-        const sayOut = (text: string): void => {
-          writeOutput(text, '')
-        }
-        await batch(call, fence, { session, tell, say: sayOut, run })
-        if (call.call === 'over') fence = undefined
-        return
-      }
-      case 'lease': {
-        const status = await session.lease?.(call.act)
-        writeOutput(status === undefined ? '' : formatLease(status), status?.trouble ?? '')
-        endCall(call, status === undefined || status.trouble !== undefined ? '1' : '0')
-        return
-      }
-      case 'audit': {
-        writeOutput((await session.audit?.(call.lines)) ?? '', '')
-        endCall(call, '0')
-        return
-      }
-      case 'keep': {
-        const kept = await session.keep?.(call.act)
-        writeOutput(kept ?? '', '')
-        endCall(call, kept === undefined ? '1' : '0')
-        return
-      }
-      case 'read': {
-        const piece = await session.read?.(call.path, call.from, call.blocks)
-        writeOutput(piece?.bytes ?? '', '')
-        endCall(call, piece === undefined ? '2' : '0', String(piece?.size ?? 0))
-        return
+        const callFence = consumeFence()
+        return replyToWrite(
+          written && session.write(written.path, Buffer.concat(written.parts), written.mode, callFence),
+        )
       }
       case 'take': {
-        const callFence = fence
-        fence = undefined
+        const callFence = consumeFence()
         const bytes = await new Promise<Uint8Array>(done => {
-          raw = { wanted: call.bytes.length, parts: [], done }
+          upload = { wanted: call.bytes.length, parts: [], done }
           writeMarker('b', String(call.id))
           if (call.bytes.length === 0) done(new Uint8Array())
         })
-        raw = undefined
-        try {
-          const exit = await session.take?.(call.path, call.from, bytes, call.mode, callFence)
-          writeOutput('', exit?.stderr ?? '')
-          endCall(call, String(exit?.code ?? 1))
-        } catch (error) {
-          if (!(error instanceof Fenced)) throw error
-          endCall(call, String(FENCED_CODE))
-        }
+        upload = undefined
+        return replyToWrite(session.take?.(call.path, call.from, bytes, call.mode, callFence))
       }
+      default:
+        if ('id' in call) return replyToStatelessCall(call, session)
+        await batch(call, fence, {
+          session,
+          writeEvent: (...words) => writeOutput(formatMarker(nonce, ['w', ...words]), ''),
+          writeOutput: text => writeOutput(text, ''),
+          run: (command, callFence) => runBatchCommand(command, callFence, session, jobs),
+        })
+        if (call.call === 'over') fence = undefined
+        return undefined
     }
+  }
+  const answerCall = async (call: AgentCall): Promise<void> => {
+    const session = await connected
+    // A file upload (`take`) writes its start marker later, once the channel is ready to receive the file's bytes.
+    if ('id' in call && call.call !== 'take') writeMarker('b', String(call.id))
+    const reply = await handleCall(call, session)
+    if (reply === undefined || !('id' in call)) return
+    writeOutput(reply.stdout ?? '', reply.stderr ?? '')
+    writeMarker('e', String(call.id), ...reply.status)
   }
 
   channel.on('data', (chunk: Buffer) => {
-    if (gone) return
-    if (raw !== undefined) {
-      raw.parts.push(chunk)
-      const all = Buffer.concat(raw.parts)
-      if (all.length >= raw.wanted) raw.done(all.subarray(0, raw.wanted))
+    if (isClosed) return
+    if (upload !== undefined) {
+      upload.parts.push(chunk)
+      const all = Buffer.concat(upload.parts)
+      if (all.length >= upload.wanted) upload.done(all.subarray(0, upload.wanted))
       return
     }
     text += decoder.decode(chunk, { stream: true })
@@ -268,30 +172,125 @@ export function serveShell(
       text = text.slice(length)
     }
     try {
-      for (const call of read(text)) {
+      for (const call of parseCalls(text)) {
         queue = queue.then(async () => {
-          if (gone) return
+          if (isClosed) return
           options.onCall?.(host.name, call, drop)
-          await handleCall(call)
+          await answerCall(call)
         })
         queue.catch(() => {
           // Simulate an unreachable host by dropping the connection.
-          gone = true
+          isClosed = true
           drop()
         })
       }
       text = ''
     } catch (error) {
-      stop(error instanceof Error ? error.message : String(error))
+      stop(errorMessage(error))
     }
   })
-  channel.on('close', () => {
-    gone = true
-  })
-  channel.on('error', () => {
-    gone = true
-  })
+  for (const event of ['close', 'error']) channel.on(event, () => (isClosed = true))
   if (expected === undefined) channel.stderr.write(SUDO_MARKERS.prompt)
+}
+
+interface Reply {
+  readonly stdout?: string | Uint8Array
+  readonly stderr?: string | Uint8Array
+  readonly status: readonly string[]
+}
+
+type CallOf<Name extends AgentCall['call']> = AgentCall & { readonly call: Name }
+
+async function replyToStatelessCall(
+  call: CallOf<'joint' | 'fallback' | 'probe' | 'paths' | 'lease' | 'audit' | 'keep' | 'read'>,
+  session: Session,
+): Promise<Reply> {
+  switch (call.call) {
+    // Simulated hosts have no HTTP servers. Failing a combined HTTP request makes each query run its own command.
+    case 'joint':
+      return { status: ['127'] }
+    case 'fallback':
+    case 'probe': {
+      const [exit] = await session.probe([call.line], { timeoutMs: (call.seconds || 30) * 1000 })
+      if (exit === undefined) throw new Error('no answer')
+      return { ...exit, status: [String(exit.code ?? 137)] }
+    }
+    case 'paths':
+      return replyToPathQueries(call, session)
+    case 'lease': {
+      const lease = await session.lease?.(call.act)
+      if (lease === undefined) return { status: ['1'] }
+      return {
+        stdout: formatLease(lease),
+        stderr: lease.trouble ?? '',
+        status: [lease.trouble === undefined ? '0' : '1'],
+      }
+    }
+    case 'audit':
+      return { stdout: (await session.audit?.(call.lines)) ?? '', status: ['0'] }
+    case 'keep': {
+      const stdout = await session.keep?.(call.act)
+      return stdout === undefined ? { status: ['1'] } : { stdout, status: ['0'] }
+    }
+    case 'read': {
+      const chunk = await session.read?.(call.path, call.from, call.blocks)
+      return chunk ? { stdout: chunk.bytes, status: ['0', String(chunk.size)] } : { status: ['2', '0'] }
+    }
+  }
+}
+
+async function replyToPathQueries(call: CallOf<'paths'>, session: Session): Promise<Reply> {
+  const { paths, files: checksumCount, seconds } = call
+  const commands = paths.map((path, i) => ({
+    argv: buildPathProbe(i < checksumCount ? 'file' : 'path', path),
+    env: {},
+  }))
+  const exits = await session.probe(commands, { timeoutMs: seconds * 1000 })
+  const reply = { stdout: '', stderr: '', status: ['0'] }
+  for (const [i, { code, stdout, stderr }] of exits.entries()) {
+    const [stat = '', checksum = ''] = stdout.split('\n')
+    const path = paths[i] ?? ''
+    if (code === 0) reply.stdout += `${stat}|${path}\n${checksum.replace(/-$/, `${path}\n`)}`
+    else reply.stderr += stderr
+  }
+  return reply
+}
+
+async function replyToWrite(pendingWrite: Promise<Exit> | undefined): Promise<Reply> {
+  try {
+    const exit = await pendingWrite
+    return { ...exit, status: [String(exit?.code ?? 1)] }
+  } catch (error) {
+    if (!(error instanceof Fenced)) throw error
+    return { status: [String(FENCED_CODE)] }
+  }
+}
+
+async function followJob(call: CallOf<'follow'>, jobs: Map<string, Job>): Promise<Reply> {
+  const job = jobs.get(call.name)
+  const timeoutMs = 1000 * call.delays.reduce((sum, delay) => sum + delay, 0)
+  if (job !== undefined) await resultWithinTimeout(job.done, timeoutMs)
+  if (job?.failed instanceof Fenced) {
+    jobs.delete(call.name)
+    return { status: ['fenced'] }
+  }
+  if (job?.failed !== undefined) throw job.failed
+  const stdout = bytesFromOffset(job?.exit?.stdout, call.out)
+  return { stdout, stderr: bytesFromOffset(job?.exit?.stderr, call.err), status: encodeJobStatus(job) }
+}
+
+async function runBatchCommand(
+  { name, line, seconds }: CallOf<'effect'>,
+  fence: Fence | undefined,
+  session: Session,
+  jobs: Map<string, Job>,
+): Promise<Exit> {
+  const job = jobs.get(name) ?? startJob(session, name, line, seconds, fence)
+  jobs.set(name, job)
+  await job.done
+  if (job.failed instanceof Fenced) jobs.delete(name)
+  if (job.failed !== undefined) throw job.failed
+  return job.exit ?? { code: undefined, stdout: '', stderr: '' }
 }
 
 /** Starts a job. Output is sent only after the job ends, because streamed lines may differ from the final output. */
@@ -314,14 +313,14 @@ function startJob(
         job.exit = exit
       },
       (error: unknown) => {
-        job.failed = error instanceof Error ? error : new Error(String(error))
+        job.failed = toError(error)
       },
     ),
   }
   return job
 }
 
-function jobStateWords(job: Job | undefined): string[] {
+function encodeJobStatus(job: Job | undefined): string[] {
   if (job === undefined) return ['wait']
   if (job.exit === undefined) return ['run']
   if (job.exit.code === undefined) return ['gone']
@@ -330,10 +329,4 @@ function jobStateWords(job: Job | undefined): string[] {
 
 function bytesFromOffset(text: string | undefined, from: number): Uint8Array {
   return Buffer.from(text ?? '').subarray(from)
-}
-
-async function waitWithTimeout(promise: Promise<void>, limitMs: number): Promise<void> {
-  let timer: NodeJS.Timeout | undefined
-  await Promise.race([promise, new Promise<void>(resolve => (timer = setTimeout(resolve, limitMs)))])
-  clearTimeout(timer)
 }

@@ -1,6 +1,7 @@
-import { type Connect, type Session, TIMED_OUT } from '../hosts/session.ts'
+import type { Connect, Session } from '../hosts/session.ts'
 import type { Exit } from '../plan/fact.ts'
 import type { CallCounter } from './faults.ts'
+import { TIMEOUT_RESULT } from './connect.ts'
 
 /** A fault that makes the remote call with index `at` time out. */
 export interface TimeoutFault {
@@ -8,12 +9,6 @@ export interface TimeoutFault {
   readonly kind: 'timed-out'
 }
 
-const commandTimeoutResult: Exit = {
-  code: TIMED_OUT,
-  stdout: '',
-  stderr: 'stopped at its time limit',
-  timedOut: true,
-}
 const probeTimeoutResult: Exit = {
   code: undefined,
   stdout: '',
@@ -28,7 +23,7 @@ export function injectTimeout(connect: Connect, calls: CallCounter, fault: Timeo
   const isDue = (): boolean => calls.count++ === fault.at
   return async host => {
     const session = await connect(host)
-    const wrapped: Session = {
+    return {
       async probe(lines, options) {
         calls.probes.add(calls.count)
         return isDue() ? lines.map(() => probeTimeoutResult) : session.probe(lines, options)
@@ -36,7 +31,7 @@ export function injectTimeout(connect: Connect, calls: CallCounter, fault: Timeo
       async exec(line, options) {
         if (!isDue()) return session.exec(line, options)
         const exit = await session.exec(line, { ...options, timeoutMs: 1 })
-        return exit.timedOut === true ? exit : commandTimeoutResult
+        return exit.timedOut === true ? exit : TIMEOUT_RESULT
       },
       write(...file) {
         calls.count += 1
@@ -52,11 +47,10 @@ export function injectTimeout(connect: Connect, calls: CallCounter, fault: Timeo
       ...(session.take && {
         take(...piece: Parameters<NonNullable<Session['take']>>) {
           calls.count += 1
-          return session.take?.(...piece) ?? Promise.resolve(commandTimeoutResult)
+          return session.take?.(...piece) ?? Promise.resolve(TIMEOUT_RESULT)
         },
       }),
       close: () => session.close(),
-    }
-    return wrapped
+    } satisfies Session
   }
 }

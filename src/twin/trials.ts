@@ -12,12 +12,9 @@ import { hashIdleState, type Checkpoint, createCheckpoint } from './checkpoints.
 export type FaultCase = readonly (Fault | TimeoutFault)[]
 
 export interface Trials {
-  /** The result of the fault-free run. */
+  /** The run without any injected fault. */
   readonly whole: SimulatedRun
-  /**
-   * Simulates one fault case, from the last checkpoint before its first fault until the outcome is known.
-   * Returns only secret leaks that earlier cases could not have reported.
-   */
+  /** Simulates a run with the given faults, starting at the last checkpoint before the first fault. */
   readonly play: (
     faults: FaultCase,
   ) => Promise<{ readonly end: CaseOutcome; readonly leaks: readonly string[] }>
@@ -33,16 +30,16 @@ interface KnownOutcome {
 const MAX_CHECKPOINTS = 256
 
 /** Runs the plan without faults and records checkpoints for the fault cases. Throws if that run fails. */
-export async function createTrials(plan: Plan, stage: SimulationSetup, twin: TwinOptions): Promise<Trials> {
+export async function createTrials(plan: Plan, setup: SimulationSetup, twin: TwinOptions): Promise<Trials> {
   const refs = listPlanQueries(plan)
   let checkpoints: Checkpoint[] = []
   const faultFreeHashes: string[] = []
-  const whole = await simulateFromCheckpoint(plan, stage, twin, [], {
-    atRest(moment, { calls }) {
-      const { knowledge: cache } = moment
-      if (cache) checkpoints.push(createCheckpoint({ ...moment, knowledge: cache }, calls, refs))
+  const whole = await simulateFromCheckpoint(plan, setup, twin, [], {
+    atRest(state, { calls }) {
+      const { knowledge: cache } = state
+      if (cache) checkpoints.push(createCheckpoint({ ...state, knowledge: cache }, calls, refs))
       if (checkpoints.length > MAX_CHECKPOINTS) checkpoints = checkpoints.filter((_, i) => i % 2 === 0)
-      faultFreeHashes.push(hashIdleState(plan, moment))
+      faultFreeHashes.push(hashIdleState(plan, state))
       return false
     },
   })
@@ -50,53 +47,52 @@ export async function createTrials(plan: Plan, stage: SimulationSetup, twin: Twi
     const { step, why } = findStoppingPoint(whole)
     throw new Error(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
   }
-  const final = normalizeEstate(whole.estate)
+  const expectedState = normalizeEstate(whole.estate)
   const outcomes = new Map<string, KnownOutcome>(
-    faultFreeHashes.map(likeness => [likeness, { end: { came: 'through' }, secrets: whole.secrets }]),
+    faultFreeHashes.map(stateHash => [stateHash, { end: { kind: 'recovered' }, secrets: whole.secrets }]),
   )
   return {
     whole,
     async play(faults) {
       const at = faults[0]?.at ?? 0
-      const from = checkpoints.findLast(rest => rest.calls <= at)
-      const passed: { readonly likeness: string; readonly part: number }[] = []
+      const from = checkpoints.findLast(checkpoint => checkpoint.calls <= at)
+      const visited: { readonly stateHash: string; readonly part: number }[] = []
       const found: { known?: KnownOutcome } = {}
-      const result = await simulateFromCheckpoint(plan, stage, {}, faults, {
+      const result = await simulateFromCheckpoint(plan, setup, {}, faults, {
         ...(from && { from }),
-        atRest(moment, { isFree, part }) {
+        atRest(state, { isFree, part }) {
           if (!isFree) return false
-          const stateHash = hashIdleState(plan, moment)
+          const stateHash = hashIdleState(plan, state)
           const known = outcomes.get(stateHash)
           // Reuse a cached failure only if no resume attempts remain, because another resume could still succeed.
           if (known && (hasRunFinished(known.end) || part === faults.length)) {
             found.known = known
             return true
           }
-          passed.push({ likeness: stateHash, part })
+          visited.push({ stateHash, part })
           return false
         },
       })
       const { known } = found
-      const end = known?.end ?? classifyOutcome(plan, final, result)
+      const end = known?.end ?? classifyOutcome(plan, expectedState, result)
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
-      for (const { likeness, part } of passed)
-        if (part === result.part) outcomes.set(likeness, { end, secrets })
-      // Part of this run was skipped by using checkpoints.
-      // Search each part for leaks of the secrets that only the other part used.
-      const later = [...secrets].filter(secret => !result.secrets.has(secret))
-      const fresh = [...secrets].filter(secret => !whole.secrets.has(secret))
+      for (const { stateHash, part } of visited)
+        if (part === result.part) outcomes.set(stateHash, { end, secrets })
+      // Checkpoints skipped parts of this run, so also search each part for the secrets that only the other parts used.
+      const secretsOfSkippedEnd = [...secrets].filter(secret => !result.secrets.has(secret))
+      const newSecrets = [...secrets].filter(secret => !whole.secrets.has(secret))
       return {
         end,
         leaks: [
           ...result.leaks,
-          ...findSecretLeaks(later, result.events, result.argv),
-          ...findSecretLeaks(fresh, whole.events, whole.argv),
+          ...findSecretLeaks(secretsOfSkippedEnd, result.events, result.argv),
+          ...findSecretLeaks(newSecrets, whole.events, whole.argv),
         ],
       }
     },
   }
 }
 
-function hasRunFinished({ came }: CaseOutcome): boolean {
-  return came === 'through' || came === 'elsewhere'
+function hasRunFinished({ kind }: CaseOutcome): boolean {
+  return kind === 'recovered' || kind === 'diverged'
 }

@@ -27,7 +27,7 @@ async function compared(
   const faults = Array.from({ length: trials.whole.calls.count }, (_, at) => at)
     .flatMap(at => faultKinds.map((kind): Fault => ({ at, kind })))
     .filter(fault => isWanted(fault) && canonicalFault(fault, trials.whole.calls) === fault)
-  const ends: { [came: string]: number } = {}
+  const ends: { [kind: string]: number } = {}
   /** A leak is told once: what follows from a rest was looked through when it was played. */
   const told = new Set(trials.whole.leaks)
   const unlike: unknown[] = []
@@ -35,7 +35,7 @@ async function compared(
     const short = await trials.play([fault])
     const long = await simulateRun(plan, stage, {}, fault)
     const end = classifyOutcome(plan, final, long)
-    ends[end.came] = (ends[end.came] ?? 0) + 1
+    ends[end.kind] = (ends[end.kind] ?? 0) + 1
     for (const leak of short.leaks) told.add(leak)
     const isTold =
       long.leaks.every(leak => told.has(leak)) && short.leaks.every(leak => long.leaks.includes(leak))
@@ -49,7 +49,7 @@ describe('a case that begins and ends where others have been', () => {
   it('has the end that it has when it is played whole', async () => {
     const { unlike, ends } = await compared(toyPlan(two), toyStage(two))
     expect(unlike).toEqual([])
-    expect(Object.keys(ends)).toEqual(['through'])
+    expect(Object.keys(ends)).toEqual(['recovered'])
   })
 
   it('has it too where a step takes half done for done', async () => {
@@ -66,7 +66,7 @@ describe('a case that begins and ends where others have been', () => {
     )
     const { unlike, ends } = await compared({ ...plan, steps }, { ...toyStage(two), models: [early] })
     expect(unlike).toEqual([])
-    expect(ends['elsewhere']).toBeGreaterThan(0)
+    expect(ends['diverged']).toBeGreaterThan(0)
   })
 
   it('has it too where only a person can tell, and where a secret is seen', async () => {
@@ -81,7 +81,7 @@ describe('a case that begins and ends where others have been', () => {
     const stage = { ...toyStage(['a']), twin: { forgetJobs: true } }
     const { unlike, ends, leaks } = await compared({ ...toyPlan(['a']), steps: [blind] }, stage)
     expect(unlike).toEqual([])
-    expect(ends['to doubt']).toBeGreaterThan(0)
+    expect(ends['needs-operator']).toBeGreaterThan(0)
     expect(leaks).toEqual(['argv of web'])
   })
 
@@ -89,7 +89,7 @@ describe('a case that begins and ends where others have been', () => {
     const { plan, stage } = await example('minimal')
     const { unlike, ends } = await compared(plan, stage, ({ at, kind }) => (at + kind.length) % 9 === 0)
     expect(unlike).toEqual([])
-    expect(ends['through']).toBeGreaterThan(10)
+    expect(ends['recovered']).toBeGreaterThan(10)
   })
 })
 
