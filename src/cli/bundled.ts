@@ -5,25 +5,25 @@ import { ASKPASS_FLAG, ASKPASS_SCRIPT } from '../hosts/login/askpassScript.ts'
 import { codeCachePath, createChunkLoader } from './codeCache.ts'
 import type * as startModule from './start.ts'
 
-/** The file name of the chunk that contains start.ts. Defined by scripts/build.mjs. */
+/** File name of the bundled JavaScript chunk that contains start.ts. The build script defines this constant. */
 declare const START: string
 
 function runCommandLine(argv: readonly string[]): void {
-  const { load, keep } = createChunkLoader(import.meta.dirname, codeCachePath(argv[0], process.env))
-  const { start } = load(START) as typeof startModule
+  const chunks = createChunkLoader(import.meta.dirname, codeCachePath(argv[0], process.env))
+  const { start } = chunks.load(START) as typeof startModule
   // If the event loop drains before the command has returned an exit code, report a failure.
   process.once('beforeExit', () => (process.exitCode ??= 1))
   void start(argv).then(code => {
     process.exitCode = code
-    if (code === 0) keep()
+    if (code === 0) chunks.saveCache()
   })
 }
 
-function runAskpass(): void {
-  process.argv.splice(2, 1)
-  const run = compileFunction(ASKPASS_SCRIPT, ['require']) as (require: unknown) => void
-  run(createRequire(process.execPath))
+function runSshPasswordHelper(): void {
+  process.argv.splice(process.argv.indexOf(ASKPASS_FLAG, 2), 1)
+  const runScript = compileFunction(ASKPASS_SCRIPT, ['require']) as (require: unknown) => void
+  runScript(createRequire(process.execPath))
 }
 
-if (isSea() && process.argv[2] === ASKPASS_FLAG) runAskpass()
+if (isSea() && process.argv[2] === ASKPASS_FLAG) runSshPasswordHelper()
 else runCommandLine(process.argv.slice(2))

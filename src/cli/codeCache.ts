@@ -20,11 +20,8 @@ import { userFolder } from '../hosts/login/home.ts'
 /** Loads the chunks of the bundle on demand, using a cache of V8's compiled code. */
 export interface ChunkLoader {
   readonly load: (name: string) => unknown
-  /**
-   * Saves the compiled code of all loaded chunks for the next start. The cache holds no run-time values, so no secrets.
-   * Write errors are ignored.
-   */
-  readonly keep: () => void
+  /** Saves V8's compiled code of the loaded chunks for the next start. Holds no secrets, and ignores write errors. */
+  readonly saveCache: () => void
 }
 
 /** @param cacheFile the path of the code cache, or undefined to disable caching */
@@ -58,19 +55,19 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
   }
   return {
     load,
-    keep() {
+    saveCache() {
       if (cacheFile === undefined || !isCacheStale) return
       const parts = [...loaded].map(([name, { script }]) => [name, script.createCachedData()] as const)
       const index = JSON.stringify(parts.map(([name, { length }]) => [name, length]))
       const body = Buffer.concat([Buffer.from(`${index}\n`), ...parts.map(([, bytes]) => bytes)])
       try {
-        // Create only the last two folders, so that a missing home folder is not created.
+        // Create only the cache folder and its parent, never a missing home folder.
         for (const parent of [dirname(dirname(cacheFile)), dirname(cacheFile)])
           if (!existsSync(parent)) mkdirSync(parent, { mode: 0o700 })
         writeFileSync(`${cacheFile}.${process.pid}`, Buffer.concat([hash(body), body]), { mode: 0o600 })
         renameSync(`${cacheFile}.${process.pid}`, cacheFile)
       } catch {
-        // The folder is not writable or the disk is full. The next start simply compiles again.
+        // The code cache is optional. If it cannot be written, the next start compiles from source again.
       }
     },
   }
@@ -88,10 +85,14 @@ function readChunkSource(filename: string): string {
   try {
     const { size } = fstatSync(file)
     if (readBuffer.length < size) readBuffer = Buffer.allocUnsafeSlow(Math.max(size, MIN_BUFFER_BYTES))
-    let at = 0
-    for (let got = -1; at < size && got !== 0; at += got) got = readSync(file, readBuffer, at, size - at, at)
+    let offset = 0
+    while (offset < size) {
+      const bytesRead = readSync(file, readBuffer, offset, size - offset, offset)
+      if (bytesRead === 0) break
+      offset += bytesRead
+    }
     // esbuild emits only ASCII, and latin1 is the fastest way to decode ASCII.
-    return readBuffer.toString('latin1', 0, at)
+    return readBuffer.toString('latin1', 0, offset)
   } finally {
     closeSync(file)
   }
@@ -114,10 +115,10 @@ function readCodeCache(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): 
     const bytes = readFileSync(file)
     const body = bytes.subarray(CHECKSUM_BYTES)
     if (!hash(body).equals(bytes.subarray(0, CHECKSUM_BYTES))) return codeByChunk
-    let at = body.indexOf('\n') + 1
-    for (const [name, length] of JSON.parse(body.toString('utf8', 0, at)) as [string, number][]) {
-      codeByChunk.set(name, body.subarray(at, at + length))
-      at += length
+    let offset = body.indexOf('\n') + 1
+    for (const [name, length] of JSON.parse(body.toString('utf8', 0, offset)) as [string, number][]) {
+      codeByChunk.set(name, body.subarray(offset, offset + length))
+      offset += length
     }
   } catch {
     // The cache is missing or unreadable, so everything is compiled from source.
@@ -127,10 +128,7 @@ function readCodeCache(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): 
   return codeByChunk
 }
 
-/**
- * Returns the cache file for a command, or undefined for options such as --version, for the demo, and without a home
- * folder.
- */
+/** Returns the V8 code cache file of a command. Undefined for flags like --version, for `demo`, or without a home folder. */
 export function codeCachePath(verb: string | undefined, env: NodeJS.ProcessEnv): string | undefined {
   if (verb === undefined || verb === 'demo' || !/^[a-z][a-z-]{0,30}$/.test(verb)) return undefined
   const folder = userFolder('cache', env)

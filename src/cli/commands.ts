@@ -19,31 +19,34 @@ const examples = `Examples:
  */
 const COMMAND_MATCHED = new Error('a verb was found')
 
-/** Parses the command line, runs the command and returns the exit code. Throws `Quit` for invalid arguments. */
 export async function runCommand(
   argv: readonly string[],
   version: string,
   set: readonly string[] = [],
 ): Promise<number> {
   rejectAmbiguousFlags(argv)
-  let chosen: (() => Promise<number>) | undefined
-  const add = (to: Argv, entry: VerbEntry, typed = entry.typed): Argv =>
-    to.command(
+  let runMatchedCommand: (() => Promise<number>) | undefined
+  const addCommand = (parent: Argv, entry: VerbEntry, typed = entry.typed): Argv =>
+    parent.command(
       typed,
       entry.does,
-      y => {
-        for (const [name, word] of Object.entries(entry.words ?? {}))
-          y.positional(name, { type: 'string', ...word, demandOption: entry.typed.includes(`<${name}>`) })
+      builder => {
+        for (const [name, positional] of Object.entries(entry.words ?? {}))
+          builder.positional(name, {
+            type: 'string',
+            ...positional,
+            demandOption: entry.typed.includes(`<${name}>`),
+          })
         // yargs treats a variadic argument as a repeated flag, and would otherwise keep only the last value.
-        if (entry.typed.endsWith('..]')) y.parserConfiguration({ 'duplicate-arguments-array': true })
-        return y
+        if (entry.typed.endsWith('..]')) builder.parserConfiguration({ 'duplicate-arguments-array': true })
+        return builder
           .options(
             Object.fromEntries(entry.flags.map(name => [name, { ...flags[name], ...entry.instead?.[name] }])),
           )
           .group([...entry.flags], 'Options:')
       },
       parsed => {
-        chosen = async () => {
+        runMatchedCommand = async () => {
           const verb = await entry.load()
           const io = createProcessIo(parsed['color'] as boolean | undefined, parsed['input'] === false)
           return verb(parsed as never, { ...io, set })
@@ -51,21 +54,20 @@ export async function runCommand(
         throw COMMAND_MATCHED
       },
     )
-  const parser = verbTable
-    .reduce(
-      (to, entry) =>
-        entry.more === undefined
-          ? add(to, entry)
-          : to.command(getCommandName(entry), entry.does, y =>
-              [...(entry.more ?? [])].reduce(
-                (inner, subcommand) => add(inner, subcommand),
-                add(y, entry, entry.typed.replace(getCommandName(entry), '$0')),
-              ),
-            ),
-      yargs([...argv])
-        .scriptName('runbook')
-        .usage(`Usage: runbook <command> [flags]\n\n${examples}`),
-    )
+  const root = yargs([...argv])
+    .scriptName('runbook')
+    .usage(`Usage: runbook <command> [flags]\n\n${examples}`)
+  for (const entry of verbTable) {
+    const { more: subcommands } = entry
+    if (subcommands === undefined) addCommand(root, entry)
+    else
+      root.command(getCommandName(entry), entry.does, group => {
+        addCommand(group, entry, entry.typed.replace(getCommandName(entry), '$0'))
+        for (const subcommand of subcommands) addCommand(group, subcommand)
+        return group
+      })
+  }
+  const parser = root
     .options({
       color: { describe: 'Coloured output; --no-color or NO_COLOR turns it off', type: 'boolean' },
       input: { describe: 'Ask questions; --no-input fails instead (exit 19, 64)', type: 'boolean' },
@@ -94,5 +96,5 @@ export async function runCommand(
   } catch (error) {
     if (error !== COMMAND_MATCHED) throw error
   }
-  return chosen === undefined ? exits.ok : chosen()
+  return runMatchedCommand === undefined ? exits.ok : runMatchedCommand()
 }

@@ -1,7 +1,6 @@
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 
-/** Asks a yes/no question and throws unless the user answers yes. */
 export async function requireConfirmation(question: string, io: Io): Promise<void> {
   const answer = await io.question(`${question} [y/N] `)
   if (!/^y(es)?$/i.test(answer.trim()))

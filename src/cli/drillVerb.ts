@@ -1,12 +1,12 @@
 import type { VerbEntry } from './verbEntry.ts'
 
+const drillId = { drill: { describe: 'The id of the drill; by default the newest' } }
 const drillFile = { file: { describe: 'The drill file' } }
 
-/** The `drill` command and its subcommands. */
 export const drillVerb: VerbEntry = {
   typed: 'drill [drill]',
   does: 'Run disaster-recovery drills, which break something on purpose and measure the recovery. Without a subcommand, shows the status of a drill',
-  words: { drill: { describe: 'The id of the drill; by default the newest' } },
+  words: drillId,
   flags: ['drills-dir'],
   load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
   more: [
@@ -29,7 +29,7 @@ export const drillVerb: VerbEntry = {
     {
       typed: 'resume [drill]',
       does: 'Continue a drill that was stopped or killed',
-      words: { drill: { describe: 'The id of the drill; by default the newest' } },
+      words: drillId,
       flags: ['answers', 'drills-dir', 'lock-timeout'],
       load: async () => (await import('./verbs/drill.ts')).drillResume,
     },
@@ -44,14 +44,14 @@ export const drillVerb: VerbEntry = {
     {
       typed: 'status [drill]',
       does: "Show a drill's progress and its active faults. Exits with 18 if a fault is still active",
-      words: { drill: { describe: 'The id of the drill; by default the newest' } },
+      words: drillId,
       flags: ['drills-dir'],
       load: async () => (await import('./verbs/drillReports.ts')).drillStatus,
     },
     {
       typed: 'report [drill]',
       does: "Print a drill's report. --sign signs the report, --verify checks its signature, and --format in-toto prints it as a signed attestation",
-      words: { drill: { describe: 'The id of the drill; by default the newest' } },
+      words: drillId,
       flags: ['format', 'sign', 'key', 'verify', 'drills-dir'],
       instead: {
         format: {

@@ -11,7 +11,7 @@ import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
 import { playbookPages } from '../playbook/pages.ts'
 
-/** The `runbook explain` page of every finding code, sorted by code. */
+/** The help pages that `runbook explain` shows for error and warning codes, sorted by code. */
 export const codePages: readonly RulePage[] = [
   ...new Map(
     [
@@ -28,10 +28,8 @@ export const codePages: readonly RulePage[] = [
   ).values(),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
-/** The `runbook explain` page of every step kind, in product order. */
 export const kindPages: readonly KindPage[] = products.flatMap(product => product.kinds)
 
-/** Every fact that can be gathered from a host, sorted by name. */
 export const factPages: readonly Fact[] = products
   .flatMap(product => product.facts)
   .sort((a, b) => (a.name < b.name ? -1 : 1))

@@ -1,10 +1,13 @@
 import { quote } from '../plan/quote.ts'
 
-/** Flags that change what a plan covers. */
 export interface PlanScopeFlags {
+  /** Also removes cluster members that are no longer in the playbook. */
   readonly prune?: boolean
+  /** Comma-separated hosts and sites to skip. */
   readonly without?: string
+  /** Comma-separated hosts, roles and step names to restrict the plan to. */
   readonly only?: string
+  /** Number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
 }
 

@@ -31,9 +31,9 @@ export function parseSimpleArgs(
   const args: { [name: string]: unknown } = {}
   for (const [name, flag] of verbFlags) {
     const value = convertFlagValue(given.values[name], flag)
-    if (value === 'odd') return undefined
+    if (value === NEEDS_FULL_PARSER) return undefined
     if (value !== undefined)
-      args[name.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())] = value.is
+      args[name.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())] = value
   }
   const words = entry.typed.split(' ').slice(1)
   if (given.positionals.length > words.length) return undefined
@@ -53,15 +53,7 @@ export function parseSimpleArgs(
   return { entry, args }
 }
 
-function tryParseArgs(
-  args: readonly string[],
-  verbFlags: readonly (readonly [string, Flag])[],
-):
-  | {
-      readonly values: { readonly [name: string]: string | boolean | undefined }
-      readonly positionals: readonly string[]
-    }
-  | undefined {
+function tryParseArgs(args: readonly string[], verbFlags: readonly (readonly [string, Flag])[]) {
   const options = Object.fromEntries(
     verbFlags.map(([name, { type, alias }]) => [
       name,
@@ -78,15 +70,14 @@ function tryParseArgs(
   }
 }
 
-/** Returns the flag's value or default, undefined if the flag has neither, or 'odd' if yargs must decide. */
-function convertFlagValue(
-  rawValue: string | boolean | undefined,
-  flag: Flag,
-): { readonly is: unknown } | 'odd' | undefined {
-  if (rawValue === undefined) return flag.default === undefined ? undefined : { is: flag.default }
-  if (flag.choices !== undefined && !flag.choices.includes(String(rawValue))) return 'odd'
-  if (flag.type !== 'number') return { is: rawValue }
-  return /^\d{1,9}$/.test(String(rawValue)) ? { is: Number(rawValue) } : 'odd'
+const NEEDS_FULL_PARSER = Symbol('needs yargs')
+
+function convertFlagValue(rawValue: string | boolean | undefined, flag: Flag): unknown {
+  if (rawValue === undefined) return flag.default
+  if (flag.choices !== undefined && !flag.choices.includes(String(rawValue))) return NEEDS_FULL_PARSER
+  if (flag.type !== 'number') return rawValue
+  const isPlainInteger = /^\d{1,9}$/.test(String(rawValue))
+  return isPlainInteger ? Number(rawValue) : NEEDS_FULL_PARSER
 }
 
 /** True for arguments that Node's `parseArgs` and yargs interpret differently. */

@@ -10,27 +10,26 @@ import { isInputDisabled, canPrompt } from '../workflow/terminal/interactive.ts'
 import { choosePager, showInPager } from '../workflow/terminal/pager.ts'
 import { createSteadyClock } from '../workflow/terminal/steadyClock.ts'
 
-/**
- * Creates the `Io` for the real process.
- * @param colour forces colour on or off; detected from the terminal if undefined
- * @param mute disables all prompts
- */
-export function createProcessIo(colour: boolean | undefined, mute = false): Io {
+/** @param colour forces coloured output on or off; if undefined, colour is used when the output is a terminal */
+export function createProcessIo(colour: boolean | undefined, noInput = false): Io {
   const { stdout, stderr, stdin } = process
-  const env = mute ? { ...process.env, RUNBOOK_NO_INPUT: '1' } : process.env
+  const env = noInput ? { ...process.env, RUNBOOK_NO_INPUT: '1' } : process.env
   const isCi = (env['CI'] ?? '') !== '' && env['CI'] !== 'false'
   const isDumb = env['TERM'] === 'dumb'
-  const mayPaint = !isDumb && (env['NO_COLOR'] ?? '') === '' && (env['RUNBOOK_NO_COLOR'] ?? '') === ''
-  const coloured = { out: colour ?? (stdout.isTTY && mayPaint), err: colour ?? (stderr.isTTY && mayPaint) }
-  const paint = (yes: boolean, stream: NodeJS.WriteStream): Paint => ({
-    ...(yes ? createColors(true) : noPaint),
+  const isColourAllowed = !isDumb && (env['NO_COLOR'] ?? '') === '' && (env['RUNBOOK_NO_COLOR'] ?? '') === ''
+  const coloured = {
+    out: colour ?? (stdout.isTTY && isColourAllowed),
+    err: colour ?? (stderr.isTTY && isColourAllowed),
+  }
+  const paint = (isColoured: boolean, stream: NodeJS.WriteStream): Paint => ({
+    ...(isColoured ? createColors(true) : noPaint),
     // Read the width on every access, because the terminal can be resized.
     get columns() {
       return getWrapWidth(stream)
     },
   })
   const errPaint = paint(coloured.err, stderr)
-  const mayDraw = stderr.isTTY && !isDumb && !isCi
+  const canRedraw = stderr.isTTY && !isDumb && !isCi
   const interactive = canPrompt(env)
   return {
     out: text => void stdout.write(escapeControlsExceptColours(addSetFlags(text))),
@@ -45,7 +44,7 @@ export function createProcessIo(colour: boolean | undefined, mute = false): Io {
     outPaint: paint(coloured.out, stdout),
     errPaint,
     coloured,
-    terminal: mayDraw ? { stream: stderr, paint: errPaint, unicode: supportsUnicode(env) } : undefined,
+    terminal: canRedraw ? { stream: stderr, paint: errPaint, unicode: supportsUnicode(env) } : undefined,
     interactive,
     env,
     cwd: process.cwd(),
@@ -59,12 +58,13 @@ export function createProcessIo(colour: boolean | undefined, mute = false): Io {
             : `nobody is there to answer: ${text}`,
         )
       const reader = createInterface({ input: stdin, output: stderr })
-      const gone = new AbortController()
+      const cancelPrompt = new AbortController()
       // Abort the prompt on Ctrl-C or Ctrl-D, since readline would otherwise wait forever.
-      reader.once('SIGINT', () => gone.abort()).once('close', () => gone.abort())
-      const ends = signal === undefined ? gone.signal : AbortSignal.any([gone.signal, signal])
+      reader.once('SIGINT', () => cancelPrompt.abort()).once('close', () => cancelPrompt.abort())
+      const promptSignal =
+        signal === undefined ? cancelPrompt.signal : AbortSignal.any([cancelPrompt.signal, signal])
       try {
-        return await reader.question(escapeControlsExceptColours(text), { signal: ends })
+        return await reader.question(escapeControlsExceptColours(text), { signal: promptSignal })
       } catch {
         stderr.write('\n')
         throw new Quit('interrupted', 'no answer')
@@ -75,7 +75,6 @@ export function createProcessIo(colour: boolean | undefined, mute = false): Io {
   }
 }
 
-/** Returns the width to wrap text at: the terminal's width, clamped to a readable range. */
 function getWrapWidth({ isTTY, columns }: NodeJS.WriteStream): number {
   return isTTY && columns > 0 ? Math.min(noPaint.columns, Math.max(40, columns)) : noPaint.columns
 }

@@ -4,12 +4,11 @@ import { Quit } from '../workflow/terminal/exit.ts'
 /** Commands for which `--set NAME` without `=` names a backup set. */
 const BACKUP_SET_COMMANDS = ['backup', 'restore']
 
-/** Returns the command or `drill` subcommand in the arguments, if it reads a playbook. */
-function findCommandThatAcceptsSet(argv: readonly string[]): string | undefined {
-  const commandIndex = argv.findIndex(word => word === 'drill' || COMMANDS_WITH_SET.includes(word))
-  const verb =
-    argv[commandIndex] === 'drill' ? `drill ${argv[commandIndex + 1] ?? ''}` : (argv[commandIndex] ?? '')
-  return COMMANDS_WITH_SET.includes(verb) ? verb : undefined
+function findCommandWithSetFlag(argv: readonly string[]): string | undefined {
+  const commandIndex = argv.findIndex(arg => arg === 'drill' || COMMANDS_WITH_SET.includes(arg))
+  const [command = '', subcommand = ''] = commandIndex < 0 ? [] : argv.slice(commandIndex)
+  const fullName = command === 'drill' ? `drill ${subcommand}` : command
+  return COMMANDS_WITH_SET.includes(fullName) ? fullName : undefined
 }
 
 /**
@@ -20,7 +19,7 @@ export function extractSetOptions(argv: readonly string[]): {
   readonly words: readonly string[]
   readonly set: readonly string[]
 } {
-  const verb = findCommandThatAcceptsSet(argv)
+  const verb = findCommandWithSetFlag(argv)
   if (verb === undefined) return { words: argv, set: [] }
   const [words, set]: [string[], string[]] = [[], []]
   for (let i = 0; i < argv.length; i++) {

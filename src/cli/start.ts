@@ -15,25 +15,16 @@ export async function start(argv: readonly string[]): Promise<number> {
   })
   try {
     // Answer --version and --help without loading yargs, which saves about 150 ms.
-    if (argv.length === 1 && (argv[0] === '--version' || argv[0] === '-v')) {
-      process.stdout.write(`${describeVersion()}\n`)
+    const quickAnswer = argv.length === 1 ? readVersionOrHelp(argv[0]) : undefined
+    if (quickAnswer !== undefined) {
+      process.stdout.write(quickAnswer)
       return exits.ok
-    }
-    if (argv.length === 1 && (argv[0] === '--help' || argv[0] === '-h')) {
-      const help = readPrebuiltHelp()
-      if (help !== undefined) {
-        process.stdout.write(help)
-        return exits.ok
-      }
     }
     const { words, set } = extractSetOptions(argv)
     const plain = parseSimpleArgs(words)
     if (plain !== undefined) {
-      const [verb, { createProcessIo: processIo }] = await Promise.all([
-        plain.entry.load(),
-        import('./processIo.ts'),
-      ])
-      return await verb(plain.args as never, { ...processIo(undefined), set })
+      const [verb, { createProcessIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
+      return await verb(plain.args as never, { ...createProcessIo(undefined), set })
     }
     const { runCommand } = await import('./commands.ts')
     return await runCommand(words, describeVersion(), set)
@@ -42,17 +33,20 @@ export async function start(argv: readonly string[]): Promise<number> {
   }
 }
 
-/** Prints the error with secrets masked, and returns the exit code. */
+function readVersionOrHelp(flag: string | undefined): string | undefined {
+  if (flag === '--version' || flag === '-v') return `${describeVersion()}\n`
+  return flag === '--help' || flag === '-h' ? readPrebuiltHelp() : undefined
+}
+
 async function reportFatalError(thrown: unknown, argv: readonly string[]): Promise<number> {
-  const [{ maskKnownSecrets: maskAllMet }, { Unreachable }, { escapeForDisplay: visible }] =
-    await Promise.all([
-      import('../run/redact.ts'),
-      import('../hosts/session.ts'),
-      import('../plan/visible.ts'),
-    ])
+  const [{ maskKnownSecrets }, { Unreachable }, { escapeForDisplay }] = await Promise.all([
+    import('../run/redact.ts'),
+    import('../hosts/session.ts'),
+    import('../plan/visible.ts'),
+  ])
   const error = thrown instanceof Unreachable ? new Quit('unreachable', thrown.message, thrown.help) : thrown
   const printMasked = (text: string): void =>
-    void process.stderr.write(visible(maskAllMet(addSetFlags(text))))
+    void process.stderr.write(escapeForDisplay(maskKnownSecrets(addSetFlags(text))))
   const debug = argv.includes('--debug')
   if (error instanceof Quit) {
     printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)
@@ -78,7 +72,7 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
 function isLocalFileError(error: unknown): boolean {
   const { code = '', path, syscall = '' } = (error ?? {}) as NodeJS.ErrnoException
   if (/^(ENOSPC|EDQUOT|EROFS|EMFILE|ENFILE)$/.test(code) || syscall === 'uv_cwd') return true
-  // Sockets and signals report the same codes, so also require a path or a file system call.
+  // Socket and signal errors use codes like EACCES too, so a file error must also have a path or a file system call.
   const isFile = path !== undefined || /^(f?sync|fdatasync|ftruncate|fchmod|futime)$/.test(syscall)
   return isFile && /^(EACCES|EPERM|EIO|ENOTDIR|EISDIR|ELOOP|ENAMETOOLONG)$/.test(code)
 }

@@ -2,7 +2,6 @@ import type { VerbEntry } from './verbEntry.ts'
 
 const change = { change: { describe: 'Its id, as `runbook team list` shows it' } }
 
-/** The `team` command and its subcommands. */
 export const teamVerb: VerbEntry = {
   typed: 'team',
   does: 'Manage changes that several people approve and that worker processes apply. Without a subcommand, lists the changes',

@@ -7,7 +7,6 @@ import { getCommandName, verbTable } from './verbTable.ts'
 const GLOBAL_FLAGS = ['help', 'version', 'debug', 'color', 'input']
 const verbs = verbTable.map(getCommandName)
 
-/** A command with its full name, such as 'plan diff'. */
 interface NamedCommand {
   readonly name: string
   readonly entry: VerbEntry
@@ -21,23 +20,22 @@ const allCommands: readonly NamedCommand[] = verbTable.flatMap(entry => [
   })),
 ])
 
-/** Returns the arguments before `--`. The rest belong to the remote command. */
+/** Returns the arguments before `--`. Those after it are the command that `runbook exec` runs on the hosts. */
 const argsBeforeSeparator = (argv: readonly string[]): readonly string[] =>
   argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
 
-function findTypedCommand(argv: readonly string[]): NamedCommand | undefined {
-  const first = argv.findIndex(word => verbs.includes(word))
-  const [word, next] = first < 0 ? [] : argv.slice(first)
+function findCommandInArgs(argv: readonly string[]): NamedCommand | undefined {
+  const commandIndex = argv.findIndex(arg => verbs.includes(arg))
+  const [command, subcommand] = commandIndex < 0 ? [] : argv.slice(commandIndex)
   return (
-    allCommands.find(({ name }) => name === `${word} ${next}`) ??
-    allCommands.find(({ name }) => name === word)
+    allCommands.find(({ name }) => name === `${command} ${subcommand}`) ??
+    allCommands.find(({ name }) => name === command)
   )
 }
 
-/** Converts a yargs error message into a usage error, with a suggestion for a mistyped name. */
 export function toUsageError(message: string, typed: readonly string[]): Quit {
   const argv = argsBeforeSeparator(typed)
-  const command = findTypedCommand(argv)
+  const command = findCommandInArgs(argv)
   const help = `runbook ${command === undefined ? '' : `${command.name} `}--help`
   const flag = findUnknownFlagError(argv, command)
   if (flag !== undefined) return flag
@@ -49,9 +47,12 @@ export function toUsageError(message: string, typed: readonly string[]): Quit {
       command.name === 'exec' ? 'the command stands behind --: runbook exec m1 -- docker ps' : help,
     )
   if (word !== undefined) {
-    const near = findClosestMatch(word, verbs)
-    const which = near === undefined ? `commands: ${verbs.join(', ')}` : `did you mean \`runbook ${near}\`?`
-    return new Quit('usage', `unknown command '${word}'`, which)
+    const closestMatch = findClosestMatch(word, verbs)
+    const suggestion =
+      closestMatch === undefined
+        ? `commands: ${verbs.join(', ')}`
+        : `did you mean \`runbook ${closestMatch}\`?`
+    return new Quit('usage', `unknown command '${word}'`, suggestion)
   }
   if (message.startsWith('Not enough non-option arguments') && command !== undefined)
     return new Quit('usage', `${command.name} needs ${command.entry.needs ?? 'more'}`, help)
@@ -77,29 +78,32 @@ export function rejectAmbiguousFlags(argv: readonly string[]): void {
       `--${repeatedFlag} stands there twice`,
       `name all in one: --${repeatedFlag} ONE,OTHER`,
     )
-  for (const word of argsBeforeSeparator(argv)) {
-    const [, dashes = '', flag = '', value = ''] = /^(--?)([^=]+)=(.*)$/s.exec(word) ?? []
-    const name = flag.replace(/^no-/, '').replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
-    if (![...BOOLEAN_FLAGS, ...GLOBAL_FLAGS].includes(name) || ['true', 'false'].includes(value)) continue
+  for (const arg of argsBeforeSeparator(argv)) {
+    const [, dashes = '', flag = '', value = ''] = /^(--?)([^=]+)=(.*)$/s.exec(arg) ?? []
+    const kebabCaseName = flag.replace(/^no-/, '').replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
+    if (![...BOOLEAN_FLAGS, ...GLOBAL_FLAGS].includes(kebabCaseName) || ['true', 'false'].includes(value))
+      continue
     throw new Quit('usage', `${dashes}${flag} takes no '${value}'`, `${dashes}${flag} alone says yes`)
   }
 }
 
 function findUnknownFlagError(argv: readonly string[], command: NamedCommand | undefined): Quit | undefined {
-  const own: readonly FlagName[] = command?.entry.flags ?? []
-  const known = [...own, ...GLOBAL_FLAGS]
+  const commandFlags: readonly FlagName[] = command?.entry.flags ?? []
+  const validFlags = [...commandFlags, ...GLOBAL_FLAGS]
   const typed = argv.flatMap(word => /^--(?:no-)?([^=]+)/.exec(word)?.[1] ?? [])
-  const unknown = typed.find(name => !known.includes(name))
+  const unknown = typed.find(name => !validFlags.includes(name))
   if (unknown === undefined) return undefined
-  const near = findClosestMatch(unknown, known)
-  const elsewhere = allCommands.filter(({ entry }) => entry.flags.some(flag => flag === unknown))
-  if (elsewhere.length > 0)
+  const closestMatch = findClosestMatch(unknown, validFlags)
+  const commandsWithFlag = allCommands.filter(({ entry }) => entry.flags.some(flag => flag === unknown))
+  if (commandsWithFlag.length > 0)
     return new Quit(
       'usage',
       `${command?.name ?? 'runbook'} has no flag --${unknown}`,
-      `it belongs to ${elsewhere.map(({ name }) => name).join(', ')}`,
+      `it belongs to ${commandsWithFlag.map(({ name }) => name).join(', ')}`,
     )
   const help =
-    near === undefined ? `flags: ${known.map(flag => `--${flag}`).join(' ')}` : `did you mean --${near}?`
+    closestMatch === undefined
+      ? `flags: ${validFlags.map(flag => `--${flag}`).join(' ')}`
+      : `did you mean --${closestMatch}?`
   return new Quit('usage', `unknown flag --${unknown}`, help)
 }

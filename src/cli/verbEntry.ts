@@ -4,18 +4,16 @@ import type { Io } from '../workflow/terminal/io.ts'
 /** A command handler. Each handler declares its own argument type and receives the parsed arguments. */
 type Verb = (args: never, io: Io) => Promise<number> | number
 
-/** Description of a positional argument. */
 interface PositionalArgument {
   readonly describe: string
   readonly choices?: readonly string[]
 }
 
-/** A command's syntax, help text, flags and handler. */
 export interface VerbEntry {
   /** Usage string such as 'plan <file>'. `<…>` is required and `[…]` is optional. */
   readonly typed: string
   readonly does: string
-  /** Positional arguments of the usage string, by name. */
+  /** The command's positional arguments, by the names that they have in its usage string. */
   readonly words?: { readonly [name: string]: PositionalArgument }
   readonly flags: readonly FlagName[]
   /** Command-specific overrides for the description or choices of a flag. */

@@ -4,7 +4,6 @@ import { migrateVerb } from './migrateVerb.ts'
 import { teamVerb } from './teamVerb.ts'
 import type { VerbEntry } from './verbEntry.ts'
 
-/** Names of the JSON schemas that `runbook schema` can print. */
 const schemaNames = [
   'playbook',
   'plan',
@@ -22,8 +21,8 @@ const schemaNames = [
 
 const playbook = { file: { describe: 'The playbook' } }
 const savedPlan = { describe: 'A saved plan' }
-const someRun = { run: { describe: 'The id of the run; by default the newest' } }
-const running: readonly FlagName[] = [
+const runId = { run: { describe: 'The id of the run; by default the newest' } }
+const runFlags: readonly FlagName[] = [
   'output',
   'verbose',
   'parallel',
@@ -205,7 +204,7 @@ export const verbTable: readonly VerbEntry[] = [
       'approvals-from',
       'on-failure',
       'one-by-one',
-      ...running,
+      ...runFlags,
       'set',
     ],
     needs: 'a playbook or a saved plan',
@@ -214,32 +213,29 @@ export const verbTable: readonly VerbEntry[] = [
   {
     typed: 'resume [run] [step]',
     does: 'Continue a run that was stopped, failed or killed',
-    words: { ...someRun, step: { describe: 'With --assume: which step' } },
-    flags: [...running, 'commands', 'from-host', 'assume', 'replan', 'yes', 'on-failure'],
+    words: { ...runId, step: { describe: 'With --assume: which step' } },
+    flags: [...runFlags, 'commands', 'from-host', 'assume', 'replan', 'yes', 'on-failure'],
     instead: { replan: { describe: 'Continue with a new plan, made from the current state of the hosts' } },
     load: async () => (await import('./verbs/resume.ts')).resume,
   },
   {
     typed: 'rollback [run]',
     does: 'Undo the changes of a run, back to its last irreversible step',
-    words: someRun,
-    flags: ['yes', 'commands', ...running],
+    words: runId,
+    flags: ['yes', 'commands', ...runFlags],
     load: async () => (await import('./verbs/rollback.ts')).rollback,
   },
   {
     typed: 'abort [run] [step]',
     does: 'Kill the commands that a run is executing on its hosts. Nothing is undone, so the interrupted steps may be half done (in doubt)',
-    words: {
-      ...someRun,
-      step: { describe: 'Only the command of this step; by default all' },
-    },
+    words: { ...runId, step: { describe: 'Only the command of this step; by default all' } },
     flags: ['runs-dir', 'reason', 'yes'],
     load: async () => (await import('./verbs/abort.ts')).abort,
   },
   {
     typed: 'abandon [run]',
     does: 'Abandon a stopped run and unlock its hosts, without undoing its changes',
-    words: someRun,
+    words: runId,
     flags: ['runs-dir', 'yes'],
     load: async () => (await import('./verbs/abandon.ts')).abandon,
   },
@@ -259,7 +255,7 @@ export const verbTable: readonly VerbEntry[] = [
       'approvals-from',
       'yes',
       'yes-name',
-      ...running,
+      ...runFlags,
       'set',
     ],
     instead: {
@@ -277,7 +273,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'reset <file>',
     does: "Uninstall the registry, UCP and the swarm. You must type the cluster's name to confirm",
     words: playbook,
-    flags: ['dry-run', 'commands', 'yes-name', ...running, 'set'],
+    flags: ['dry-run', 'commands', 'yes-name', ...runFlags, 'set'],
     needs: 'a playbook',
     load: async () => (await import('./verbs/reset.ts')).reset,
   },
@@ -285,7 +281,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'backup <what> <file>',
     does: 'Create a backup, verify that a backup can be restored, or list the backups',
     words: { what: { describe: 'What to do', choices: ['create', 'verify', 'list'] }, ...playbook },
-    flags: ['set', 'dry-run', 'commands', 'yes', 'json', ...running],
+    flags: ['set', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
     instead: {
       set: {
         describe:
@@ -299,7 +295,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'collect <file>',
     does: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
     words: playbook,
-    flags: ['dry-run', 'commands', 'yes', ...running, 'set'],
+    flags: ['dry-run', 'commands', 'yes', ...runFlags, 'set'],
     needs: 'a playbook',
     load: async () => (await import('./verbs/collect.ts')).collect,
   },
@@ -308,7 +304,7 @@ export const verbTable: readonly VerbEntry[] = [
     typed: 'restore <file>',
     does: "Rebuild the cluster from a backup. You must type the cluster's name to confirm",
     words: playbook,
-    flags: ['set', 'dry-run', 'commands', 'yes-name', ...running],
+    flags: ['set', 'dry-run', 'commands', 'yes-name', ...runFlags],
     instead: {
       set: {
         describe:
@@ -374,9 +370,7 @@ export const verbTable: readonly VerbEntry[] = [
   {
     typed: 'schema <what>',
     does: 'Print a JSON Schema',
-    words: {
-      what: { describe: 'Which one', choices: schemaNames },
-    },
+    words: { what: { describe: 'Which one', choices: schemaNames } },
     flags: [],
     needs: `one of ${schemaNames.join(', ')}`,
     load: async () => (await import('./verbs/schema.ts')).schema,

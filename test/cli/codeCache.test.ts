@@ -33,11 +33,11 @@ writePiece('two.cjs', `module.exports = { word: 'two' }`)
 
 /** Loads the pieces as a start does. Answers what was put by for the next one. */
 function start(at = kept): number | undefined {
-  const { load, keep } = createChunkLoader(folder, at)
+  const { load, saveCache } = createChunkLoader(folder, at)
   const one = load('one.cjs') as { readonly said: () => string }
   expect(one.said()).toBe(`two/file://${folder}/one.cjs`)
   expect(load('one.cjs')).toBe(one)
-  keep()
+  saveCache()
   return existsSync(kept) ? statSync(kept).ino : undefined
 }
 

@@ -1,13 +1,13 @@
 import {
-  createAuthorCheck,
+  createOwnCommentCheck,
   createApiClient,
   type Forge,
   toUniqueIdentifier,
   type CiJob,
   type Account,
-  type Call,
+  type CallApi,
   collect,
-  findHeadAt,
+  findHeadCommitAtTime,
   findLatestTime,
   getField,
   getTimeField,
@@ -24,86 +24,86 @@ import {
 /** Creates a Bitbucket Cloud client (API 2.0). Bitbucket does not render HTML in comments. */
 export function createBitbucketForge(job: CiJob): Forge {
   const { env } = job
-  const {
-    BITBUCKET_WORKSPACE: workspace,
-    BITBUCKET_REPO_SLUG: slug,
-    BITBUCKET_TOKEN: token,
-  } = requireEnvVars(env, ['BITBUCKET_WORKSPACE', 'BITBUCKET_REPO_SLUG', 'BITBUCKET_TOKEN'])
+  const [workspace, slug, token] = requireEnvVars(
+    env,
+    'BITBUCKET_WORKSPACE',
+    'BITBUCKET_REPO_SLUG',
+    'BITBUCKET_TOKEN',
+  )
   const api = env['BITBUCKET_API_URL'] ?? 'https://api.bitbucket.org/2.0'
   const base = `${api}/repositories/${workspace}/${slug}`
-  const comments = (number = requireEnvVars(env, ['BITBUCKET_PR_ID']).BITBUCKET_PR_ID): string =>
+  const comments = (number = requireEnvVars(env, 'BITBUCKET_PR_ID')[0]): string =>
     `${base}/pullrequests/${number}/comments`
-  const call = createApiClient(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
-  const isOurs = createAuthorCheck(call, `${api}/user`, 'uuid')
+  const callApi = createApiClient(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
+  const isOwnComment = createOwnCommentCheck(callApi, `${api}/user`, 'uuid')
   return {
     name: 'bitbucket',
     commentBudget: 30_000,
     html: false,
     async find(marker, pullNumber) {
-      for await (const comment of readLinkedPages(call, `${comments(pullNumber)}?pagelen=100`)) {
+      for await (const comment of readLinkedPages(callApi, `${comments(pullNumber)}?pagelen=100`)) {
         const body = getStringField(comment, 'content', 'raw')
-        if (body.startsWith(marker) && comment['deleted'] !== true && (await isOurs(comment['user'], true)))
+        if (
+          body.startsWith(marker) &&
+          comment['deleted'] !== true &&
+          (await isOwnComment(comment['user'], true))
+        )
           return { id: getStringField(comment, 'id'), body, editedMs: getTimeField(comment, 'updated_on') }
       }
       return undefined
     },
-    findPullRequest: (commit, branch) => findPullRequest(base, call, commit, branch),
+    findPullRequest: (commit, branch) => findPullRequest(base, callApi, commit, branch),
     async create(body) {
-      await call('POST', comments(), { content: { raw: body } })
+      await callApi('POST', comments(), { content: { raw: body } })
     },
     async update({ id }, body) {
-      await call('PUT', `${comments()}/${id}`, { content: { raw: body } })
+      await callApi('PUT', `${comments()}/${id}`, { content: { raw: body } })
     },
     async check({ name, state, title }) {
-      const { BITBUCKET_COMMIT: sha } = requireEnvVars(env, ['BITBUCKET_COMMIT'])
-      await call(
-        'POST',
-        `${base}/commit/${sha}/statuses/build`,
-        {
-          // A status replaces an earlier one with the same key. Keys are limited to 40 characters.
-          // https://developer.atlassian.com/cloud/bitbucket/rest/api-group-commit-statuses/
-          key: toUniqueIdentifier(name, name.length > 40 ? name.slice(0, 31) : name),
-          name,
-          state: state === 'failure' ? 'FAILED' : 'SUCCESSFUL',
-          description: title.slice(0, 255),
-          url: `https://bitbucket.org/${workspace}/${slug}/pull-requests/${env['BITBUCKET_PR_ID'] ?? ''}`,
-        },
-        true,
-      )
+      const [sha] = requireEnvVars(env, 'BITBUCKET_COMMIT')
+      const status = {
+        // A status replaces an earlier one with the same key. Keys are limited to 40 characters.
+        // https://developer.atlassian.com/cloud/bitbucket/rest/api-group-commit-statuses/
+        key: toUniqueIdentifier(name, name.length > 40 ? name.slice(0, 31) : name),
+        name,
+        state: state === 'failure' ? 'FAILED' : 'SUCCESSFUL',
+        description: title.slice(0, 255),
+        url: `https://bitbucket.org/${workspace}/${slug}/pull-requests/${env['BITBUCKET_PR_ID'] ?? ''}`,
+      }
+      await callApi('POST', `${base}/commit/${sha}/statuses/build`, status, true)
     },
   }
 }
 
-/** Yields the items of a list whose pages link to the next one. */
-function readLinkedPages(call: Call, firstUrl: string): AsyncGenerator<JsonObject, void> {
-  let query = new URL(firstUrl).search
+function readLinkedPages(callApi: CallApi, firstUrl: string): AsyncGenerator<JsonObject, void> {
+  let pageQuery = new URL(firstUrl).search
   return readPages(async () => {
-    if (query === '') return []
-    const answer = await call('GET', new URL(query, firstUrl).href)
+    if (pageQuery === '') return []
+    const page = await callApi('GET', new URL(pageQuery, firstUrl).href)
     // Use only the query string of the next-page link, so that the token is never sent to another server.
-    const next = getStringField(answer, 'next')
-    query = URL.canParse(next) ? new URL(next).search : ''
-    return getField(answer, 'values')
+    const nextPageUrl = getStringField(page, 'next')
+    pageQuery = URL.canParse(nextPageUrl) ? new URL(nextPageUrl).search : ''
+    return getField(page, 'values')
   })
 }
 
-/** Number of recently updated pull requests among which a commit is looked for. */
+/** How many recently updated pull requests to search for the one that contains a commit. */
 const RECENT_PULL_REQUESTS = 50
 
 /**
- * Searches the recent pull requests, because the endpoint that lists those of a commit needs an add-on. An approval names
- * no commit, so the commit comes from the activity log.
+ * Finds a commit's pull request among the recent ones, because Bitbucket's direct lookup needs an add-on.
+ * Bitbucket does not record which commit was approved, so that is derived from the activity log.
  * @see https://developer.atlassian.com/cloud/bitbucket/rest/api-group-pullrequests/
  */
 async function findPullRequest(
   base: string,
-  call: Call,
+  callApi: CallApi,
   commit: string,
   branch: string,
 ): Promise<PullRequest | undefined> {
   const findRecent = async (state: string, ...hashPath: readonly string[]) => {
     const url = `${base}/pullrequests?state=${state}&sort=-updated_on&pagelen=${RECENT_PULL_REQUESTS}`
-    return filterObjects(getField(await call('GET', url), 'values')).find(
+    return filterObjects(getField(await callApi('GET', url), 'values')).find(
       candidate =>
         getField(candidate, 'destination', 'branch', 'name') === branch &&
         isSameCommit(getStringField(candidate, ...hashPath), commit),
@@ -114,9 +114,11 @@ async function findPullRequest(
     (await findRecent('OPEN', 'source', 'commit', 'hash'))
   if (listed === undefined) return undefined
   const number = getStringField(listed, 'id')
-  // Lists leave the participants out.
-  const pull = await call('GET', `${base}/pullrequests/${number}`)
-  const activity = await collect(readLinkedPages(call, `${base}/pullrequests/${number}/activity?pagelen=50`))
+  // Bitbucket's list of pull requests omits the reviewers, so fetch the full pull request.
+  const pull = await callApi('GET', `${base}/pullrequests/${number}`)
+  const activity = await collect(
+    readLinkedPages(callApi, `${base}/pullrequests/${number}/activity?pagelen=50`),
+  )
   const pushes = activity.map(({ update }) => ({
     atMs: getTimeField(update, 'date'),
     commit: getStringField(update, 'source', 'commit', 'hash'),
@@ -133,7 +135,7 @@ async function findPullRequest(
           ({ approval }) => getField(approval, 'user', 'uuid') === getField(user, 'uuid'),
         )
         const atMs = findLatestTime(entries, 'approval', 'date')
-        return { by: readUser(user), atMs, commit: findHeadAt(pushes, atMs) }
+        return { by: readUser(user), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
       }),
   }
 }

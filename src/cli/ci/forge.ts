@@ -5,7 +5,6 @@ import { sendWithRetries } from '../../workflow/reach/http/retry.ts'
 import type { AccountName } from '../../workflow/review/approvalRules.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 
-/** A pull request comment that runbook posted earlier. */
 export interface ExistingComment {
   readonly id: string
   readonly body: string
@@ -14,7 +13,7 @@ export interface ExistingComment {
 }
 
 export interface Account {
-  /** Names and ids by which approvals.yml may name the account. The first is shown in messages. */
+  /** User names and ids under which approvals.yml may list this account. Messages show the first. */
   readonly names: readonly AccountName[]
   /** False for bots, apps and groups. */
   readonly isPerson: boolean
@@ -32,7 +31,6 @@ export interface Review {
 export interface PullRequest {
   readonly number: string
   readonly author: Account
-  /** The last commit that was pushed. */
   readonly head: string
   /** A commit of the target branch that contains none of the pull request's changes. */
   readonly base: string
@@ -41,7 +39,6 @@ export interface PullRequest {
 
 export type JsonObject = { readonly [key: string]: unknown }
 
-/** Result of a CI check, as reported to the code hosting service. */
 export interface CheckResult {
   readonly name: string
   readonly state: 'success' | 'neutral' | 'failure'
@@ -63,18 +60,17 @@ export interface Forge {
   readonly commentBudget: number
   /** True if the service renders `<details>` and hides HTML comments. */
   readonly html: boolean
-  /** Escapes text that the service would otherwise run as a command. */
-  written?(text: string): string
-  /** Finds runbook's comment in the given pull request, by default in that of the job. */
+  /** Escapes comment text that the code hosting service would run as a command, such as `/merge` on GitLab. */
+  escapeCommands?(text: string): string
+  /** Finds the comment that runbook posted on a pull request. Defaults to the pull request that triggered the CI job. */
   find(marker: string, pullNumber?: string): Promise<ExistingComment | undefined>
   /** Finds the pull request into `branch` that was merged as `commit`, or that is open with `commit` as its head. */
   findPullRequest?(commit: string, branch: string): Promise<PullRequest | undefined>
   create(body: string): Promise<void>
-  update(found: ExistingComment, body: string): Promise<void>
+  update(comment: ExistingComment, body: string): Promise<void>
   check(verdict: CheckResult): Promise<void>
 }
 
-/** Environment variables and clock of the CI job. */
 export interface CiJob {
   readonly env: NodeJS.ProcessEnv
   readonly clock: Clock
@@ -84,7 +80,7 @@ export interface CiJob {
  * Sends one API request and returns the parsed JSON body.
  * @param isRepeatable whether a retry is safe; defaults to true for all methods except POST
  */
-export type Call = (
+export type CallApi = (
   method: 'GET' | 'POST' | 'PUT' | 'PATCH',
   url: string,
   body?: object,
@@ -97,13 +93,15 @@ export class NotAllowed extends Quit {}
 export class Unanswered extends Quit {}
 
 const TIMEOUT_MS = 30_000
-/** Total retry wait. Must exceed the one minute that GitHub asks rate-limited clients to wait. */
-const WAIT_MS = 150_000
-/** Maximum number of pages to read of one list. */
+/** Total time to wait between retries of an API request. Longer than the minute that GitHub asks for when rate limiting. */
+const TOTAL_RETRY_WAIT_MS = 150_000
 const MAX_PAGES = 50
 
 /** Creates a JSON API client with retries. Error messages include the request and response, but never the token. */
-export function createApiClient({ env, clock }: CiJob, headers: { readonly [name: string]: string }): Call {
+export function createApiClient(
+  { env, clock }: CiJob,
+  headers: { readonly [name: string]: string },
+): CallApi {
   const fetch = createProxyFetch(env)
   return async (method, url, body, isRepeatable = method !== 'POST') => {
     const createError = (detail: string, kind = Quit): Quit =>
@@ -126,14 +124,16 @@ export function createApiClient({ env, clock }: CiJob, headers: { readonly [name
       })
       return { status: response.status, headers: response.headers, text: await response.text() }
     }
-    const { status, text } = await sendWithRetries(clock, { isRepeatable, waitMs: WAIT_MS }, send).catch(
-      (error: unknown) => {
-        throw createError(
-          error instanceof Error ? `${error.message}${formatRootCause(error)}` : String(error),
-          Unanswered,
-        )
-      },
-    )
+    const { status, text } = await sendWithRetries(
+      clock,
+      { isRepeatable, waitMs: TOTAL_RETRY_WAIT_MS },
+      send,
+    ).catch((error: unknown) => {
+      throw createError(
+        error instanceof Error ? `${error.message}${formatRootCause(error)}` : String(error),
+        Unanswered,
+      )
+    })
     if (status < 200 || status > 299) {
       const kind = status === 403 ? NotAllowed : status >= 500 ? Unanswered : Quit
       throw createError(`${status} ${text.slice(0, 300)}`, kind)
@@ -147,27 +147,24 @@ export function createApiClient({ env, clock }: CiJob, headers: { readonly [name
 }
 
 /**
- * Creates a check for whether the token's own account wrote a comment. Without the check, another user could copy
- * runbook's marker and have the plan written into a comment that they can edit.
- * @param url API endpoint that returns the token's account
- * @param key field that identifies an account
+ * Creates a check for whether the API token's own account wrote a comment. Without the check, another user could copy
+ * runbook's hidden marker and have the plan written into a comment that they can edit.
  */
-export function createAuthorCheck(
-  call: Call,
-  url: string,
-  key: string,
-  ownAccount: (answer: unknown) => unknown = answer => answer,
-): (author: unknown, isUnknownOurs: boolean) => Promise<boolean> {
-  let lookup: Promise<string> | undefined
-  return async (author, isUnknownOurs) => {
-    const nameOf = (account: unknown): string => getStringField(account, key)
-    // Some services do not let job tokens look up their own account.
-    lookup ??= call('GET', url).then(
-      answer => nameOf(ownAccount(answer)),
+export function createOwnCommentCheck(
+  callApi: CallApi,
+  tokenAccountUrl: string,
+  idField: string,
+  ...accountPath: readonly string[]
+): (author: unknown, resultIfUnknown: boolean) => Promise<boolean> {
+  let tokenAccountId: Promise<string> | undefined
+  return async (author, resultIfUnknown) => {
+    // Some code hosting services do not let a CI job's token look up its own account.
+    tokenAccountId ??= callApi('GET', tokenAccountUrl).then(
+      response => getStringField(response, ...accountPath, idField),
       () => '',
     )
-    const ownName = await lookup
-    return ownName === '' ? isUnknownOurs : nameOf(author) === ownName
+    const ownId = await tokenAccountId
+    return ownId === '' ? resultIfUnknown : getStringField(author, idField) === ownId
   }
 }
 
@@ -178,12 +175,12 @@ export async function* readPages(
   let previous = ''
   for (let page = 1; page <= MAX_PAGES; page++) {
     const items = filterObjects(await readPage(page))
-    // A list that is not paged at all, such as the comments at Gitea, comes again for each page.
+    // Stop if a page repeats: some endpoints, such as Gitea's comment list, ignore the page number.
     if (items.length === 0 || JSON.stringify(items) === previous) return
     previous = JSON.stringify(items)
     yield* items
   }
-  // An unread page might withdraw an approval.
+  // Fail rather than return a partial list, because an unread page of reviews might withdraw an approval.
   throw new Quit(
     'refused',
     `a list of the forge has more than ${MAX_PAGES} pages and was not read to its end`,
@@ -191,59 +188,58 @@ export async function* readPages(
 }
 
 export async function collect<Item>(items: AsyncIterable<Item>): Promise<readonly Item[]> {
-  const all: Item[] = []
-  for await (const item of items) all.push(item)
-  return all
+  const collected: Item[] = []
+  for await (const item of items) collected.push(item)
+  return collected
 }
 
-/** Returns the latest of the timestamps at a path in the given records, and NaN if there are no records. */
+/** Reads a whole list from the API of GitHub or GitLab, which page their lists alike. */
+export function readAllPages(callApi: CallApi, url: string): Promise<readonly JsonObject[]> {
+  return collect(readPages(page => callApi('GET', `${url}?per_page=100&page=${page}`)))
+}
+
+/** Returns the newest timestamp that the records have at a JSON path, or NaN if there are no records. */
 export function findLatestTime(records: readonly unknown[], ...path: readonly string[]): number {
   return records.length === 0 ? NaN : Math.max(...records.map(record => getTimeField(record, ...path)))
 }
 
-/**
- * Returns the commit of the last push before a given time.
- * Needed for hosting services whose approvals do not name a commit.
- */
-export function findHeadAt(
+/** Finds the commit that a reviewer approved, for code hosting services that record only the time of an approval. */
+export function findHeadCommitAtTime(
   pushes: readonly { readonly atMs: number; readonly commit: string }[],
   timeMs: number,
 ): string {
-  return pushes.filter(({ atMs }) => atMs <= timeMs).sort((a, b) => b.atMs - a.atMs)[0]?.commit ?? ''
+  const [latestPush] = pushes.filter(push => push.atMs <= timeMs).sort((a, b) => b.atMs - a.atMs)
+  return latestPush?.commit ?? ''
 }
 
-/** Compares two hashes, either of which may be abbreviated to 12 digits as by Bitbucket. */
+/** Compares two Git commit hashes by prefix, because Bitbucket abbreviates them to 12 digits. */
 export function isSameCommit(a: string, b: string): boolean {
   return Math.min(a.length, b.length) >= 12 && (a.startsWith(b) || b.startsWith(a))
 }
 
-/** Formats the root cause of an error, such as a proxy refusing the connection. */
 function formatRootCause(error: Error): string {
   let reason = error
   while (reason.cause instanceof Error) reason = reason.cause
   return reason === error ? '' : ` (${reason.message})`
 }
 
-/** Returns the sanitized form of a name, with a hash appended if sanitizing changed the name, so that it stays unique. */
+/** Appends a hash of the original name if sanitizing changed it, so that two different names cannot collide. */
 export function toUniqueIdentifier(name: string, sanitized: string): string {
   return sanitized === name ? name : `${sanitized}.${digest(name).slice(0, 8)}`
 }
 
-/** Returns the objects in a JSON array, or an empty list if the value is not an array. */
 export function filterObjects(list: unknown): readonly JsonObject[] {
   if (!Array.isArray(list)) return []
   return list.filter((item): item is JsonObject => typeof item === 'object' && item !== null)
 }
 
-/** Returns the value at a path of keys in a JSON value, or undefined. */
 export function getField(value: unknown, ...path: readonly string[]): unknown {
   return path.reduce((parent, key) => filterObjects([parent])[0]?.[key], value)
 }
 
-/** Returns a string or number field as a string, and '' for any other type. */
 export function getStringField(value: unknown, ...path: readonly string[]): string {
   const field = getField(value, ...path)
-  return typeof field === 'string' ? field : typeof field === 'number' ? String(field) : ''
+  return typeof field === 'string' || typeof field === 'number' ? String(field) : ''
 }
 
 /** Returns a timestamp field in milliseconds, and NaN if it is missing. */
@@ -251,7 +247,6 @@ export function getTimeField(value: unknown, ...path: readonly string[]): number
   return Date.parse(getStringField(value, ...path))
 }
 
-/** Reads an account from the given fields of a user object in the hosting service's API. */
 export function readAccount(user: unknown, nameFields: readonly string[], isPerson: boolean): Account {
   const names = nameFields
     .map(field => getField(user, field))
@@ -259,17 +254,17 @@ export function readAccount(user: unknown, nameFields: readonly string[], isPers
   return { names, isPerson }
 }
 
-/** Reads required environment variables. Throws `NotAllowed` if only tokens are missing, and `Quit` otherwise. */
-export function requireEnvVars<Name extends string>(
+/** Returns the values of required environment variables. @throws NotAllowed if only API tokens are missing */
+export function requireEnvVars<const Names extends readonly string[]>(
   env: NodeJS.ProcessEnv,
-  names: readonly Name[],
-): { readonly [name in Name]: string } {
+  ...names: Names
+) {
   const missing = names.filter(name => (env[name] ?? '') === '')
-  if (missing.length > 0)
-    throw new (missing.every(name => /TOKEN$/.test(name)) ? NotAllowed : Quit)(
-      'usage',
-      `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} not set`,
-      'docs/ci.md lists the environment variables that each CI service needs',
-    )
-  return Object.fromEntries(names.map(name => [name, env[name] ?? ''])) as { readonly [name in Name]: string }
+  if (missing.length === 0) return names.map(name => env[name]) as { readonly [index in keyof Names]: string }
+  const ErrorClass = missing.every(name => name.endsWith('TOKEN')) ? NotAllowed : Quit
+  throw new ErrorClass(
+    'usage',
+    `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} not set`,
+    'docs/ci.md lists the environment variables that each CI service needs',
+  )
 }

@@ -1,13 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import {
-  createAuthorCheck,
-  type Call,
+  createOwnCommentCheck,
+  type CallApi,
   createApiClient,
   type Forge,
   type CiJob,
   type Account,
-  collect,
   getField,
   getTimeField,
   type JsonObject,
@@ -16,6 +15,7 @@ import {
   readPages,
   requireEnvVars,
   getStringField,
+  readAllPages,
 } from './forge.ts'
 
 const LEVELS = { error: 'failure', warning: 'warning', note: 'notice' } as const
@@ -23,13 +23,10 @@ const LEVELS = { error: 'failure', warning: 'warning', note: 'notice' } as const
 /** Creates a GitHub client (REST API 2022-11-28) that uses issue comments and check runs. */
 export function createGithubForge(job: CiJob): Forge {
   const { env } = job
-  const { GITHUB_REPOSITORY: repository, GITHUB_TOKEN: token } = requireEnvVars(env, [
-    'GITHUB_REPOSITORY',
-    'GITHUB_TOKEN',
-  ])
+  const [repository, token] = requireEnvVars(env, 'GITHUB_REPOSITORY', 'GITHUB_TOKEN')
   const api = env['GITHUB_API_URL'] ?? 'https://api.github.com'
   const base = `${api}/repos/${repository}`
-  const call = createApiClient(job, {
+  const callApi = createApiClient(job, {
     Authorization: `Bearer ${token}`,
     Accept: 'application/vnd.github+json',
     'X-GitHub-Api-Version': '2022-11-28',
@@ -38,10 +35,10 @@ export function createGithubForge(job: CiJob): Forge {
     name: 'github',
     commentBudget: 60_000,
     html: true,
-    ...createIssueCommentApi(base, () => requirePullNumber(env), call, 'per_page=100', `${api}/user`),
-    findPullRequest: (commit, branch) => findPullRequest(base, call, commit, branch),
+    ...createIssueCommentApi(base, env, callApi, 'per_page=100', `${api}/user`),
+    findPullRequest: (commit, branch) => findPullRequest(base, callApi, commit, branch),
     async check({ name, state, title, summary, annotations }) {
-      await call('POST', `${base}/check-runs`, {
+      await callApi('POST', `${base}/check-runs`, {
         name,
         head_sha: requireHeadSha(env),
         status: 'completed',
@@ -66,74 +63,71 @@ export function createGithubForge(job: CiJob): Forge {
 /** Creates a Gitea or Forgejo client (API v1). Comments work as on GitHub, but commit statuses replace check runs. */
 export function createGiteaForge(job: CiJob): Forge {
   const { env } = job
-  const {
-    GITHUB_REPOSITORY: repository,
-    GITHUB_TOKEN: token,
-    GITHUB_SERVER_URL: server,
-  } = requireEnvVars(env, ['GITHUB_REPOSITORY', 'GITHUB_TOKEN', 'GITHUB_SERVER_URL'])
+  const [repository, token, server] = requireEnvVars(
+    env,
+    'GITHUB_REPOSITORY',
+    'GITHUB_TOKEN',
+    'GITHUB_SERVER_URL',
+  )
   const base = `${server}/api/v1/repos/${repository}`
-  const call = createApiClient(job, { Authorization: `token ${token}`, Accept: 'application/json' })
+  const callApi = createApiClient(job, { Authorization: `token ${token}`, Accept: 'application/json' })
   return {
     name: 'gitea',
     commentBudget: 60_000,
     html: true,
-    ...createIssueCommentApi(base, () => requirePullNumber(env), call, 'limit=50', `${server}/api/v1/user`),
+    ...createIssueCommentApi(base, env, callApi, 'limit=50', `${server}/api/v1/user`),
     async check({ name, state, title }) {
-      await call(
-        'POST',
-        `${base}/statuses/${requireHeadSha(env)}`,
-        {
-          context: name,
-          state: state === 'failure' ? 'failure' : 'success',
-          description: title.slice(0, 140),
-        },
-        true,
-      )
+      const status = {
+        context: name,
+        state: state === 'failure' ? 'failure' : 'success',
+        description: title.slice(0, 140),
+      }
+      await callApi('POST', `${base}/statuses/${requireHeadSha(env)}`, status, true)
     },
   }
 }
 
 function createIssueCommentApi(
   base: string,
-  number: () => string,
-  call: Call,
+  env: NodeJS.ProcessEnv,
+  callApi: CallApi,
   pageSize: string,
   account: string,
 ): Pick<Forge, 'find' | 'create' | 'update'> {
-  const isOurs = createAuthorCheck(call, account, 'login')
+  const isOwnComment = createOwnCommentCheck(callApi, account, 'login')
   return {
-    async find(marker, pullNumber = number()) {
+    async find(marker, pullNumber = requirePullNumber(env)) {
       const url = `${base}/issues/${pullNumber}/comments?${pageSize}`
-      for await (const comment of readPages(page => call('GET', `${url}&page=${page}`))) {
+      for await (const comment of readPages(page => callApi('GET', `${url}&page=${page}`))) {
         const body = getStringField(comment, 'body')
         // GitHub's job token cannot look up its own account, so accept any bot as the author. Gitea has no bot accounts.
         const isBot = getStringField(comment, 'user', 'type') !== 'User'
-        if (body.startsWith(marker) && (await isOurs(comment['user'], isBot)))
+        if (body.startsWith(marker) && (await isOwnComment(comment['user'], isBot)))
           return { id: getStringField(comment, 'id'), body, editedMs: getTimeField(comment, 'updated_at') }
       }
       return undefined
     },
     async create(body) {
-      await call('POST', `${base}/issues/${number()}/comments`, { body })
+      await callApi('POST', `${base}/issues/${requirePullNumber(env)}/comments`, { body })
     },
     async update({ id }, body) {
-      await call('PATCH', `${base}/issues/comments/${id}`, { body })
+      await callApi('PATCH', `${base}/issues/comments/${id}`, { body })
     },
   }
 }
 
 /**
+ * Finds the GitHub pull request of a commit, with its approving reviews.
  * @see https://docs.github.com/en/rest/commits/commits#list-pull-requests-associated-with-a-commit
  * @see https://docs.github.com/en/rest/pulls/reviews#list-reviews-for-a-pull-request
  */
 async function findPullRequest(
   base: string,
-  call: Call,
+  callApi: CallApi,
   commit: string,
   branch: string,
 ): Promise<PullRequest | undefined> {
-  const list = (path: string) =>
-    collect(readPages(page => call('GET', `${base}/${path}?per_page=100&page=${page}`)))
+  const list = (path: string) => readAllPages(callApi, `${base}/${path}`)
   const pull = (await list(`commits/${commit}/pulls`)).find(
     candidate =>
       getField(candidate, 'base', 'ref') === branch &&
@@ -187,23 +181,22 @@ export function getPushedSha(env: NodeJS.ProcessEnv): string | undefined {
 
 /** True for pull requests from forks or from Dependabot, whose jobs get no secrets. */
 export function isPullFromFork(env: NodeJS.ProcessEnv): boolean {
-  const head = readPullRequestEvent(env)?.['head']
-  const from = getStringField(head, 'repo', 'full_name')
+  const head = getField(readPullRequestEvent(env), 'head')
+  const sourceRepository = getStringField(head, 'repo', 'full_name')
   return (
-    env['GITHUB_ACTOR'] === 'dependabot[bot]' || (head !== undefined && from !== env['GITHUB_REPOSITORY'])
+    env['GITHUB_ACTOR'] === 'dependabot[bot]' ||
+    (head !== undefined && sourceRepository !== env['GITHUB_REPOSITORY'])
   )
 }
 
 function requireHeadSha(env: NodeJS.ProcessEnv): string {
-  return getPushedSha(env) ?? requireEnvVars(env, ['GITHUB_SHA']).GITHUB_SHA
+  return getPushedSha(env) ?? requireEnvVars(env, 'GITHUB_SHA')[0]
 }
 
-function readPullRequestEvent(env: NodeJS.ProcessEnv): JsonObject | undefined {
+function readPullRequestEvent(env: NodeJS.ProcessEnv): unknown {
   try {
-    const event = JSON.parse(readFileSync(env['GITHUB_EVENT_PATH'] ?? '', 'utf8')) as {
-      readonly pull_request?: JsonObject
-    }
-    return event.pull_request
+    const event: unknown = JSON.parse(readFileSync(env['GITHUB_EVENT_PATH'] ?? '', 'utf8'))
+    return getField(event, 'pull_request')
   } catch {
     return undefined
   }

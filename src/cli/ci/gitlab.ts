@@ -1,12 +1,11 @@
 import {
-  createAuthorCheck,
+  createOwnCommentCheck,
   createApiClient,
   type Forge,
   type CiJob,
   type Account,
-  type Call,
-  collect,
-  findHeadAt,
+  type CallApi,
+  findHeadCommitAtTime,
   findLatestTime,
   getField,
   getTimeField,
@@ -16,60 +15,52 @@ import {
   requireEnvVars,
   filterObjects,
   getStringField,
+  readAllPages,
 } from './forge.ts'
 
 /** Creates a GitLab client (API v4). Requires GITLAB_TOKEN because the job token cannot write merge request notes. */
 export function createGitlabForge(job: CiJob): Forge {
   const { env } = job
-  const {
-    CI_API_V4_URL: api,
-    CI_PROJECT_ID: project,
-    GITLAB_TOKEN: token,
-  } = requireEnvVars(env, ['CI_API_V4_URL', 'CI_PROJECT_ID', 'GITLAB_TOKEN'])
+  const [api, project, token] = requireEnvVars(env, 'CI_API_V4_URL', 'CI_PROJECT_ID', 'GITLAB_TOKEN')
   const base = `${api}/projects/${encodeURIComponent(project)}`
   // A fork's pipeline runs in the fork, but the merge request belongs to the target project.
   const target = env['CI_MERGE_REQUEST_PROJECT_ID'] || project
-  const notes = (number = requireEnvVars(env, ['CI_MERGE_REQUEST_IID']).CI_MERGE_REQUEST_IID): string =>
+  const notes = (number = requireEnvVars(env, 'CI_MERGE_REQUEST_IID')[0]): string =>
     `${api}/projects/${encodeURIComponent(target)}/merge_requests/${number}/notes`
-  const call = createApiClient(job, { 'PRIVATE-TOKEN': token, Accept: 'application/json' })
-  const isOurs = createAuthorCheck(call, `${api}/user`, 'username')
+  const callApi = createApiClient(job, { 'PRIVATE-TOKEN': token, Accept: 'application/json' })
+  const isOwnComment = createOwnCommentCheck(callApi, `${api}/user`, 'username')
   return {
     name: 'gitlab',
     commentBudget: 900_000,
     html: true,
-    // Indent lines that start with '/', which GitLab runs as commands such as /merge (older versions even in code
-    // blocks).
+    // GitLab runs comment lines that start with a slash as commands, in older versions even inside code blocks.
     // https://docs.gitlab.com/user/project/quick_actions/
-    written: text => text.replace(/^\//gm, ' /'),
+    escapeCommands: text => text.replace(/^\//gm, ' /'),
     async find(marker, pullNumber) {
       for await (const note of readPages(page =>
-        call('GET', `${notes(pullNumber)}?per_page=100&page=${page}`),
+        callApi('GET', `${notes(pullNumber)}?per_page=100&page=${page}`),
       )) {
         const body = getStringField(note, 'body')
-        if (body.startsWith(marker) && (await isOurs(note['author'], true)))
+        if (body.startsWith(marker) && (await isOwnComment(note['author'], true)))
           return { id: getStringField(note, 'id'), body, editedMs: getTimeField(note, 'updated_at') }
       }
       return undefined
     },
-    findPullRequest: (commit, branch) => findMergeRequest(base, call, commit, branch),
+    findPullRequest: (commit, branch) => findMergeRequest(base, callApi, commit, branch),
     async create(body) {
-      await call('POST', notes(), { body })
+      await callApi('POST', notes(), { body })
     },
     async update({ id }, body) {
-      await call('PUT', `${notes()}/${id}`, { body })
+      await callApi('PUT', `${notes()}/${id}`, { body })
     },
     async check({ name, state, title }) {
-      const { CI_COMMIT_SHA: sha } = requireEnvVars(env, ['CI_COMMIT_SHA'])
-      await call(
-        'POST',
-        `${base}/statuses/${sha}`,
-        {
-          state: state === 'failure' ? 'failed' : 'success',
-          name,
-          description: title.slice(0, 255),
-        },
-        true,
-      )
+      const [sha] = requireEnvVars(env, 'CI_COMMIT_SHA')
+      const status = {
+        state: state === 'failure' ? 'failed' : 'success',
+        name,
+        description: title.slice(0, 255),
+      }
+      await callApi('POST', `${base}/statuses/${sha}`, status, true)
     },
   }
 }
@@ -82,12 +73,11 @@ export function createGitlabForge(job: CiJob): Forge {
  */
 async function findMergeRequest(
   base: string,
-  call: Call,
+  callApi: CallApi,
   commit: string,
   branch: string,
 ): Promise<PullRequest | undefined> {
-  const list = (path: string) =>
-    collect(readPages(page => call('GET', `${base}/${path}?per_page=100&page=${page}`)))
+  const list = (path: string) => readAllPages(callApi, `${base}/${path}`)
   const request = (await list(`repository/commits/${commit}/merge_requests`)).find(
     ({ state, target_branch, merge_commit_sha, squash_commit_sha, sha }) =>
       target_branch === branch &&
@@ -98,8 +88,9 @@ async function findMergeRequest(
   if (request === undefined) return undefined
   const number = getStringField(request, 'iid')
   const head = getStringField(request, 'sha')
-  const approvals = await call('GET', `${base}/merge_requests/${number}/approvals`)
+  const approvals = await callApi('GET', `${base}/merge_requests/${number}/approvals`)
   const versions = await list(`merge_requests/${number}/versions`)
+  const headVersion = versions.find(version => version['head_commit_sha'] === head)
   const approvalNotes = (await list(`merge_requests/${number}/notes`)).filter(
     note => note['system'] === true && note['body'] === 'approved this merge request',
   )
@@ -111,22 +102,16 @@ async function findMergeRequest(
     number,
     author: readUser(request['author']),
     head,
-    base: getStringField(
-      versions.find(version => version['head_commit_sha'] === head),
-      'base_commit_sha',
-    ),
+    base: getStringField(headVersion, 'base_commit_sha'),
     reviews: filterObjects(getField(approvals, 'approved_by')).map(({ user }) => {
       const notes = approvalNotes.filter(note => getField(note, 'author', 'id') === getField(user, 'id'))
       const atMs = findLatestTime(notes, 'created_at')
-      return { by: readUser(user), atMs, commit: findHeadAt(pushes, atMs) }
+      return { by: readUser(user), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
     }),
   }
 }
 
-/**
- * Reads a GitLab account.
- * GitLab's lists do not mark bots, so token and service accounts are recognized by their name pattern.
- */
+/** GitLab's API lists do not mark bots, so token and service accounts are recognized by their user names. */
 function readUser(user: unknown): Account {
   const isBot = /^((project|group)_\d+_bot|service_account_)/.test(getStringField(user, 'username'))
   return readAccount(user, ['username', 'id'], !isBot)

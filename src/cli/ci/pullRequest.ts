@@ -5,7 +5,6 @@ import type { Forge, CiJob } from './forge.ts'
 import { createGiteaForge, createGithubForge, isPullFromFork, getPushedSha } from './github.ts'
 import { createGitlabForge } from './gitlab.ts'
 
-/** Detects the CI service from environment variables and returns its client. Throws if none is recognized. */
 export function detectForge(job: CiJob): Forge {
   const { env } = job
   if (isEnvFlagSet(env, 'GITEA_ACTIONS') || isEnvFlagSet(env, 'FORGEJO_ACTIONS')) return createGiteaForge(job)
@@ -32,7 +31,7 @@ function detectAzurePipelinesForge({ env, clock }: CiJob): Forge {
   if (provider.startsWith('github')) {
     // GitHub Enterprise Server serves its API under /api/v3 on its own host.
     const address = env['BUILD_REPOSITORY_URI'] ?? ''
-    const own =
+    const apiUrl =
       provider === 'github' || !URL.canParse(address)
         ? {}
         : { GITHUB_API_URL: `${new URL(address).origin}/api/v3` }
@@ -41,12 +40,12 @@ function detectAzurePipelinesForge({ env, clock }: CiJob): Forge {
       GITHUB_REF: `refs/pull/${number ?? ''}/merge`,
       GITHUB_SHA: commit,
     }
-    return createGithubForge({ env: { ...own, ...env, ...repository }, clock })
+    return createGithubForge({ env: { ...apiUrl, ...env, ...repository }, clock })
   }
   if (provider === 'bitbucket') {
     const [workspace, slug] = name.split('/')
-    const own = { BITBUCKET_WORKSPACE: workspace, BITBUCKET_REPO_SLUG: slug, BITBUCKET_PR_ID: number }
-    return createBitbucketForge({ env: { ...env, ...own, BITBUCKET_COMMIT: commit }, clock })
+    const repository = { BITBUCKET_WORKSPACE: workspace, BITBUCKET_REPO_SLUG: slug, BITBUCKET_PR_ID: number }
+    return createBitbucketForge({ env: { ...env, ...repository, BITBUCKET_COMMIT: commit }, clock })
   }
   return createAzureForge({ env, clock })
 }
@@ -63,11 +62,12 @@ export function getPushedCommit(env: NodeJS.ProcessEnv): string | undefined {
 
 /** True if the pull request comes from a fork. Such jobs get no secrets and may have no token. */
 export function isFromFork(env: NodeJS.ProcessEnv): boolean {
-  const { CI_MERGE_REQUEST_PROJECT_ID: target, CI_MERGE_REQUEST_SOURCE_PROJECT_ID: source } = env
+  const { CI_MERGE_REQUEST_PROJECT_ID: targetProject, CI_MERGE_REQUEST_SOURCE_PROJECT_ID: sourceProject } =
+    env
   if (isEnvFlagSet(env, 'GITHUB_ACTIONS')) return isPullFromFork(env)
   return (
     env['SYSTEM_PULLREQUEST_ISFORK']?.toLowerCase() === 'true' ||
-    (target !== undefined && source !== undefined && target !== source)
+    (targetProject !== undefined && sourceProject !== undefined && targetProject !== sourceProject)
   )
 }
 

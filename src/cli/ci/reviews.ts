@@ -19,7 +19,12 @@ import { isAncestor, readGit, resolveCommit } from '../../workflow/review/git.ts
 import { getPlanReport } from '../../workflow/review/planFile.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { beginsWithText, formatMarker, readApprovalLine, renderApprovableComment } from './comment.ts'
+import {
+  beginsWithText,
+  formatHiddenCommentMarker,
+  readApprovalLine,
+  renderApprovableComment,
+} from './comment.ts'
 import {
   type ExistingComment,
   type Forge,
@@ -30,14 +35,13 @@ import {
 } from './forge.ts'
 import { detectForge } from './pullRequest.ts'
 
-/** The pull request of the commit being applied, with the data needed to decide whether its reviews are valid. */
 interface ReviewedChange {
   readonly forgeName: ReviewingForge
   readonly pull: PullRequest
-  /** Each version of the approval rules since the pull request's base commit, by commit. */
+  /** Earlier versions of approvals.yml, from the pull request's base commit onwards, keyed by commit hash. */
   readonly earlierRules: ReadonlyMap<string, ApprovalRules>
   readonly comment: ExistingComment | undefined
-  /** Set if the pull request's comment does not show the plan being applied. Explains the mismatch. */
+  /** Why the pull request's comment does not match the plan being applied. Undefined if it matches. */
   readonly commentProblem: string | undefined
 }
 
@@ -53,7 +57,7 @@ export async function requireReviewsOrSignatures(
 ): Promise<void> {
   if (listPendingSteps(getPlanReport(saved)).length === 0) return
   const change = await readReviewedChange(required, playbook, saved, io).catch((error: unknown) => {
-    // A team that only signs need not have a token that reads pull requests.
+    // A team that approves plans only with SSH signatures needs no API token, so ignore a refused request.
     if (
       !(error instanceof Quit) ||
       error.exit !== 'unreachable' ||
@@ -91,10 +95,7 @@ export async function requireReviewsOrSignatures(
   }
 }
 
-/**
- * Reads the pull request and its reviews.
- * Returns an explanation instead if there is no hosting service or no pull request.
- */
+/** Reads the pull request and its reviews, or returns the reason why there are none to read. */
 async function readReviewedChange(
   { rules, branch }: RequiredApprovals,
   playbook: string,
@@ -122,7 +123,7 @@ async function readReviewedChange(
     return { noReviews: 'the checkout is shallow' }
   const earlierRules = readEarlierRules(pull, commit, branch, playbook, io)
   const comment = [rules, ...earlierRules.values()].some(namesAccounts)
-    ? await forge.find(formatMarker(forge, saved), pull.number)
+    ? await forge.find(formatHiddenCommentMarker(forge, saved), pull.number)
     : undefined
   return {
     forgeName: forge.name,
@@ -152,16 +153,10 @@ function readEarlierRules(
       `the rules from before pull request ${pull.number} cannot be read: its base '${pull.base}' is not an earlier commit of this checkout`,
       'check out the whole history (fetch-depth: 0, GIT_DEPTH: 0, or git fetch --unshallow); nothing was changed',
     )
-  const later = readGit(folder, [
-    'rev-list',
-    '--first-parent',
-    '--reverse',
-    `${base}..${branch}`,
-    '--',
-    RULES_FILE,
-  ])
+  const range = `${base}..${branch}`
+  const laterCommits = readGit(folder, ['rev-list', '--first-parent', '--reverse', range, '--', RULES_FILE])
   // Drop the newest commit: that version of the rules is the current one, which is checked separately.
-  const commits = [base, ...(later?.match(/\w+/g) ?? [])].slice(0, -1)
+  const commits = [base, ...(laterCommits?.match(/\w+/g) ?? [])].slice(0, -1)
   return new Map(
     commits.map(version => {
       const rules = readApprovalRules(version, playbook, io)
@@ -195,7 +190,6 @@ function findCommentProblem(
   return undefined
 }
 
-/** Returns the people whose review counts, and the reasons why other reviews do not. */
 function judgeReviews(
   change: ReviewedChange,
   rules: ApprovalRules,
@@ -211,7 +205,7 @@ function judgeReviews(
     const problem =
       people.length === 0
         ? `the rules do not name this ${forgeName} account`
-        : findReviewProblem(review, change, rules)
+        : findReasonToIgnoreReview(review, change, rules)
     if (problem === undefined) reviewers.push(...people)
     else
       ignored.push(
@@ -221,19 +215,18 @@ function judgeReviews(
   return { reviewers, ignored: ignored.length > 0 ? ignored : ['there is no other approving review'] }
 }
 
-function findReviewProblem(
-  { by, atMs, commit }: Review,
+function findReasonToIgnoreReview(
+  { by: reviewer, atMs: reviewedMs, commit }: Review,
   { pull, comment }: ReviewedChange,
   { selfApproval }: ApprovalRules,
 ): string | undefined {
-  if (!by.isPerson) return 'the account is a bot or a group'
-  if (selfApproval !== true && by.names.some(name => pull.author.names.includes(name)))
+  if (!reviewer.isPerson) return 'the account is a bot or a group'
+  if (selfApproval !== true && reviewer.names.some(name => pull.author.names.includes(name)))
     return 'this is the author of the pull request'
-  const editedMs = comment?.editedMs ?? NaN
-  if (Number.isNaN(atMs + editedMs))
+  const commentEditedMs = comment?.editedMs ?? NaN
+  if (Number.isNaN(reviewedMs) || Number.isNaN(commentEditedMs))
     return 'the forge does not tell when it was given, or when the comment was written'
   if (!isSameCommit(commit, pull.head))
     return `it was given for commit ${commit.slice(0, 12) || 'unknown'}, but the last push was ${pull.head.slice(0, 12)}`
-  if (atMs <= editedMs) return 'it was given before the comment was last changed'
-  return undefined
+  return reviewedMs <= commentEditedMs ? 'it was given before the comment was last changed' : undefined
 }

@@ -25,13 +25,12 @@ interface ToolResult {
   readonly isError?: true
 }
 
-/** Serves MCP requests until the client disconnects. */
 export async function serveMcp(
   served: readonly ServedPlaybook[],
   io: Io,
   transport: Transport,
 ): Promise<void> {
-  // Use the low-level server, because the high-level tool API would need every schema repeated in zod.
+  // Use the MCP SDK's low-level server, because its high-level API would need every tool's schema repeated in zod.
   const { server } = new McpServer(
     { name: 'runbook', version: packageVersion() },
     {
@@ -43,23 +42,23 @@ export async function serveMcp(
   server.setRequestHandler(CallToolRequestSchema, ({ params }) =>
     callTool(params.name, params.arguments ?? {}, served, io),
   )
-  const gone = new Promise<void>(resolve => {
+  const disconnected = new Promise<void>(resolve => {
     server.onclose = resolve
   })
   await server.connect(transport)
-  await gone
+  await disconnected
 }
 
-function toToolDefinition({ name, does, takes, needs = [] }: Tool) {
+function toToolDefinition({ name, does: description, takes: parameters, needs: required = [] }: Tool) {
   return {
     name,
-    description: does,
+    description,
     inputSchema: {
       type: 'object' as const,
       properties: Object.fromEntries(
-        Object.entries(takes).map(([key, description]) => [key, { type: 'string', description }]),
+        Object.entries(parameters).map(([key, text]) => [key, { type: 'string', description: text }]),
       ),
-      required: [...needs],
+      required: [...required],
       additionalProperties: false,
     },
     annotations: { readOnlyHint: true, destructiveHint: false, idempotentHint: true, openWorldHint: false },
@@ -74,8 +73,9 @@ async function callTool(
 ): Promise<ToolResult> {
   let output = ''
   const write = (text: string): void => void (output += text)
+  const { page: _pager, ...ioWithoutPager } = io
   const capturingIo: Io = {
-    ...io,
+    ...ioWithoutPager,
     out: write,
     err: write,
     outPaint: noPaint,
@@ -84,13 +84,13 @@ async function callTool(
     terminal: undefined,
     interactive: false,
     question: text => Promise.reject(new Quit('unanswered', `an assistant cannot answer: ${text}`)),
-    admit: playbook => requireServed(playbook, served),
+    admit: playbook => requirePlaybookUnchangedSinceStart(playbook, served),
   }
   let code: number = exits.ok
   try {
     const tool = mcpTools.find(candidate => candidate.name === name)
     if (!tool) throw createUnknownToolError(name)
-    code = await tool.answer(validateToolArguments(tool, args, served), withoutPager(capturingIo))
+    code = await tool.answer(validateToolArguments(tool, args, served), capturingIo)
   } catch (error) {
     code = error instanceof Quit ? exits[error.exit] : exits.bug
     const help = error instanceof Quit && error.help !== undefined ? `\n  = help: ${error.help}` : ''
@@ -103,33 +103,27 @@ async function callTool(
   return { content: [{ type: 'text', text }], ...(isFailure && { isError: true }) }
 }
 
-function withoutPager({ page: _, ...io }: Io): Io {
-  return io
-}
-
 function createUnknownToolError(name: string): Quit {
-  const isCommand = verbTable.some(entry => getCommandName(entry) === name)
-  return isCommand
-    ? new Quit(
-        'refused',
-        `this server only looks, so there is no ${name}`,
-        `plan the change here; a person then types runbook ${name}`,
-      )
-    : new Quit(
-        'usage',
-        `this MCP server has no tool named '${name}'`,
-        mcpTools.map(tool => tool.name).join(', '),
-      )
+  if (verbTable.some(command => getCommandName(command) === name))
+    return new Quit(
+      'refused',
+      `this server only looks, so there is no ${name}`,
+      `plan the change here; a person then types runbook ${name}`,
+    )
+  const toolNames = mcpTools.map(tool => tool.name).join(', ')
+  return new Quit('usage', `this MCP server has no tool named '${name}'`, toolNames)
 }
 
-/** Validates a tool's arguments, and checks that the requested playbook is one that the server exposes. */
 function validateToolArguments(
   { name, takes, needs = [] }: Tool,
   args: { readonly [key: string]: unknown },
   served: readonly ServedPlaybook[],
 ): ToolArguments {
-  const wrong = Object.entries(args).find(([key, value]) => !(key in takes) || typeof value !== 'string')
-  if (wrong) throw new Quit('usage', `${name} takes no such '${wrong[0]}'`, Object.keys(takes).join(', '))
+  const invalidArgument = Object.entries(args).find(
+    ([key, value]) => !(key in takes) || typeof value !== 'string',
+  )
+  if (invalidArgument)
+    throw new Quit('usage', `${name} takes no such '${invalidArgument[0]}'`, Object.keys(takes).join(', '))
   const given = args as ToolArguments
   const missing = needs.find(key => given[key] === undefined)
   if (missing !== undefined) throw new Quit('usage', `${name} needs '${missing}'`)
@@ -154,15 +148,17 @@ function validateToolArguments(
  * Rejects a playbook that changed after the server started, because an edited playbook could run arbitrary commands on
  * the hosts.
  */
-function requireServed(
+function requirePlaybookUnchangedSinceStart(
   { path, digest }: { readonly path: string; readonly digest: string },
   served: readonly ServedPlaybook[],
 ): void {
-  const known = served.find(playbook => playbook.path === path)
-  if (known?.digest === digest) return
+  const servedPlaybook = served.find(playbook => playbook.path === path)
+  if (servedPlaybook?.digest === digest) return
   throw new Quit(
     'refused',
-    known ? `${known.file} is not what it was when this server was started` : `${path} is not served here`,
+    servedPlaybook
+      ? `${servedPlaybook.file} is not what it was when this server was started`
+      : `${path} is not served here`,
     'a person looks at the change and starts the server again; until then it can be planned as a text',
   )
 }

@@ -15,7 +15,6 @@ import { plan } from '../verbs/plan.ts'
 import { status } from '../verbs/status.ts'
 import { validate } from '../verbs/validate.ts'
 
-/** String arguments of a tool call, by name. */
 export type ToolArguments = { readonly [name: string]: string }
 
 /** A read-only tool that the MCP server offers. */

@@ -18,16 +18,17 @@ interface AbandonArgs {
 /** Abandons a stopped run and releases its locks. Changes are not undone, and commands still running on hosts continue. */
 export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   const storedRun = loadRun(resolve(io.cwd, args.runsDir), args.run)
-  const { at, origin, plan } = storedRun
+  const { at: runFolder, origin, plan } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  if (!args.yes) await requireConfirmation(`Give up run ${at.id}? Nothing it did is undone.`, io)
-  const { freed, untold: unreachable } = await releaseRun(storedRun, 'abandoned', io)
-  markAbandoned(at)
-  if (unreachable.length === 0) discardRun(at)
-  io.out(`${at.id} is given up; ${freed === 1 ? '1 host it held is' : `${freed} hosts it held are`} free\n`)
-  for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
-  io.err(
-    `next: runbook plan ${quote(origin.named)}${origin.by === undefined ? formatScopeFlags(scopeFlagsOf(plan)) : ''}\n`,
+  if (!args.yes) await requireConfirmation(`Give up run ${runFolder.id}? Nothing it did is undone.`, io)
+  const { freed: freedHosts, untold: unreachable } = await releaseRun(storedRun, 'abandoned', io)
+  markAbandoned(runFolder)
+  if (unreachable.length === 0) discardRun(runFolder)
+  io.out(
+    `${runFolder.id} is given up; ${freedHosts === 1 ? '1 host it held is' : `${freedHosts} hosts it held are`} free\n`,
   )
+  for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
+  const scopeFlags = origin.by === undefined ? formatScopeFlags(scopeFlagsOf(plan)) : ''
+  io.err(`next: runbook plan ${quote(origin.named)}${scopeFlags}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

@@ -18,30 +18,28 @@ export interface AbortArgs {
   readonly runsDir: string
 }
 
-/**
- * Kills the commands that a run is executing on its hosts.
- * Nothing is undone, and the affected steps are recorded as having an unknown outcome.
- */
+/** Kills the commands that a run is executing on its hosts. Nothing is undone, so their steps may be half done. */
 export async function abort(args: AbortArgs, io: Io): Promise<number> {
   const storedRun = loadRun(resolve(io.cwd, args.runsDir), args.run)
   const { at, plan, origin } = storedRun
   if (args.step !== undefined && !plan.steps.some(({ id }) => id === args.step))
     throw new Quit('usage', `run ${at.id} has no step '${args.step}'`, `runbook abort ${at.id}`)
-  const chosen =
+  const commands =
     args.step === undefined
       ? listOpenCommands(storedRun)
       : listPossiblyStartedCommands(storedRun).filter(({ step }) => step.id === args.step)
-  if (chosen.length === 0) {
+  if (commands.length === 0) {
     io.out(`no command of ${args.step ?? at.id} is at work, by its journal\n`)
     return exits.ok
   }
-  for (const { step, host, shown } of chosen) io.err(`${sanitizeOutput(`${step.id} on ${host}: ${shown}`)}\n`)
+  for (const { step, host, shown } of commands)
+    io.err(`${sanitizeOutput(`${step.id} on ${host}: ${shown}`)}\n`)
   if (!args.yes)
     await requireConfirmation('Kill this? How far it got will be in doubt, and nothing is undone.', io)
   const { world, sessions } = await connectToRunHosts(origin, plan, io)
   let code: number = exits.ok
   try {
-    for (const command of chosen) {
+    for (const command of commands) {
       const { who, from } = identifyController(io.env)
       const now = new Date(world.clock.now()).toISOString()
       const why = args.reason === undefined ? '' : `: ${args.reason}`
@@ -52,9 +50,9 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
       }
       try {
         const session = await sessions.to(command.host)
-        const end = await abortJob(session, command.job, `${at.id}.abort-${newNonce()}`, record)
-        if (end === undefined) code = exits.inDoubt
-        io.out(`${command.step.id} on ${command.host}: ${describeAbortResult(end)}\n`)
+        const result = await abortJob(session, command.job, `${at.id}.abort-${newNonce()}`, record)
+        if (result === undefined) code = exits.inDoubt
+        io.out(`${command.step.id} on ${command.host}: ${describeAbortResult(result)}\n`)
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         code = exits.unreachable

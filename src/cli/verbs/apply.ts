@@ -14,18 +14,10 @@ import { Quit } from '../../workflow/terminal/exit.ts'
 import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { wakeThenRun } from '../../workflow/wakeThenRun.ts'
-import { formatScopeFlags } from '../nextFlags.ts'
+import { formatScopeFlags, type PlanScopeFlags } from '../nextFlags.ts'
 
-export interface ApplyArgs extends RunArgs {
+export interface ApplyArgs extends RunArgs, PlanScopeFlags {
   readonly file: string
-  /** Also removes cluster members that are no longer in the playbook. */
-  readonly prune?: boolean
-  /** Comma-separated hosts and sites to skip. */
-  readonly without?: string
-  /** Comma-separated hosts, roles and step names to restrict the run to. */
-  readonly only?: string
-  /** Number of hosts on which user-defined steps may fail before the run stops. */
-  readonly mayFail?: number
   readonly yes: boolean
   readonly plan?: string
   /** If the saved plan is stale, shows the difference and asks to apply the current plan instead. */
@@ -36,7 +28,6 @@ export interface ApplyArgs extends RunArgs {
   readonly brief?: boolean
 }
 
-/** Shows the plan for a playbook, asks for confirmation and runs it. */
 export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   if (!args.dryRun && !args.yes && !io.interactive) {
     throw new Quit(
@@ -48,16 +39,16 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const { playbook, saved } = resolveApplyInput(args, io)
   const prune = args.prune === true || saved?.prune === true
-  const kept = saved && scopeFlagsOf(saved.plan)
-  const [without, only] = [args.without ?? kept?.without, args.only ?? kept?.only]
+  const savedScope = saved && scopeFlagsOf(saved.plan)
+  const [without, only] = [args.without ?? savedScope?.without, args.only ?? savedScope?.only]
   rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
   const loaded = await loadValidPlaybook(playbook, io, prune, without, only)
   const validPlaybook = applyMayFail(loaded, args.mayFail ?? saved?.mayFail)
   // When replanning, do not require the host keys recorded in the saved plan.
   const pins = args.replan === true ? undefined : saved?.hostKeys
   const paint = args.output === 'json' ? io.errPaint : io.outPaint
-  const isReplanned = (now: SavedPlan): boolean =>
-    saved !== undefined && args.replan === true && saved.digest !== now.digest
+  const isReplanned = (currentPlan: SavedPlan): boolean =>
+    saved !== undefined && args.replan === true && saved.digest !== currentPlan.digest
   const maySilent = [...(validPlaybook.topology.absent?.nodes ?? []), ...validPlaybook.without]
   const request: PlanRequest = {
     playbook: validPlaybook,
@@ -65,16 +56,18 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
     ...(pins && { pins }),
     maySilent,
     ...(args.brief !== undefined && { brief: args.brief }),
-    compare(now, show) {
+    compare(currentPlan, show) {
       if (saved === undefined) return
-      if (isReplanned(now)) show(describePlanChanges(saved, now, paint))
-      else requireSamePlan(saved, now)
+      if (isReplanned(currentPlan)) show(describePlanChanges(saved, currentPlan, paint))
+      else requireSamePlan(saved, currentPlan)
     },
-    async agree(report, now) {
+    async agree(report, currentPlan) {
       const required = findRequiredApprovals(args, playbook, io)
       if (required !== undefined)
-        await (await import('../ci/reviews.ts')).requireReviewsOrSignatures(required, playbook, now, io)
-      if (isReplanned(now)) return confirmChangedPlan(report, io)
+        await (
+          await import('../ci/reviews.ts')
+        ).requireReviewsOrSignatures(required, playbook, currentPlan, io)
+      if (isReplanned(currentPlan)) return confirmChangedPlan(report, io)
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }

@@ -12,12 +12,12 @@ export function approve(
   args: { readonly plan: string; readonly key?: string; readonly as?: string },
   io: Io,
 ): number {
-  const saved = loadSavedPlan(args.plan, io)
+  const savedPlan = loadSavedPlan(args.plan, io)
   const hint = `To see every command: runbook show ${quote(args.plan)} --commands`
-  io.err(renderPlanText(getPlanReport(saved), io.errPaint, { hint }))
-  const by = args.as ?? localUserName()
-  approvePlan(args.plan, saved, by, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
-  io.out(`${by} approves plan ${saved.digest.slice(0, 12)}: ${approvalsPath(args.plan)}\n`)
+  io.err(renderPlanText(getPlanReport(savedPlan), io.errPaint, { hint }))
+  const approver = args.as ?? localUserName()
+  approvePlan(args.plan, savedPlan, approver, args.key ?? `${sshHome(io.env)}/.ssh/id_ed25519`, io)
+  io.out(`${approver} approves plan ${savedPlan.digest.slice(0, 12)}: ${approvalsPath(args.plan)}\n`)
   io.err(`next: runbook apply ${quote(args.plan)}\n`)
   return exits.ok
 }

@@ -11,7 +11,7 @@ import {
   requireBackupSpec,
   findSetProblems,
 } from '../../workflow/backups.ts'
-import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
+import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { type SetSummary, listSetSummaries } from '../../workflow/reach/store/sets.ts'
 import { confirmPlan } from '../../workflow/terminal/consent.ts'
@@ -21,19 +21,16 @@ import type { Io } from '../../workflow/terminal/io.ts'
 export interface BackupArgs extends RunArgs {
   readonly what: 'create' | 'verify' | 'list'
   readonly file: string
-  /** Name of the backup set to create or verify. */
   readonly set?: string
   readonly yes: boolean
   readonly json: boolean
 }
 
-/** Creates, verifies or lists backup sets. */
 export async function backup(args: BackupArgs, io: Io): Promise<number> {
   if (args.what === 'create') return createBackupSet(args, io)
   return args.what === 'list' ? listBackupSets(args, io) : verifyBackupSet(args, io)
 }
 
-/** Plans and runs the creation of a backup set, then prunes old sets. */
 async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
@@ -47,35 +44,24 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     )
   const isNew = args.continues === undefined
   if (isNew && args.set !== undefined) await requireUnusedBackupName(args.set, args.file, io)
-  const { code, steps } = await planAndRun(
-    {
-      playbook,
-      of: createBackupProducts(playbook, set),
-      by: { verb: 'backup', set },
-      // An unreachable worker must not block a nightly backup.
-      withoutIdle: true,
-      worded: finding =>
-        finding.code === 'RB0860'
-          ? {
-              ...finding,
-              help: 'the backup is complete anyway, because it needs no data from the skipped hosts',
-            }
-          : finding,
-      agree: report => (args.yes ? undefined : confirmPlan(report, io)),
-    },
-    args,
-    io,
-  )
+  const help = 'the backup is complete anyway, because it needs no data from the skipped hosts'
+  const request: PlanRequest = {
+    playbook,
+    of: createBackupProducts(playbook, set),
+    by: { verb: 'backup', set },
+    // Skip unreachable hosts that no backup step needs, so that a dead swarm worker does not block a nightly backup.
+    withoutIdle: true,
+    worded: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
+    agree: report => (args.yes ? undefined : confirmPlan(report, io)),
+  }
+  const { code, steps } = await planAndRun(request, args, io)
   if (code !== exits.ok || args.dryRun) return code
   if (isNew && steps === 0) throw createSetNameTakenError(set, 'was made before, as its hosts remember')
   await pruneBackups(args.file, set, io)
   return code
 }
 
-/**
- * Returns a name such as '20261122T223000Z-1c07'. The random suffix avoids collisions between clusters that share a
- * store.
- */
+/** Returns a name like '20261122T223000Z-1c07'. The random suffix keeps clusters that share a backup store apart. */
 function generateSetName(nowMs: number): string {
   const time = new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')
   return `${time}Z-${randomBytes(2).toString('hex')}`
@@ -139,12 +125,9 @@ function formatBackupSet(
 ): string {
   const ageSeconds = keptAt === undefined ? undefined : (io.clock.now() - Date.parse(keptAt)) / 1000
   const age = ageSeconds === undefined ? 'age unknown' : `${formatBackupAge(ageSeconds)} old`
-  const state =
-    missing.length > 0
-      ? `incomplete: ${missing.join('; ')}`
-      : ageSeconds !== undefined && ageSeconds > maxAgeSeconds
-        ? 'complete, and older than backup.maxAgeHours'
-        : 'complete'
+  const isTooOld = ageSeconds !== undefined && ageSeconds > maxAgeSeconds
+  const completeState = isTooOld ? 'complete, and older than backup.maxAgeHours' : 'complete'
+  const state = missing.length > 0 ? `incomplete: ${missing.join('; ')}` : completeState
   const clusterNote =
     set === undefined || set.cluster === cluster ? '' : `, of ${sanitizeOutput(set.cluster)}`
   const contents = set === undefined ? '' : ` ${set.parts.join(' ')}${clusterNote}`
@@ -153,19 +136,15 @@ function formatBackupSet(
 
 function formatBackupAge(seconds: number): string {
   const hours = Math.floor(Math.max(0, seconds) / 3600)
-  if (hours >= 48) return `${String(Math.floor(hours / 24))} days`
-  return hours >= 1 ? `${String(hours)} h` : `${String(Math.floor(Math.max(0, seconds) / 60))} min`
+  if (hours >= 48) return `${Math.floor(hours / 24)} days`
+  return hours >= 1 ? `${hours} h` : `${Math.floor(Math.max(0, seconds) / 60)} min`
 }
 
 async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
     const backupSet = await quitOnStoreError(chooseBackupSet(opened, args.set))
-    const problems = await quitOnStoreError(
-      findSetProblems(opened, backupSet, text => {
-        io.err(`${text}\n`)
-      }),
-    )
+    const problems = await quitOnStoreError(findSetProblems(opened, backupSet, text => io.err(`${text}\n`)))
     if (args.json)
       io.out(
         `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems })}\n`,

@@ -47,56 +47,59 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
       `${args.file} has neither UCP nor an engine to install, so there is nothing to bundle`,
       'name a playbook with `ucp:` or `docker.install`',
     )
-  const { folder: own, store } = loaded.topology.bundle ?? {}
+  const { folder: configuredFolder, store } = loaded.topology.bundle ?? {}
   const folder =
-    args.out === undefined ? resolve(playbook.folder, own ?? 'bundle') : resolve(io.cwd, args.out)
-  const shown = relative(io.cwd, folder) || '.'
+    args.out === undefined
+      ? resolve(playbook.folder, configuredFolder ?? 'bundle')
+      : resolve(io.cwd, args.out)
+  const displayPath = relative(io.cwd, folder) || '.'
   bundleCheckouts(playbook.folder, pins, folder)
-  for (const { git, version } of pins) io.out(`${shown}: steps ${version} of ${git}\n`)
+  for (const { git, version } of pins) io.out(`${displayPath}: steps ${version} of ${git}\n`)
   if (!hasInstallers) {
     io.err(
-      `copy ${shown} and ${LOCK_FILE} beside the playbook, where the folder must be named '${own ?? 'bundle'}'\n`,
+      `copy ${displayPath} and ${LOCK_FILE} beside the playbook, where the folder must be named '${configuredFolder ?? 'bundle'}'\n`,
     )
     return exits.ok
   }
-  const bare = surveyOffline(topology, playbook.digest, products).facts
-  const wanted = [bare, ...(await loadCurrentFacts(playbook, args, io))].flatMap(facts =>
+  const emptyHostFacts = surveyOffline(topology, playbook.digest, products).facts
+  const wanted = [emptyHostFacts, ...(await loadCurrentFacts(playbook, args, io))].flatMap(facts =>
     listNeededReleases(topology, facts),
   )
-  const releases = new Map(wanted.map(({ host: _host, ...one }): [string, Release] => [one.image, one]))
-  const keep =
+  const releases = new Map(wanted.map(({ host: _host, ...item }): [string, Release] => [item.image, item]))
+  const uploadToBucket =
     store && (await (await import('../../workflow/bundle/store.ts')).openBucket(store, playbook.folder, io))
   const { archives, packages } = await makeBundle(folder, [...releases.values()], topology, io)
-  const bytes = [...archives, ...packages].reduce((sum, one) => sum + one.bytes, 0)
+  const bytes = [...archives, ...packages].reduce((sum, item) => sum + item.bytes, 0)
   const contents =
-    archives.map(one => `${one.product} ${one.version}`).join(', ') || pluralize(packages.length, 'package')
-  io.out(`${shown}: ${contents}; ${formatBytes(bytes)}\n`)
+    archives.map(item => `${item.product} ${item.version}`).join(', ') ||
+    pluralize(packages.length, 'package')
+  io.out(`${displayPath}: ${contents}; ${formatBytes(bytes)}\n`)
   const { install, version } = topology.docker
   if (install && packages.length === 0)
     io.err(
-      `no packages of engine ${version}: where hosts have none yet, put them into ${shown}/engine-${version} with all that they depend on, and run this again\n`,
+      `no packages of engine ${version}: where hosts have none yet, put them into ${displayPath}/engine-${version} with all that they depend on, and run this again\n`,
     )
-  await keep?.([...archives, ...packages], folder)
-  const stepsFolder = pins.length === 0 ? '' : ` and ${join(shown, BUNDLED_CHECKOUTS_FOLDER)}`
-  const copied = store ? join(shown, BUNDLE_LIST) + stepsFolder : shown
+  await uploadToBucket?.([...archives, ...packages], folder)
+  const stepsFolder = pins.length === 0 ? '' : ` and ${join(displayPath, BUNDLED_CHECKOUTS_FOLDER)}`
+  const copied = store ? join(displayPath, BUNDLE_LIST) + stepsFolder : displayPath
   io.err(
-    own === undefined
-      ? `copy ${shown} beside the playbook, and write there: bundle: bundle\n`
+    configuredFolder === undefined
+      ? `copy ${displayPath} beside the playbook, and write there: bundle: bundle\n`
       : `copy ${copied} beside the playbook\nnext: runbook plan ${quote(args.file)}\n`,
   )
   return exits.ok
 }
 
-/** Returns the facts about the hosts' current state, if `--from` or `--after` was given. */
 async function loadCurrentFacts(
   playbook: ValidPlaybook,
-  { after, from }: BundleArgs,
+  { after: appliedPlaybook, from: snapshotFile }: BundleArgs,
   io: Io,
 ): Promise<readonly Facts[]> {
-  if (from !== undefined)
-    return [surveyFromSnapshot(playbook.topology, playbook.digest, readSnapshot(from, io)).facts]
-  if (after === undefined) return []
-  const { estate } = await createSimulatedHosts(playbook, withoutBundle(await loadValidPlaybook(after, io)))
+  if (snapshotFile !== undefined)
+    return [surveyFromSnapshot(playbook.topology, playbook.digest, readSnapshot(snapshotFile, io)).facts]
+  if (appliedPlaybook === undefined) return []
+  const applied = withoutBundle(await loadValidPlaybook(appliedPlaybook, io))
+  const { estate } = await createSimulatedHosts(playbook, applied)
   return [(await surveySimulated(playbook, estate)).facts]
 }
 

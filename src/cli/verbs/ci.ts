@@ -12,9 +12,9 @@ import { renderMarkdownWithinBudget, type MarkdownOptions } from '../../views/ma
 import { listPendingSteps } from '../../views/overview.ts'
 import { countForecasts } from '../../views/text.ts'
 import {
-  adaptMarkdown,
+  adaptMarkdownToForge,
   beginsWithText,
-  formatMarker,
+  formatHiddenCommentMarker,
   readApprovalLine,
   renderApprovableComment,
   renderWarnings,
@@ -27,17 +27,14 @@ import { namesAccounts, parseApprovalRules, RULES_FILE } from '../../workflow/re
 import { loadSavedPlan, getPlanReport } from '../../workflow/review/planFile.ts'
 import { formatAge } from '../../workflow/review/snapshot.ts'
 
-export const ciActions = ['comment', 'summary', 'check'] as const
-export const thresholds = ['error', 'irreversible', 'interrupts', 'changes'] as const
-
 export interface CiArgs {
-  readonly what: (typeof ciActions)[number]
+  readonly what: 'comment' | 'summary' | 'check'
   readonly plan: string
   /** Saved plan of the previous push, for comparison. */
   readonly previous?: string
   /** Saved plan of the base branch. Steps that appear in both plans are reported as drift. */
   readonly base?: string
-  readonly failOn: (typeof thresholds)[number]
+  readonly failOn: 'error' | 'irreversible' | 'interrupts' | 'changes'
   /** URL of the full plan, shown when the plan has to be truncated. */
   readonly link?: string
 }
@@ -46,7 +43,7 @@ export interface CiArgs {
 const SUMMARY_BYTES = 900 * 1024
 /** GitHub rejects check summaries above 65,535 bytes, although its documentation says characters. */
 const CHECK_BYTES = 60_000
-const MOST_ANNOTATIONS = 10
+const MAX_ANNOTATIONS = 10
 
 /** Publishes a saved plan as a pull request comment, job summary or check. Contacts no host. */
 export async function ci(args: CiArgs, io: Io): Promise<number> {
@@ -78,47 +75,51 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
     return exits.ok
   }
   const forge = detectForge(io)
-  const marker = formatMarker(forge, saved)
+  const marker = formatHiddenCommentMarker(forge, saved)
   // Also look for the marker format of older releases, which had no hash suffix.
-  const legacyMarker = formatMarker(forge, saved, (_, sanitized) => sanitized)
-  const found =
+  const legacyMarker = formatHiddenCommentMarker(forge, saved, (_, sanitized) => sanitized)
+  const existingComment =
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
   const { run, depend } = countForecasts(getPlanReport(saved).outlooks)
-  if (run + depend === 0 && found === undefined) {
+  if (run + depend === 0 && existingComment === undefined) {
     io.err('the plan has no changes, so no comment was posted to the pull request\n')
     return exits.ok
   }
-  const body = renderComment(args, saved, forge, found?.body ?? '', io)
-  if (found?.body.trim() === body.trim()) io.err(`the comment at ${forge.name} is already up to date\n`)
-  else if (found === undefined) await createCommentOnce(forge, marker, body)
-  else await forge.update(found, body)
-  io.err(`${found === undefined ? 'commented' : 'comment kept up to date'} at ${forge.name}\n`)
+  const body = renderComment(args, saved, forge, existingComment?.body ?? '', io)
+  if (existingComment?.body.trim() === body.trim())
+    io.err(`the comment at ${forge.name} is already up to date\n`)
+  else if (existingComment === undefined) await createCommentOnce(forge, marker, body)
+  else await forge.update(existingComment, body)
+  io.err(`${existingComment === undefined ? 'commented' : 'comment kept up to date'} at ${forge.name}\n`)
   return exits.ok
 }
 
-/**
- * Returns the text of the pull request comment.
- * If the plan is unchanged, keeps the current text, because an edit would void existing reviews.
- */
-function renderComment(args: CiArgs, saved: SavedPlan, forge: Forge, current: string, io: Io): string {
+/** Keeps the current text of the pull request comment if the plan is unchanged, because an edit would void the reviews. */
+function renderComment(
+  args: CiArgs,
+  savedPlan: SavedPlan,
+  forge: Forge,
+  currentText: string,
+  io: Io,
+): string {
   const commit = getPushedCommit(io.env)
-  if (commit !== undefined && forge.findPullRequest !== undefined && isApprovableByReviews(saved, io)) {
-    const approvable = renderApprovableComment(forge, saved, commit)
-    return beginsWithText(current, approvable)
-      ? current
-      : approvable + adaptMarkdown(forge, renderWarnings(saved))
+  if (commit !== undefined && forge.findPullRequest !== undefined && isApprovableByReviews(savedPlan, io)) {
+    const approvableText = renderApprovableComment(forge, savedPlan, commit)
+    return beginsWithText(currentText, approvableText)
+      ? currentText
+      : approvableText + adaptMarkdownToForge(forge, renderWarnings(savedPlan))
   }
-  if (saved.level !== 'live' && isSameCommit(readApprovalLine(current)?.commit ?? '', commit ?? ''))
-    return current
-  const marker = formatMarker(forge, saved)
-  const options = buildMarkdownOptions(args, saved, io)
+  if (savedPlan.level !== 'live' && isSameCommit(readApprovalLine(currentText)?.commit ?? '', commit ?? ''))
+    return currentText
+  const marker = formatHiddenCommentMarker(forge, savedPlan)
+  const options = buildMarkdownOptions(args, savedPlan, io)
   const budget = forge.commentBudget - marker.length - 1
-  return `${marker}\n${adaptMarkdown(forge, renderMarkdownWithinBudget(getPlanReport(saved), options, budget))}`
+  return `${marker}\n${adaptMarkdownToForge(forge, renderMarkdownWithinBudget(getPlanReport(savedPlan), options, budget))}`
 }
 
 /**
- * True if reviews can approve the plan.
- * The checked-out rules only select the comment's format; `apply` enforces the base branch's rules.
+ * True if pull request reviews may approve this plan. This only selects the comment's format; `apply` checks the
+ * approvals.
  */
 function isApprovableByReviews(saved: SavedPlan, io: Io): boolean {
   const file = join(dirname(saved.playbook), RULES_FILE)
@@ -149,21 +150,16 @@ async function createCommentOnce(forge: Forge, marker: string, body: string): Pr
   }
 }
 
-/** Prints a notice that the comment or check was skipped because the job's token lacks permission. */
-function reportMissingPermission(what: string, { message }: NotAllowed, io: Io): void {
-  const text = `no ${what} was written, which this job may not do: ${message}`
+function reportMissingPermission(postKind: string, { message }: NotAllowed, io: Io): void {
+  const text = `no ${postKind} was written, which this job may not do: ${message}`
   if (io.env['GITHUB_ACTIONS'] === 'true') writeNotice(text, io)
   else io.err(`${text}\n`)
 }
 
 function writeJobSummary(args: CiArgs, saved: SavedPlan, io: Io): number {
   const report = getPlanReport(saved)
-  const text = renderMarkdownWithinBudget(
-    report,
-    { ...buildMarkdownOptions(args, saved, io), detail: 'commands' },
-    SUMMARY_BYTES,
-    countBytes,
-  )
+  const options = { ...buildMarkdownOptions(args, saved, io), detail: 'commands' as const }
+  const text = renderMarkdownWithinBudget(report, options, SUMMARY_BYTES, countBytes)
   const path = io.env['GITHUB_STEP_SUMMARY']
   if (path === undefined || path === '') io.out(text)
   else {
@@ -179,34 +175,25 @@ function writeJobSummary(args: CiArgs, saved: SavedPlan, io: Io): number {
 
 async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
   const report = getPlanReport(saved)
-  const moving = listPendingSteps(report)
-  const reached = {
+  const pendingSteps = listPendingSteps(report)
+  const meetsFailThreshold = {
     error: false,
-    irreversible: moving.some(step => step.risk === 'irreversible'),
-    interrupts: moving.some(step => step.risk !== 'none'),
-    changes: moving.length > 0,
+    irreversible: pendingSteps.some(step => step.risk === 'irreversible'),
+    interrupts: pendingSteps.some(step => step.risk !== 'none'),
+    changes: pendingSteps.length > 0,
   }[args.failOn]
-  const state = hasErrors(saved) || reached ? 'failure' : moving.length === 0 ? 'neutral' : 'success'
+  const state =
+    hasErrors(saved) || meetsFailThreshold ? 'failure' : pendingSteps.length === 0 ? 'neutral' : 'success'
   const title = `${report.plan.name}: ${describeHeadline(report)}`
+  const options = buildMarkdownOptions(args, saved, io)
   const verdict: CheckResult = {
     name: `runbook ${saved.playbook}`,
     state,
     title,
-    summary: renderMarkdownWithinBudget(
-      report,
-      buildMarkdownOptions(args, saved, io),
-      CHECK_BYTES,
-      countBytes,
-    ),
+    summary: renderMarkdownWithinBudget(report, options, CHECK_BYTES, countBytes),
     annotations: buildAnnotations(report, saved.playbook, saved.places)
-      .slice(0, MOST_ANNOTATIONS)
-      .map(annotation => ({
-        file: annotation.file,
-        line: annotation.line,
-        severity: annotation.severity,
-        message: annotation.message,
-        title: annotation.code,
-      })),
+      .slice(0, MAX_ANNOTATIONS)
+      .map(({ file, line, severity, message, code }) => ({ file, line, severity, message, title: code })),
   }
   try {
     await detectForge(io).check(verdict)
@@ -234,12 +221,9 @@ function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): MarkdownO
   }
 }
 
-/** GitHub shows the job summary, which has every command, on the page of the workflow's run. */
-function findJobSummaryUrl({
-  GITHUB_SERVER_URL: server,
-  GITHUB_REPOSITORY: repository,
-  GITHUB_RUN_ID: run,
-}: Io['env']): string | undefined {
+/** Returns the URL of the GitHub Actions run, whose page shows the job summary with the full plan. */
+function findJobSummaryUrl(env: Io['env']): string | undefined {
+  const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: run } = env
   return server && repository && run ? `${server}/${repository}/actions/runs/${run}` : undefined
 }
 
@@ -253,14 +237,14 @@ function findDriftSteps(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
 
 /** GitHub shows only ten annotations, so the rest are counted in a notice. */
 function writeAnnotations(entries: readonly Annotation[], io: Io): void {
-  for (const { severity, file, line, column, code, message } of entries.slice(0, MOST_ANNOTATIONS))
+  for (const { severity, file, line, column, code, message } of entries.slice(0, MAX_ANNOTATIONS))
     io.annotate?.({
       level: severity === 'note' ? 'notice' : severity,
       properties: { file, line, col: column, title: code },
       message,
     })
-  if (entries.length > MOST_ANNOTATIONS)
-    writeNotice(`${entries.length - MOST_ANNOTATIONS} more in the job summary`, io)
+  if (entries.length > MAX_ANNOTATIONS)
+    writeNotice(`${entries.length - MAX_ANNOTATIONS} more in the job summary`, io)
 }
 
 function writeNotice(message: string, io: Io): void {

@@ -1,5 +1,5 @@
 import { collectProducts } from '../../catalog/registry/collecting.ts'
-import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
+import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { confirmPlan } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
@@ -29,15 +29,11 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
       'a mirror needs no garbage collection: it deletes cached images itself after a week',
     )
   // All registry hosts must be reachable, because a skipped host could accept pushes during collection and lose them.
-  const { code } = await planAndRun(
-    {
-      playbook,
-      of: collectProducts,
-      by: { verb: 'collect' },
-      agree: report => (args.yes ? undefined : confirmPlan(report, io)),
-    },
-    { ...args, onFailure: 'rollback' },
-    io,
-  )
-  return code
+  const request: PlanRequest = {
+    playbook,
+    of: collectProducts,
+    by: { verb: 'collect' },
+    agree: report => (args.yes ? undefined : confirmPlan(report, io)),
+  }
+  return (await planAndRun(request, { ...args, onFailure: 'rollback' }, io)).code
 }

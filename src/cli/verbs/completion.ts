@@ -71,7 +71,6 @@ export function completion(args: { readonly shell: keyof typeof COMPLETION_SCRIP
   return exits.ok
 }
 
-/** Lists the run or drill ids in a folder, recognized by their timestamp prefix. */
 function listRunIds(folder: string): readonly string[] {
   try {
     return readdirSync(folder)

@@ -36,50 +36,54 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   // Clean up after Ctrl-C or a closed output pipe too.
   process.stdout.once('error', () => process.exit())
   process.once('exit', cleanUp).once('SIGINT', () => {
-    // During a run, the run's own signal handler deals with the interrupt.
+    // While `apply` is running, its own SIGINT handler stops the run cleanly, so do not exit here.
     if (!hasOtherSignalHandler('SIGINT')) process.exit(exits.interrupted)
   })
   mkdirSync(folder, { recursive: true })
   const playbooks = findExamplesFolder()
   mkdirSync(join(folder, 'files'), { recursive: true })
-  // Copy contents rather than files: copies from a read-only installation could not be deleted.
-  for (const name of [file, ...readdirSync(join(playbooks, 'files')).map(one => join('files', one))])
+  // Write new files instead of copying the examples, because copies would inherit a read-only installation's
+  // permissions.
+  for (const name of [
+    file,
+    ...readdirSync(join(playbooks, 'files')).map(fileName => join('files', fileName)),
+  ])
     writeFileSync(join(folder, name), readFileSync(join(playbooks, name)))
   const { topology } = await loadValidPlaybook(file, { ...io, cwd: folder })
   const env = { ...io.env, UCP_ADMIN_PASSWORD: randomBytes(12).toString('base64url') }
-  const gone = args.keep === undefined ? { insteadOfResume: 'runbook demo' } : {}
-  const spoil = (connect: Connect): Connect => failOnce(connect, /\bdtr:\S+ join\b/)
-  const { io: here, close } = await simulateCluster(
+  const restartHint = args.keep === undefined ? { insteadOfResume: 'runbook demo' } : {}
+  const spoil = (connect: Connect): Connect => failFirstMatchingCommand(connect, /\bdtr:\S+ join\b/)
+  const { io: demoIo, close } = await simulateCluster(
     topology,
-    { ...io, ...gone, cwd: folder, env },
+    { ...io, ...restartHint, cwd: folder, env },
     { faster: SPEED_FACTOR, spoil },
   )
-  const say = (text: string): void => io.out(`\n${io.outPaint.bold(`== ${text}`)}\n`)
-  const running = { output: args.output, parallel: 10, runsDir: '.runbook/runs' }
-  const applying = { ...running, file, dryRun: false, yes: true, brief: true }
+  const printHeading = (text: string): void => io.out(`\n${io.outPaint.bold(`== ${text}`)}\n`)
+  const runArgs = { output: args.output, parallel: 10, runsDir: '.runbook/runs' }
+  const applyArgs = { ...runArgs, file, dryRun: false, yes: true, brief: true }
   try {
-    say(
+    printHeading(
       `${Object.keys(topology.hosts).length} bare hosts, pretended, behind real SSH; time runs ${SPEED_FACTOR} times as fast`,
     )
-    say(`runbook plan ${file}`)
+    printHeading(`runbook plan ${file}`)
     expectExit(
       await plan(
         { file, format: 'text', offline: false, detailedExitcode: false },
-        { ...here, page: here.out },
+        { ...demoIo, page: demoIo.out },
       ),
       exits.ok,
     )
-    say(`runbook apply ${file}   (one vendor command is made to fail)`)
-    expectExit(await apply(applying, here), exits.failed)
-    say('runbook resume   (goes on; nothing is done twice)')
-    expectExit(await resume(running, here), exits.ok)
-    say(`runbook apply ${file}   (again)`)
-    expectExit(await apply(applying, here), exits.ok)
-    say(`runbook status ${file}`)
-    expectExit(await status({ file, json: false }, here), exits.ok)
+    printHeading(`runbook apply ${file}   (one vendor command is made to fail)`)
+    expectExit(await apply(applyArgs, demoIo), exits.failed)
+    printHeading('runbook resume   (goes on; nothing is done twice)')
+    expectExit(await resume(runArgs, demoIo), exits.ok)
+    printHeading(`runbook apply ${file}   (again)`)
+    expectExit(await apply(applyArgs, demoIo), exits.ok)
+    printHeading(`runbook status ${file}`)
+    expectExit(await status({ file, json: false }, demoIo), exits.ok)
     const where =
       args.keep === undefined ? 'nothing is left behind' : `playbook and journals are in ${folder}`
-    say(`That was ${formatDuration((performance.now() - startedMs) / 1000)} of your time; ${where}`)
+    printHeading(`That was ${formatDuration((performance.now() - startedMs) / 1000)} of your time; ${where}`)
     return exits.ok
   } finally {
     await close()
@@ -94,16 +98,15 @@ function expectExit(actual: number, expected: number): void {
     throw new Error(`the demonstration went another way than its story: exit ${actual}, expected ${expected}`)
 }
 
-/** Wraps a connection so that the first matching command fails instead of running. */
-function failOnce(connect: Connect, command: RegExp): Connect {
-  let done = false
+function failFirstMatchingCommand(connect: Connect, command: RegExp): Connect {
+  let hasFailed = false
   return async host => {
     const session = await connect(host)
     return {
       ...session,
       exec(line, options) {
-        if (done || !command.test(line.argv.join(' '))) return session.exec(line, options)
-        done = true
+        if (hasFailed || !command.test(line.argv.join(' '))) return session.exec(line, options)
+        hasFailed = true
         const message =
           'FATA[0007] write /var/lib/docker/tmp/x: no space left on device (made up for this demonstration)'
         options.onLine('err', message)

@@ -29,51 +29,50 @@ import { runDrillWithLocks } from '../../drills/live.ts'
 import { loadValidDrill, type ValidDrill } from '../../drills/load.ts'
 import { writeReports } from '../../drills/reports.ts'
 import { runTabletopDrill } from '../../drills/tabletop.ts'
+import type { PhasePlan } from '../../drills/engine/context.ts'
 
-export interface DrillRunArgs {
-  readonly file: string
-  readonly mode?: string
+interface DrillArgs {
   readonly answers?: string
-  readonly yes: boolean
   readonly drillsDir: string
   readonly lockTimeout?: string
 }
 
-/** Runs a drill and writes its report. */
+interface DrillRunArgs extends DrillArgs {
+  readonly file: string
+  readonly mode?: string
+  readonly yes: boolean
+}
+
 export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   const loaded = await loadValidDrill(args.file, io, args.mode)
   const { drill, playbook } = loaded
   const answers = readAnswers(args.answers, io)
-  const real = affectsRealHosts(drill)
-  if (real) requireTrustedJob(io.env)
-  requireAnswers(drill, answers, io, real && drill.require.includes('on-call-acked') ? ['on-call'] : [])
-  if (real && !args.yes) await confirmDrill(loaded, io)
-  const commit = getHeadCommit(playbook.folder)
-  const at = createDrillFolder(
-    resolve(io.cwd, args.drillsDir),
-    {
-      drill,
-      identity: loaded.identity,
-      file: loaded.path,
-      playbook: playbook.path,
-      hosts: playbook.topology.hosts,
-      ...(commit !== undefined && { commit }),
-      ...(playbook.set.length > 0 && { set: playbook.set }),
-    },
-    io.clock.now(),
+  const isOnRealHosts = affectsRealHosts(drill)
+  if (isOnRealHosts) requireTrustedJob(io.env)
+  requireAnswers(
+    drill,
+    answers,
+    io,
+    isOnRealHosts && drill.require.includes('on-call-acked') ? ['on-call'] : [],
   )
-  return executeDrillOrExplainJournalError(loaded, at, undefined, args, io)
+  if (isOnRealHosts && !args.yes) await confirmDrill(loaded, io)
+  const commit = getHeadCommit(playbook.folder)
+  const record = {
+    drill,
+    identity: loaded.identity,
+    file: loaded.path,
+    playbook: playbook.path,
+    hosts: playbook.topology.hosts,
+    ...(commit !== undefined && { commit }),
+    ...(playbook.set.length > 0 && { set: playbook.set }),
+  }
+  const drillFolder = createDrillFolder(resolve(io.cwd, args.drillsDir), record, io.clock.now())
+  return executeDrill(loaded, drillFolder, undefined, args, io).catch((error: unknown) =>
+    rethrowWithJournalAdvice(error, loaded, drillFolder.id),
+  )
 }
 
-export interface DrillResumeArgs {
-  readonly drill?: string
-  readonly answers?: string
-  readonly drillsDir: string
-  readonly lockTimeout?: string
-}
-
-/** Resumes a stopped or killed drill from its journal. */
-export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number> {
+export async function drillResume(args: DrillArgs & { readonly drill?: string }, io: Io): Promise<number> {
   const { at, record, past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
   if (args.drill === undefined)
     requireUnambiguousDrill({ at, record }, readAllDrills(resolve(io.cwd, args.drillsDir), io.err))
@@ -103,16 +102,13 @@ export async function drillResume(args: DrillResumeArgs, io: Io): Promise<number
       `${record.file} was changed since the drill began`,
       `restore the file; or run runbook drill stop ${record.file}, and start the drill again`,
     )
-  requireAnswers(
-    { ...loaded.drill, phases: loaded.drill.phases.filter(phase => !state.done.has(phase.id)) },
-    readAnswers(args.answers, io),
-    io,
-  )
+  const remainingPhases = loaded.drill.phases.filter(phase => !state.done.has(phase.id))
+  requireAnswers({ ...loaded.drill, phases: remainingPhases }, readAnswers(args.answers, io), io)
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   try {
-    return await executeDrillOrExplainJournalError(loaded, at, past, args, io)
+    return await executeDrill(loaded, at, past, args, io)
   } catch (error) {
-    if (!(error instanceof DrillContinuedElsewhere)) throw error
+    if (!(error instanceof DrillContinuedElsewhere)) rethrowWithJournalAdvice(error, loaded, at.id)
     return drillResume({ ...args, drill: at.id }, io)
   }
 }
@@ -124,53 +120,43 @@ class DrillContinuedElsewhere extends Quit {
   }
 }
 
-/**
- * Throws if another cluster also has an unfinished drill. Resuming breaks hosts on purpose, so the user must name the
- * drill.
- */
+/** Makes the user name the drill to resume if another cluster also has an unfinished drill, since drills break hosts. */
 function requireUnambiguousDrill(
-  { at, record }: Pick<SavedDrill, 'at' | 'record'>,
+  newest: Pick<SavedDrill, 'at' | 'record'>,
   drills: readonly SavedDrill[],
 ): void {
   const otherStoppedDrills = drills.filter(other => {
     const { ended = 'stopped' } = computeDrillState(other.past.events)
-    return other.record.playbook !== record.playbook && ended === 'stopped'
+    return other.record.playbook !== newest.record.playbook && ended === 'stopped'
   })
   if (otherStoppedDrills.length === 0) return
   throw new Quit(
     'usage',
-    `cannot tell which drill is meant: ${at.id} is the newest, but drills of other playbooks are unfinished too: ${otherStoppedDrills.map(other => other.at.id).join(', ')}`,
+    `cannot tell which drill is meant: ${newest.at.id} is the newest, but drills of other playbooks are unfinished too: ${otherStoppedDrills.map(other => other.at.id).join(', ')}`,
     'nothing was done; give the id of the drill',
   )
 }
 
-/** Runs the drill. If the journal becomes unwritable, reports how to undo the faults that are still active. */
-async function executeDrillOrExplainJournalError(
-  ...[loaded, at, ...more]: Parameters<typeof executeDrill>
-): Promise<number> {
-  try {
-    return await executeDrill(loaded, at, ...more)
-  } catch (error) {
-    if (!(error instanceof JournalWriteError)) throw error
-    const help = affectsRealHosts(loaded.drill)
-      ? `runbook drill stop ${quote(loaded.path)} undoes the active faults; or free some disk space, then runbook drill resume ${at.id}`
-      : 'free some disk space, and start the drill again'
-    throw new Quit('inDoubt', error.message, help)
-  }
+function rethrowWithJournalAdvice(error: unknown, { drill, path }: ValidDrill, drillId: string): never {
+  if (!(error instanceof JournalWriteError)) throw error
+  const help = affectsRealHosts(drill)
+    ? `runbook drill stop ${quote(path)} undoes the active faults; or free some disk space, then runbook drill resume ${drillId}`
+    : 'free some disk space, and start the drill again'
+  throw new Quit('inDoubt', error.message, help)
 }
 
 async function executeDrill(
   loaded: ValidDrill,
-  at: DrillFolder,
-  before: JournalContents | undefined,
-  args: { readonly answers?: string; readonly lockTimeout?: string; readonly drillsDir: string },
+  drillFolder: DrillFolder,
+  resumedJournal: JournalContents | undefined,
+  args: DrillArgs,
   io: Io,
 ): Promise<number> {
   const { drill } = loaded
-  const journal = openJournal(at.journal, before)
-  const past = before?.events ?? []
+  const journal = openJournal(drillFolder.journal, resumedJournal)
+  const past = resumedJournal?.events ?? []
   const events: Event[] = [...past]
-  const show = createDrillLogger(io.err)
+  const logEvent = createDrillLogger(io.err)
   const interrupt = handleInterrupts(
     () =>
       io.err(
@@ -182,57 +168,54 @@ async function executeDrill(
     },
   )
   // Cancel open prompts when the drill ends, so that undoing the faults does not wait for an answer.
-  const over = new AbortController()
-  const ends = AbortSignal.any([interrupt.signal, over.signal])
-  const asking: Io = { ...io, question: text => io.question(text, ends) }
+  const drillAborted = new AbortController()
+  const promptSignal = AbortSignal.any([interrupt.signal, drillAborted.signal])
+  const promptIo: Io = { ...io, question: text => io.question(text, promptSignal) }
   const job = {
     of: loaded,
-    id: at.id,
+    id: drillFolder.id,
     answers: readAnswers(args.answers, io),
     past,
     emit: (event: Event): void => {
       journal.append(event)
       events.push(event)
-      show(event)
-      if (event.kind === 'aborted') over.abort()
+      logEvent(event)
+      if (event.kind === 'aborted') drillAborted.abort()
     },
     signal: interrupt.signal,
     onHeld: (): void => {
-      if (before !== undefined && readSavedDrill(dirname(at.folder), at.id).past.bytes !== before.bytes)
-        throw new DrillContinuedElsewhere(at.id)
+      if (
+        resumedJournal !== undefined &&
+        readSavedDrill(dirname(drillFolder.folder), drillFolder.id).past.bytes !== resumedJournal.bytes
+      )
+        throw new DrillContinuedElsewhere(drillFolder.id)
     },
-    io: asking,
-    kept: (phase: string) => readPhasePlan(at, phase),
-    keep: (phase: string, made: { readonly plan: Parameters<typeof savePhasePlan>[2] }) => {
-      savePhasePlan(at, phase, made.plan)
-    },
+    io: promptIo,
+    kept: (phase: string) => readPhasePlan(drillFolder, phase),
+    keep: (phase: string, { plan }: PhasePlan) => savePhasePlan(drillFolder, phase, plan),
     ...(args.lockTimeout !== undefined && { lockTimeout: args.lockTimeout }),
   }
   let outcome: DrillOutcome
   try {
-    outcome =
-      drill.mode === 'rehearse'
-        ? await rehearseDrill(job)
-        : drill.mode === 'tabletop'
-          ? await runTabletopDrill(job)
-          : await runDrillWithLocks(job, asking)
+    if (drill.mode === 'rehearse') outcome = await rehearseDrill(job)
+    else if (drill.mode === 'tabletop') outcome = await runTabletopDrill(job)
+    else outcome = await runDrillWithLocks(job, promptIo)
   } finally {
     interrupt.release()
     journal.close()
-    if (events.length === 0) removeUnstartedDrill(at)
+    if (events.length === 0) removeUnstartedDrill(drillFolder)
   }
-  const written = writeReports(at, io)
+  const reports = writeReports(drillFolder, io)
   const missed = evaluateObjectives(computeDrillMetrics(events, drill), drill).filter(
     verdict => verdict.met === false,
   )
-  io.out(written.summary)
-  if (outcome !== 'stopped') io.err(`report: ${written.files.join(' ')}\n`)
+  io.out(reports.summary)
+  if (outcome !== 'stopped') io.err(`report: ${reports.files.join(' ')}\n`)
   if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop')
-    io.err(describeRemainingFaults(at.id, loaded, outcome, events))
+    io.err(describeRemainingFaults(drillFolder.id, loaded, outcome, events))
   return getDrillExitCode(outcome, missed.length, events, interrupt.stoppedBy())
 }
 
-/** Describes the faults that are still active and the commands to run next. */
 export function describeRemainingFaults(
   id: string,
   { file, playbook }: Pick<ValidDrill, 'file' | 'playbook'>,
@@ -240,15 +223,16 @@ export function describeRemainingFaults(
   events: readonly Event[],
 ): string {
   const { faults, off } = computeDrillState(events)
-  const on = faults.map(({ fault, host }) => `${fault} on ${host}`).join(', ')
+  const activeFaults = faults.map(({ fault, host }) => `${fault} on ${host}`).join(', ')
   const next = [
     ...(outcome === 'stopped' || outcome === 'failed' ? [`runbook drill resume ${id}`] : []),
     ...(outcome === 'stopped' || faults.length > 0 ? [`runbook drill stop ${file}`] : []),
     ...(off.length > 0 ? [`runbook recover site-rejoin ${playbook.file}`] : []),
   ]
   return [
-    ...(on === '' ? [] : [`still on, until undone by its timer: ${on}\n`]),
-    ...(on !== '' && events.some(event => event.kind === 'step-started' && startsNewCluster(event.step))
+    ...(activeFaults === '' ? [] : [`still on, until undone by its timer: ${activeFaults}\n`]),
+    ...(activeFaults !== '' &&
+    events.some(event => event.kind === 'step-started' && startsNewCluster(event.step))
       ? [
           `a recovery had started to drop members, and undoing the faults does not bring them back; \`runbook drill stop ${file}\` lists them, and shows how to restore them if that recovery failed\n`,
         ]
@@ -276,7 +260,6 @@ function getDrillExitCode(
   return stoppedBy === 'SIGTERM' ? exits.terminated : exits.interrupted
 }
 
-/** Asks the user to confirm the drill by typing the cluster's name. */
 async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Promise<void> {
   const faults = drill.phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
   const faultList = faults.map(fault => `  ${fault.do} on ${fault.hosts.join(', ')}`).join('\n')

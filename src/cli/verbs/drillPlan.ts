@@ -9,10 +9,7 @@ import { loadValidDrill } from '../../drills/load.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
-/**
- * Shows what a drill would do by running it on simulated hosts, assuming that every prompt is confirmed in the expected
- * time.
- */
+/** Previews a drill by running it on simulated hosts, with every prompt answered "yes" after its planned time. */
 export async function drillPlan(
   args: { readonly file: string; readonly mode?: string; readonly json: boolean },
   io: Io,
@@ -35,10 +32,10 @@ export async function drillPlan(
   const report = buildDrillPlanReport(loaded.drill, events, plans)
   io.out(args.json ? `${JSON.stringify(report, null, 1)}\n` : renderDrillPlan(report, io.outPaint))
   if (report.stopped !== undefined) return exits.refused
-  const people = loaded.drill.phases.filter(phase => needsHumanAnswer(phase, loaded.drill.mode))
-  const answers = people.length === 0 || io.interactive ? '' : ' --answers FILE'
+  const manualPhases = loaded.drill.phases.filter(phase => needsHumanAnswer(phase, loaded.drill.mode))
+  const answers = manualPhases.length === 0 || io.interactive ? '' : ' --answers FILE'
   io.err(`next: runbook drill run ${quote(args.file)} --mode ${loaded.drill.mode}${answers}\n`)
   if (answers !== '')
-    io.err(`these drill phases need answers from a person: ${people.map(({ id }) => id).join(', ')}\n`)
+    io.err(`these drill phases need answers from a person: ${manualPhases.map(({ id }) => id).join(', ')}\n`)
   return exits.ok
 }

@@ -19,12 +19,12 @@ import { signReport, verifyReport } from '../../drills/sign.ts'
 import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
+import { countLostWrites, type DrillMetrics, getRtoSeconds } from '../../drills/engine/metrics.ts'
 
 interface DrillsDirArgs {
   readonly drillsDir: string
 }
 
-/** Prints a drill's progress and the faults that its journal records as active. */
 export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, io: Io): number {
   const { at, record, past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
   const state = computeDrillState(past.events)
@@ -41,10 +41,11 @@ export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, i
   if (isInFaultPhase) io.out(`  fault on: perhaps, ${last.phase} has not come to its end\n`)
   const isSimulated = record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop'
   const isAborted = past.events.some(({ kind }) => kind === 'aborted')
-  const mayBeOn = state.ended === undefined || state.ended === 'stopped' || state.faults.length > 0
+  const mayHaveActiveFaults =
+    state.ended === undefined || state.ended === 'stopped' || state.faults.length > 0
   const next = [
     ...(isAborted || state.ended === 'done' ? [] : [`runbook drill resume ${at.id}`]),
-    ...(mayBeOn ? [`runbook drill stop ${record.file}`] : []),
+    ...(mayHaveActiveFaults ? [`runbook drill stop ${record.file}`] : []),
   ]
   if (!isSimulated) for (const command of next) io.err(`next: ${command}\n`)
   return state.faults.length > 0 || isInFaultPhase ? exits.unsteady : exits.ok
@@ -58,75 +59,83 @@ export interface DrillReportArgs extends DrillsDirArgs {
   readonly verify?: string
 }
 
-/** Prints, signs or verifies the report of a drill. */
 export function drillReportVerb(args: DrillReportArgs, io: Io): number {
-  const kept = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
-  if (kept.past.events.length === 0)
+  const savedDrill = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  if (savedDrill.past.events.length === 0)
     throw new Quit(
       'usage',
-      `there is nothing to report: ${kept.at.journal} has no whole record`,
-      `runbook drill status ${kept.at.id} says what to do next`,
+      `there is nothing to report: ${savedDrill.at.journal} has no whole record`,
+      `runbook drill status ${savedDrill.at.id} says what to do next`,
     )
-  if (args.verify !== undefined) return verifyReport(kept.at, args.verify, io)
+  if (args.verify !== undefined) return verifyReport(savedDrill.at, args.verify, io)
   if (args.sign) {
     if (args.key === undefined)
       throw new Quit('usage', 'name the SSH key to sign with: --key ~/.ssh/id_ed25519')
-    writeReports(kept.at, io)
-    return signReport(kept.at, args.key, io)
+    writeReports(savedDrill.at, io)
+    return signReport(savedDrill.at, args.key, io)
   }
   if (args.format === 'in-toto') {
     if (args.key === undefined) throw new Quit('usage', 'name the private key to sign with: --key drill.pem')
-    const statement = buildInTotoStatement(buildSavedDrillReport(kept), renderSavedDrill(kept, 'json'))
+    const statement = buildInTotoStatement(
+      buildSavedDrillReport(savedDrill),
+      renderSavedDrill(savedDrill, 'json'),
+    )
     io.out(signDsseEnvelope(statement, resolve(io.cwd, args.key)))
     return exits.ok
   }
   io.out(
     args.format === 'text'
-      ? renderDrillSummary(buildSavedDrillReport(kept), io.outPaint)
-      : renderSavedDrill(kept, args.format),
+      ? renderDrillSummary(buildSavedDrillReport(savedDrill), io.outPaint)
+      : renderSavedDrill(savedDrill, args.format),
   )
   return exits.ok
 }
 
-/** Lists past drills, oldest first, with the trend of their recovery times. */
 export function drillHistory(
   args: DrillsDirArgs & { readonly json: boolean; readonly name?: string },
   io: Io,
 ): number {
-  const all = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
+  const drillReports = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
     .filter(({ record }) => args.name === undefined || record.drill.name === args.name)
     .map(buildSavedDrillReport)
   if (args.json) {
-    const drills = all.map(({ id, name, mode, outcome, passed, startedAt, figures }) => ({
-      ...{ id, name, mode, outcome, passed, startedAt, figures },
+    const drills = drillReports.map(({ id, name, mode, outcome, passed, startedAt, figures }) => ({
+      id,
+      name,
+      mode,
+      outcome,
+      passed,
+      startedAt,
+      figures,
     }))
     io.out(`${JSON.stringify({ format: 'runbook.drill-history/1', drills }, null, 1)}\n`)
     return exits.ok
   }
-  if (all.length === 0) {
+  if (drillReports.length === 0) {
     io.out(`no drill${args.name === undefined ? '' : ` '${args.name}'`} was carried out here yet\n`)
     return exits.ok
   }
-  const rto = (report: (typeof all)[number], service: string): number | null =>
-    report.figures.services.find(entry => entry.service === service)?.rtoSeconds ?? null
-  const rows = all.map(report => {
-    const before = all.findLast(
+
+  const rows = drillReports.map(report => {
+    const before = drillReports.findLast(
       other =>
         other.name === report.name &&
         other.mode === report.mode &&
         other.id < report.id &&
         other.outcome === 'done',
     )
-    const lost = report.figures.losses.reduce((sum, loss) => sum + loss.lost.length, 0)
+    const formatWithTrend = (measure: (figures: DrillMetrics) => number | null): string =>
+      formatSeconds(measure(report.figures)) +
+      formatTrend(measure(report.figures), before && measure(before.figures))
     return [
       report.id,
       report.mode,
       report.outcome,
       describeObjectives(report),
-      `${formatSeconds(rto(report, 'pull'))}${formatTrend(rto(report, 'pull'), before && rto(before, 'pull'))}`,
-      `${formatSeconds(rto(report, 'push'))}${formatTrend(rto(report, 'push'), before && rto(before, 'push'))}`,
-      `${formatSeconds(report.figures.workSeconds)}${formatTrend(report.figures.workSeconds, before?.figures.workSeconds)}`,
-      String(lost),
+      formatWithTrend(figures => getRtoSeconds(figures, 'pull')),
+      formatWithTrend(figures => getRtoSeconds(figures, 'push')),
+      formatWithTrend(figures => figures.workSeconds),
+      String(countLostWrites(report.figures)),
     ]
   })
   const head = ['drill', 'mode', 'outcome', 'objectives', 'pull', 'push', 'work', 'lost']
@@ -162,8 +171,8 @@ export async function drillCheck(
       `no drill file was found in ${args.file}`,
       'name a drill, or a folder of them (*.yml)',
     )
-  const counted = (args.count ?? 'isolated,live').split(',').map(mode => mode.trim())
-  const unknown = counted.find(mode => !drillModes.some(known => known === mode))
+  const countedModes = (args.count ?? 'isolated,live').split(',').map(mode => mode.trim())
+  const unknown = countedModes.find(mode => !drillModes.some(validMode => validMode === mode))
   if (unknown !== undefined)
     throw new Quit(
       'usage',
@@ -171,7 +180,7 @@ export async function drillCheck(
       `modes: ${drillModes.join(', ')}`,
     )
   const drills = readAllDrills(resolve(io.cwd, args.drillsDir), io.err)
-  let late = 0
+  let overdueCount = 0
   for (const file of files) {
     const { drill, playbook } = await loadValidDrill(file, io)
     if (drill.cadenceDays === undefined) {
@@ -179,12 +188,12 @@ export async function drillCheck(
       continue
     }
     const reports = buildReportsOfDrillsOnHosts(playbook.topology.hosts, drills)
-    const days = countDaysSinceLastCompletedDrill(drill.name, reports, counted, io.clock.now())
+    const days = countDaysSinceLastCompletedDrill(drill.name, reports, countedModes, io.clock.now())
     const isLate = days === undefined || days > drill.cadenceDays
-    if (isLate) late += 1
+    if (isLate) overdueCount += 1
     const when =
-      days === undefined ? `never carried out (${counted.join(' or ')})` : `${Math.floor(days)} days ago`
+      days === undefined ? `never carried out (${countedModes.join(' or ')})` : `${Math.floor(days)} days ago`
     io.out(`${drill.name}: ${when}, every ${drill.cadenceDays} days: ${isLate ? 'OVERDUE' : 'in time'}\n`)
   }
-  return late > 0 ? exits.unsteady : exits.ok
+  return overdueCount > 0 ? exits.unsteady : exits.ok
 }

@@ -2,12 +2,10 @@ import { usedHosts } from '../../catalog/usedHosts.ts'
 import { resolve } from 'node:path'
 import { drillProduct } from '../../catalog/faults/index.ts'
 import { products } from '../../catalog/index.ts'
-import { factKey } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
-import { listPlanQueries, uniqueQueries } from '../../plan/refs.ts'
-import { FAULTS_FACT, getObservedFaults } from '../../drills/engine/watch.ts'
+import { listPlanQueries } from '../../plan/refs.ts'
+import { getObservedFaults, listActiveFaults, readHostFaults } from '../../drills/engine/watch.ts'
 import { execute } from '../../run/execute.ts'
-import { readFactsFromHosts } from '../../run/observe.ts'
 import { openSessions } from '../../run/world.ts'
 import { loadDrill } from '../../drills/file/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -23,8 +21,9 @@ import { connectWorld } from '../../workflow/reach/connect.ts'
  * a drill runs. Faults on unreachable hosts are undone by their own timers.
  */
 export async function drillStop(args: { readonly file: string }, io: Io): Promise<number> {
-  const read = loadDrill(resolve(io.cwd, args.file))
-  const playbook = read.file === undefined ? args.file : resolve(io.cwd, args.file, '..', read.file.cluster)
+  const parsedDrill = loadDrill(resolve(io.cwd, args.file))
+  const playbook =
+    parsedDrill.file === undefined ? args.file : resolve(io.cwd, args.file, '..', parsedDrill.file.cluster)
   const validPlaybook = await loadValidPlaybook(playbook, io)
   const { topology, folder } = validPlaybook
   const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
@@ -35,18 +34,10 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
   })
   const sessions = openSessions(topology.hosts, world.connect)
   try {
-    const refs = usedHosts(topology).map(host => ({ fact: 'drill.faults', host }))
-    const { facts, unreachable } = await readFactsFromHosts(refs, world, sessions)
-    const activeFaults = refs.flatMap(ref => {
-      const faultStates = facts.get(factKey(ref)) as
-        | { readonly [id: string]: { readonly state: string } }
-        | null
-        | undefined
-      return Object.entries(faultStates ?? {}).flatMap(([fault, { state }]) =>
-        state === 'undone' ? [] : [{ fault, host: ref.host }],
-      )
-    })
-    const silent = refs.filter(ref => !facts.has(factKey(ref))).map(ref => ref.host)
+    const hosts = usedHosts(topology)
+    const { facts, unreachable } = await readHostFaults(hosts, world, sessions)
+    const activeFaults = listActiveFaults(facts, hosts)
+    const unansweredHosts = hosts.filter(host => getObservedFaults(facts, host) === undefined)
     const plan = buildUndoFaultsPlan(validPlaybook, activeFaults, 'stop')
     const run = await execute(plan, world, {
       runId: `stop-${new Date(io.clock.now()).toISOString().replaceAll(/[^0-9]/g, '')}`,
@@ -56,24 +47,21 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       signal: new AbortController().signal,
       sessions,
     })
-    const { facts: after } = await readFactsFromHosts(
-      uniqueQueries(activeFaults.map(({ host }) => ({ fact: FAULTS_FACT, host }))),
-      world,
-      sessions,
-    )
-    const off = new Set<string>()
+    const faultyHosts = [...new Set(activeFaults.map(({ host }) => host))]
+    const { facts: after } = await readHostFaults(faultyHosts, world, sessions)
+    const abandonedHosts = new Set<string>()
     for (const { fault, host } of activeFaults) {
       const done = run.steps.get(`drill.undo@${host}:${fault}`)?.state === 'done'
-      if (getObservedFaults(after, host)?.[fault]?.off) off.add(host)
+      if (getObservedFaults(after, host)?.[fault]?.off) abandonedHosts.add(host)
       io.out(`${host}: ${fault} ${done ? 'undone' : 'could NOT be undone'}\n`)
     }
-    if (off.size > 0)
+    if (abandonedHosts.size > 0)
       io.out(
-        `${[...off].join(', ')}: what was broken there stays off, since a recovery went on without; runbook recover site-rejoin ${quote(playbook)} takes it in again; where that recovery came to nothing: sh /var/lib/runbook/faults/ID/back\n`,
+        `${[...abandonedHosts].join(', ')}: what was broken there stays off, since a recovery went on without; runbook recover site-rejoin ${quote(playbook)} takes it in again; where that recovery came to nothing: sh /var/lib/runbook/faults/ID/back\n`,
       )
-    if (activeFaults.length === 0 && silent.length < refs.length)
-      io.out(silent.length === 0 ? 'no fault is on\n' : 'no fault is on where a host answered\n')
-    for (const host of silent) {
+    if (activeFaults.length === 0 && unansweredHosts.length < hosts.length)
+      io.out(unansweredHosts.length === 0 ? 'no fault is on\n' : 'no fault is on where a host answered\n')
+    for (const host of unansweredHosts) {
       const why = unreachable.get(host)
       io.err(
         `${host}: could not be asked${why === undefined ? ' about its faults' : ` (${sanitizeOutput(why.message)})`}; a fault there is undone by its own timer\n`,
@@ -83,7 +71,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       `nothing else was done. A drill that was cut short: runbook drill resume; or, to give it up: runbook lock break ${quote(playbook)} --reason WHY\n`,
     )
     if (run.outcome !== 'done') return exits.failed
-    return silent.length > 0 ? exits.unreachable : exits.ok
+    return unansweredHosts.length > 0 ? exits.unreachable : exits.ok
   } finally {
     await sessions.closeAll()
   }

@@ -33,7 +33,6 @@ export interface ExecArgs {
   readonly lockTimeout?: string
 }
 
-/** Result of the command on one host. */
 type HostResult = Exit | Unreachable
 
 /**
@@ -73,41 +72,43 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const sessions = openSessions(topology.hosts, world.connect)
   const id = `exec-${createHash('sha256').update(`${world.clock.now()} ${process.pid} ${line}`).digest('hex').slice(0, 16)}`
   try {
-    const ended = args.write
-      ? await withHostsLocked(topology, hosts, sessions, { id, lockTimeout: args.lockTimeout, io }, on =>
-          runWritingCommand(command, hosts, on, id, timeoutMs),
+    const results = args.write
+      ? await withHostsLocked(
+          topology,
+          hosts,
+          sessions,
+          { id, lockTimeout: args.lockTimeout, io },
+          lockedSessions => runWritingCommand(command, hosts, lockedSessions, id, timeoutMs),
         )
       : await runReadOnlyCommand(command, hosts, sessions, timeoutMs)
-    await writeAuditLogs(hosts, ended, sessions, {
-      id,
-      name: topology.name,
-      line,
-      did: args.write ? 'changed' : 'looked',
-      io,
-    })
-    printResults(ended, line, world, args.json, io)
-    return getWorstExitCode(ended)
+    const did = args.write ? 'changed' : 'looked'
+    await writeAuditLogs(results, sessions, { did, name: topology.name, run: id, command: line }, io)
+    printResults(results, line, world, args.json, io)
+    return getWorstExitCode(results)
   } finally {
     await sessions.closeAll()
   }
 }
 
-/** Expands comma-separated roles and hosts into host names. Throws for an unknown name. */
 function selectHosts(where: string, { hosts, roles }: Topology): readonly HostName[] {
-  const words = where.split(',').filter(word => word !== '')
+  const names = where.split(',').filter(name => name !== '')
   const selected = new Set<HostName>()
-  for (const word of words) {
-    const found = word === 'all' ? Object.keys(hosts) : hosts[word] ? [word] : roles[word]
-    if (found === undefined || found.length === 0) {
-      const known = ['all', ...Object.keys(roles).filter(role => roles[role]?.length), ...Object.keys(hosts)]
-      const near = findClosestMatch(word, known)
+  for (const name of names) {
+    const matchingHosts = name === 'all' ? Object.keys(hosts) : hosts[name] ? [name] : roles[name]
+    if (matchingHosts === undefined || matchingHosts.length === 0) {
+      const validNames = [
+        'all',
+        ...Object.keys(roles).filter(role => roles[role]?.length),
+        ...Object.keys(hosts),
+      ]
+      const closestMatch = findClosestMatch(name, validNames)
       throw new Quit(
         'usage',
-        `'${word}' is neither a role nor a host of this playbook`,
-        near === undefined ? `one of ${known.join(', ')}` : `did you mean ${near}?`,
+        `'${name}' is neither a role nor a host of this playbook`,
+        closestMatch === undefined ? `one of ${validNames.join(', ')}` : `did you mean ${closestMatch}?`,
       )
     }
-    for (const host of found) selected.add(host)
+    for (const host of matchingHosts) selected.add(host)
   }
   if (selected.size === 0) throw new Quit('usage', 'no host was named', 'a role, a host, or all')
   return Object.keys(hosts).filter(host => selected.has(host))
@@ -170,11 +171,11 @@ function runWritingCommand(
   argv: readonly string[],
   hosts: readonly HostName[],
   sessions: Sessions,
-  id: string,
+  jobPrefix: string,
   timeoutMs: number,
 ): Promise<Results> {
   return runOnEachHost(hosts, sessions, (host, session) =>
-    session.exec({ argv, env: {} }, { job: `${id}-${host}`, timeoutMs, onLine: () => undefined }),
+    session.exec({ argv, env: {} }, { job: `${jobPrefix}-${host}`, timeoutMs, onLine: () => undefined }),
   )
 }
 
@@ -183,7 +184,7 @@ async function withHostsLocked(
   scope: readonly HostName[],
   sessions: Sessions,
   { id, lockTimeout, io }: { readonly id: string; readonly lockTimeout: string | undefined; readonly io: Io },
-  act: (sessions: Sessions) => Promise<Results>,
+  action: (sessions: Sessions) => Promise<Results>,
 ): Promise<Results> {
   const plan: Plan = {
     format: 'runbook.plan/1',
@@ -197,54 +198,31 @@ async function withHostsLocked(
   const lock = await lockHosts(scope, plan, sessions, { run: id, lockTimeoutSeconds, io })
   let outcome = 'failed'
   try {
-    const ended = await act(fenceSessions(sessions, lock.lease))
-    outcome = getWorstExitCode(ended) === exits.ok ? 'ok' : 'failed'
-    return ended
+    const results = await action(fenceSessions(sessions, lock.lease))
+    outcome = getWorstExitCode(results) === exits.ok ? 'ok' : 'failed'
+    return results
   } finally {
     await unlockHosts(lock, 'released', outcome, io)
   }
 }
 
-/** Appends a line to each host's audit log, and warns about hosts where that fails. */
 async function writeAuditLogs(
-  hosts: readonly HostName[],
-  ended: Results,
+  results: Results,
   sessions: Sessions,
-  {
-    id,
-    name,
-    line,
-    did,
-    io,
-  }: {
-    readonly id: string
-    readonly name: string
-    readonly line: string
-    readonly did: string
-    readonly io: Io
-  },
+  details: { readonly did: string; readonly name: string; readonly run: string; readonly command: string },
+  io: Io,
 ): Promise<void> {
   const { who, from } = identifyController(io.env)
   const at = new Date(Date.now()).toISOString()
   const failures = await Promise.all(
-    hosts.map(async host => {
-      const end = ended.get(host)
-      if (end === undefined || end instanceof Unreachable) return []
-      const entry = JSON.stringify({
-        at,
-        who,
-        from,
-        did,
-        name,
-        run: id,
-        command: line,
-        code: end.code ?? null,
-      })
+    [...results].map(async ([host, result]) => {
+      if (result instanceof Unreachable) return []
+      const entry = JSON.stringify({ at, who, from, ...details, code: result.code ?? null })
       const argv = ['sh', '-c', auditScript, 'runbook-os-audit', entry]
       const session = await sessions.to(host)
       const exit = await session.exec(
         { argv, env: {} },
-        { job: `${id}-${host}-audit`, timeoutMs: 30_000, onLine: () => undefined },
+        { job: `${details.run}-${host}-audit`, timeoutMs: 30_000, onLine: () => undefined },
       )
       return exit.code === 0 ? [] : [host]
     }),
@@ -254,18 +232,18 @@ async function writeAuditLogs(
     io.err(`the audit log could not be written on these hosts: ${failedHosts.join(', ')}\n`)
 }
 
-function printResults(ended: Results, line: string, { redact }: World, json: boolean, io: Io): void {
-  const safe = (text: string): string => redact.text(sanitizeOutput(text))
+function printResults(results: Results, line: string, { redact }: World, json: boolean, io: Io): void {
+  const toSafeText = (text: string): string => redact.text(sanitizeOutput(text))
   if (json) {
-    const hosts = [...ended].map(([host, end]) => [
+    const hosts = [...results].map(([host, result]) => [
       host,
-      end instanceof Unreachable
-        ? { unreachable: safe(end.message) }
+      result instanceof Unreachable
+        ? { unreachable: toSafeText(result.message) }
         : {
-            code: end.code ?? null,
-            stdout: safe(end.stdout),
-            stderr: safe(end.stderr),
-            ...(end.timedOut && { timedOut: true }),
+            code: result.code ?? null,
+            stdout: toSafeText(result.stdout),
+            stderr: toSafeText(result.stderr),
+            ...(result.timedOut && { timedOut: true }),
           },
     ])
     io.out(
@@ -273,24 +251,24 @@ function printResults(ended: Results, line: string, { redact }: World, json: boo
     )
     return
   }
-  const width = Math.max(...[...ended.keys()].map(host => host.length))
-  for (const [host, end] of ended) {
+  const width = Math.max(...[...results.keys()].map(host => host.length))
+  for (const [host, result] of results) {
     const lines = (text: string): string =>
-      safe(text)
+      toSafeText(text)
         .replace(/\n$/, '')
         .split('\n')
         .map(outputLine => `${host.padEnd(width)} | ${outputLine}\n`)
         .join('')
-    if (end instanceof Unreachable) {
-      io.err(`${host.padEnd(width)} ! could not be reached: ${safe(end.message)}\n`)
+    if (result instanceof Unreachable) {
+      io.err(`${host.padEnd(width)} ! could not be reached: ${toSafeText(result.message)}\n`)
       continue
     }
-    if (end.stdout !== '') io.out(lines(end.stdout))
-    if (end.stderr !== '') io.err(lines(end.stderr))
-    if (end.timedOut) io.err(`${host.padEnd(width)} ! the command timed out and was stopped\n`)
-    else if (end.code === undefined)
+    if (result.stdout !== '') io.out(lines(result.stdout))
+    if (result.stderr !== '') io.err(lines(result.stderr))
+    if (result.timedOut) io.err(`${host.padEnd(width)} ! the command timed out and was stopped\n`)
+    else if (result.code === undefined)
       io.err(`${host.padEnd(width)} ! the exit code of the command is unknown\n`)
-    else if (end.code !== 0) io.err(`${host.padEnd(width)} ! exit code ${end.code}\n`)
+    else if (result.code !== 0) io.err(`${host.padEnd(width)} ! exit code ${result.code}\n`)
   }
 }
 

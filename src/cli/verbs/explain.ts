@@ -14,20 +14,19 @@ import type { Io } from '../../workflow/terminal/io.ts'
 import { findExamplesFolder } from '../../workflow/terminal/package.ts'
 import { surveyOffline } from '../../workflow/reach/survey.ts'
 
-/** Prints the documentation of a finding code, a step kind or a fact. */
 export function explain(args: { readonly what: string }, io: Io): number {
   const { columns } = io.outPaint
-  const page = codePages.find(candidate => candidate.code === args.what.toUpperCase())
-  const kind = kindPages.find(candidate => candidate.kind === args.what)
-  const fact = factPages.find(candidate => candidate.name === args.what)
-  // A step kind and a fact can have the same name, so print all matches.
-  const found = [
-    ...(page === undefined ? [] : [renderCodePage(page, columns)]),
-    ...(kind === undefined ? [] : [renderStepKindPage(kind, columns)]),
-    ...(fact === undefined ? [] : [renderFactPage(fact, columns)]),
+  const codePage = codePages.find(candidate => candidate.code === args.what.toUpperCase())
+  const stepKindPage = kindPages.find(candidate => candidate.kind === args.what)
+  const factPage = factPages.find(candidate => candidate.name === args.what)
+  // A step type and a host fact can share a name, so print every page that matches.
+  const renderedPages = [
+    ...(codePage === undefined ? [] : [renderCodePage(codePage, columns)]),
+    ...(stepKindPage === undefined ? [] : [renderStepKindPage(stepKindPage, columns)]),
+    ...(factPage === undefined ? [] : [renderFactPage(factPage, columns)]),
   ]
-  if (found.length === 0) throw createUnknownTopicError(args.what)
-  io.out(found.join('\n'))
+  if (renderedPages.length === 0) throw createUnknownTopicError(args.what)
+  io.out(renderedPages.join('\n'))
   return exits.ok
 }
 
@@ -36,12 +35,11 @@ function renderCodePage(page: RulePage, width: number): string {
   return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderAcceptHelp(page, width)}\n${renderSources(sources)}`
 }
 
-/** Explains whether the finding can be accepted, with a YAML snippet to copy. */
 function renderAcceptHelp({ code, severity, acceptable }: RulePage, width: number): string {
   if (severity === 'note') return wrapParagraphs('It is a note: there is nothing to accept.', width)
   if (acceptable !== true) return wrapParagraphs('It cannot be accepted.', width)
-  const how = 'If this is intended, accept the finding in the playbook, with your reason:'
-  return `${wrapParagraphs(how, width)}\n\naccept:\n  - code: ${code}\n    reason: why it is right here`
+  const instruction = 'If this is intended, accept the finding in the playbook, with your reason:'
+  return `${wrapParagraphs(instruction, width)}\n\naccept:\n  - code: ${code}\n    reason: why it is right here`
 }
 
 /** Lists the sources one per line, unwrapped so that URLs stay clickable. */
@@ -50,35 +48,32 @@ function renderSources(sources: readonly string[] = []): string {
 }
 
 function renderStepKindPage({ kind, title, when, does, care, sources }: KindPage, width: number): string {
-  const page = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(words =>
-    wrapParagraphs(words, width),
+  const paragraphs = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(paragraph =>
+    wrapParagraphs(paragraph, width),
   )
-  const planned = planExampleSteps().filter(step => step.kind === kind)
-  const example = planned.slice(0, 1).map(step => renderExampleStep(step, planned.length, width))
-  return `${[...page, ...example].join('\n\n')}\n${renderSources(sources)}`
+  const exampleSteps = planExampleSteps().filter(step => step.kind === kind)
+  const example = exampleSteps.slice(0, 1).map(step => renderExampleStep(step, exampleSteps.length, width))
+  return `${[...paragraphs, ...example].join('\n\n')}\n${renderSources(sources)}`
 }
 
-/** Renders an example step with its conditions and commands. */
-function renderExampleStep(step: Step, times: number, width: number): string {
+function renderExampleStep(step: Step, occurrences: number, width: number): string {
   const list = (name: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : `\n${name}\n${lines.map(line => `  ${line}\n`).join('')}`
+  const wrapOps = (ops: Step['run']) => ops.flatMap(op => wrapCommand(showOp(op), width - 2))
   const risks = {
     none: 'interrupts nobody',
     interrupts: 'interrupts those it serves',
     irreversible: 'cannot be taken back',
   }
   return [
-    `As planned for playbooks/dtr-ha.yml on bare hosts, ${pluralize(times, 'time')}; this is the first:\n`,
+    `As planned for playbooks/dtr-ha.yml on bare hosts, ${pluralize(occurrences, 'time')}; this is the first:\n`,
     `${step.id}: ${step.title} (section ${step.section})\n`,
     `Risk: ${risks[step.risk]}. In doubt about how it ended: ${step.inDoubt === 'ask' ? 'a person must look' : 'it is safe to repeat'}.\n`,
     `Takes about ${step.takes.p50Seconds} s, ${step.takes.p90Seconds} s when slow.\n`,
     list('Only where', step.requires.map(showCheck)),
-    list(
-      'Runs',
-      step.run.flatMap(op => wrapCommand(showOp(op), width - 2)),
-    ),
+    list('Runs', wrapOps(step.run)),
     list('Done when', [...step.goal.map(showCheck), `(within ${step.withinSeconds} s)`]),
-    list('Undone by', step.undo?.run.flatMap(op => wrapCommand(showOp(op), width - 2)) ?? ['nothing']),
+    list('Undone by', step.undo === undefined ? ['nothing'] : wrapOps(step.undo.run)),
   ]
     .join('')
     .trimEnd()
@@ -88,7 +83,7 @@ function renderFactPage(fact: Fact, width: number): string {
   return `${fact.name}: a question put to a host${fact.secret ? '; its answer is secret' : ''}\n\n${wrapParagraphs(fact.about, width)}\n\nAsked by\n${renderProbeCommand(fact, width)}`
 }
 
-/** Renders the command that gathers a fact, or a placeholder if the command needs arguments. */
+/** Renders the command that reads a fact from a host, or a placeholder if that command depends on arguments. */
 function renderProbeCommand(fact: Fact, width: number): string {
   try {
     return wrapCommand(showCommand(fact.probe(undefined)), width - 2)
@@ -114,17 +109,17 @@ function planExampleSteps(): readonly Step[] {
     : surveyOffline(topology, digest, products).plan.steps
 }
 
-function createUnknownTopicError(what: string): Quit {
-  const near = findClosestMatch(what, [
+function createUnknownTopicError(topic: string): Quit {
+  const closestMatch = findClosestMatch(topic, [
     ...kindPages.map(page => page.kind),
     ...factPages.map(fact => fact.name),
     ...codePages.map(page => page.code),
   ])
   return new Quit(
     'usage',
-    `nothing is called '${what}'`,
-    near === undefined
+    `nothing is called '${topic}'`,
+    closestMatch === undefined
       ? 'a code like RB0101, a kind of step like dtr.join, or a fact like docker.node'
-      : `did you mean '${near}'?`,
+      : `did you mean '${closestMatch}'?`,
   )
 }

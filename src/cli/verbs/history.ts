@@ -97,10 +97,10 @@ async function printAuditHistory(file: string, json: boolean, io: Io): Promise<n
   } finally {
     await sessions.closeAll()
   }
-  const lines = [...hostsByLine].map(([line, hosts]) => ({ said: parseAuditLine(line), hosts }))
-  lines.sort((a, b) => (a.said.at < b.said.at ? -1 : a.said.at > b.said.at ? 1 : 0))
-  for (const { said, hosts } of lines)
-    io.out(json ? `${JSON.stringify({ ...said, hosts })}\n` : formatAuditEntry(said, hosts))
+  const lines = [...hostsByLine].map(([line, hosts]) => ({ auditEntry: parseAuditLine(line), hosts }))
+  lines.sort((a, b) => (a.auditEntry.at < b.auditEntry.at ? -1 : a.auditEntry.at > b.auditEntry.at ? 1 : 0))
+  for (const { auditEntry, hosts } of lines)
+    io.out(json ? `${JSON.stringify({ ...auditEntry, hosts })}\n` : formatAuditEntry(auditEntry, hosts))
   return unreachableCount > 0 ? exits.unreachable : exits.ok
 }
 
@@ -109,27 +109,29 @@ type AuditEntry = { readonly at: string; readonly [name: string]: string }
 /** Parses an audit log line defensively, because anyone with root on the host can write to the log. */
 function parseAuditLine(line: string): AuditEntry {
   try {
-    const fields = JSON.parse(line) as { readonly [name: string]: unknown }
-    return {
-      at: '',
-      ...Object.fromEntries(
-        Object.entries(fields).map(([name, value]) => [name, sanitizeOutput(String(value))]),
-      ),
-    }
+    const fields = Object.entries(JSON.parse(line) as object)
+    const sanitizedFields = fields.map(([name, value]) => [name, sanitizeOutput(String(value))] as const)
+    return { at: '', ...Object.fromEntries(sanitizedFields) }
   } catch {
     return { at: '', did: sanitizeOutput(line) }
   }
 }
 
 function formatAuditEntry(entry: AuditEntry, hosts: readonly string[]): string {
-  const { at, who = '?', from = '?', did = '?', run = '', plan = '', result, ci, reason } = entry
-  const actionWords = [
-    did,
-    result === undefined ? '' : `(${result})`,
-    run,
-    plan === '' ? '' : `plan ${plan.slice(0, 12)}`,
-  ]
+  const {
+    at: time,
+    who: user = '?',
+    from: machine = '?',
+    did: action = '?',
+    run = '',
+    plan = '',
+    result,
+    ci,
+    reason,
+  } = entry
+  const resultText = result === undefined ? '' : `(${result})`
+  const actionWords = [action, resultText, run, plan === '' ? '' : `plan ${plan.slice(0, 12)}`]
   const details = [ci, reason].filter(detail => detail !== undefined)
-  const words = [at, `${who}@${from}`, ...actionWords, ...details].filter(word => word !== '').join(' ')
+  const words = [time, `${user}@${machine}`, ...actionWords, ...details].filter(word => word !== '').join(' ')
   return `${words} · ${hosts.length === 1 ? (hosts[0] ?? '') : `${hosts.length} hosts`}\n`
 }

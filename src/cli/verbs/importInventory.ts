@@ -11,25 +11,32 @@ import type { ParseError } from '../../import/leaves.ts'
 import { readText } from '../../playbook/read.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 
-const YAML = /^(?:---|["']?[\w.-]+["']?[ \t]*:(?:[ \t]|\r?$)|\{)/m
-const INI = /^[ \t]*(?:\[[^\]\s]+\]|[\w.[\]:-]+[ \t]+\w+=\S)/m
+const YAML_START = /^(?:---|["']?[\w.-]+["']?[ \t]*:(?:[ \t]|\r?$)|\{)/m
+const INI_GROUP_OR_HOST_LINE = /^[ \t]*(?:\[[^\]\s]+\]|[\w.[\]:-]+[ \t]+\w+=\S)/m
+const KEY_OF_OTHER_FORMAT = /^(?:apiVersion|runbook|spec)[ \t]*:/m
+const YAML_INVENTORY_KEY = /^(?:[ \t]+|[ \t]*\{.*)["']?(?:hosts|children|hostvars)["']?[ \t]*:/ms
 
-/** True if the text looks like an Ansible inventory in INI or YAML format. */
 export function isInventory(text: string): boolean {
-  if (/^(?:apiVersion|runbook|spec)[ \t]*:/m.test(text)) return false
-  return YAML.test(text)
-    ? /^(?:[ \t]+|[ \t]*\{.*)["']?(?:hosts|children|hostvars)["']?[ \t]*:/ms.test(text)
-    : INI.test(text)
+  if (KEY_OF_OTHER_FORMAT.test(text)) return false
+  return YAML_START.test(text) ? YAML_INVENTORY_KEY.test(text) : INI_GROUP_OR_HOST_LINE.test(text)
+}
+
+export function readTextOrQuit(path: string, helpIfMissing: string): string {
+  const text = readText(path, helpIfMissing)
+  if (typeof text === 'string') return text
+  throw new Quit('usage', text.message, text.help)
 }
 
 /** Imports an Ansible inventory together with the `group_vars` and `host_vars` next to it. */
-export function importInventoryFile(text: string, path: string, from: string): ImportResult {
+export function importInventoryFile(text: string, path: string, headerComment: string): ImportResult {
   const parsed = readInventoryWithVars(text, [dirname(path)])
   if ('message' in parsed) return parsed
-  return importInventory(parsed.inventory, parsed.beside, { name: playbookNameFromPath(path), head: [from] })
+  return importInventory(parsed.inventory, parsed.beside, {
+    name: playbookNameFromPath(path),
+    head: [headerComment],
+  })
 }
 
-/** Derives a playbook name from a file name. */
 export function playbookNameFromPath(path: string): string {
   const name = basename(path)
     .replace(/\.\w+$/, '')
@@ -46,10 +53,10 @@ export function readInventoryWithVars(
   text: string,
   folders: readonly string[],
 ): { readonly inventory: Inventory; readonly beside: VarsFiles } | ParseError {
-  const inventory = YAML.test(text) ? readYamlInventory(text) : parseIniInventory(text)
+  const inventory = YAML_START.test(text) ? readYamlInventory(text) : parseIniInventory(text)
   if ('message' in inventory) return inventory
-  const mergeVars = (kind: string, names: readonly string[]): ReadonlyMap<string, InventoryValues> => {
-    const perFolder = [...new Set(folders)].map(folder => readVarsByName(kind, names, folder))
+  const mergeVars = (varsFolder: string, names: readonly string[]): ReadonlyMap<string, InventoryValues> => {
+    const perFolder = [...new Set(folders)].map(folder => readVarsByName(varsFolder, names, folder))
     return new Map(names.map(name => [name, new Map(perFolder.flatMap(vars => [...(vars.get(name) ?? [])]))]))
   }
   return {
@@ -61,29 +68,26 @@ export function readInventoryWithVars(
   }
 }
 
-/**
- * Reads the variables of each group or host from the first existing NAME, NAME.yml, NAME.yaml or NAME.json. NAME may be
- * a folder.
- */
+/** Reads each Ansible group's or host's variables from NAME (a file or folder), NAME.yml, NAME.yaml or NAME.json. */
 function readVarsByName(
-  kind: string,
+  varsFolder: string,
   names: Iterable<string>,
   base: string,
 ): ReadonlyMap<string, InventoryValues> {
-  const found = new Map<string, InventoryValues>()
+  const varsByName = new Map<string, InventoryValues>()
   for (const name of names) {
     if (name.includes('/')) continue
-    const path = ENDINGS.map(ending => join(base, kind, `${name}${ending}`)).find(candidate =>
-      existsSync(candidate),
+    const path = VARS_FILE_EXTENSIONS.map(ending => join(base, varsFolder, `${name}${ending}`)).find(
+      candidate => existsSync(candidate),
     )
     if (path === undefined) continue
     const files = statSync(path).isDirectory() ? listVarsFiles(path) : [path]
-    found.set(name, new Map(files.flatMap(file => [...readVarsFile(file, relative(base, file))])))
+    varsByName.set(name, new Map(files.flatMap(file => [...readVarsFile(file, relative(base, file))])))
   }
-  return found
+  return varsByName
 }
 
-const ENDINGS = ['', '.yml', '.yaml', '.json']
+const VARS_FILE_EXTENSIONS = ['', '.yml', '.yaml', '.json']
 
 function listVarsFiles(folder: string): readonly string[] {
   return readdirSync(folder, { withFileTypes: true })
@@ -92,13 +96,12 @@ function listVarsFiles(folder: string): readonly string[] {
     .flatMap(entry => {
       const path = join(folder, entry.name)
       if (entry.isDirectory()) return listVarsFiles(path)
-      return ENDINGS.includes(extname(entry.name)) ? [path] : []
+      return VARS_FILE_EXTENSIONS.includes(extname(entry.name)) ? [path] : []
     })
 }
 
 function readVarsFile(path: string, displayPath: string): InventoryValues {
-  const text = readText(path, 'make it readable, or take it away')
-  if (typeof text !== 'string') throw new Quit('usage', text.message, text.help)
+  const text = readTextOrQuit(path, 'make it readable, or take it away')
   const values = parseVarsFile(text, displayPath)
   if ('message' in values) throw new Quit('invalid', `${displayPath}:${values.line}: ${values.message}`)
   return values

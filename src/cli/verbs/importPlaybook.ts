@@ -9,7 +9,7 @@ import { readText } from '../../playbook/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { readInventoryWithVars, playbookNameFromPath } from './importInventory.ts'
+import { readInventoryWithVars, playbookNameFromPath, readTextOrQuit } from './importInventory.ts'
 
 /** True if the text looks like an Ansible playbook, whose top level is a YAML list. */
 export function isAnsiblePlaybook(text: string): boolean {
@@ -17,7 +17,6 @@ export function isAnsiblePlaybook(text: string): boolean {
 }
 
 interface PlaybookImportOptions {
-  /** File path as the user typed it. */
   readonly file: string
   readonly out: string
   readonly inventory?: string
@@ -33,18 +32,18 @@ export function importAnsiblePlaybook(
 ): ImportedPlays | ParseError {
   const path = resolve(io.cwd, options.file)
   const folder = dirname(path)
-  const to = dirname(resolve(io.cwd, options.out))
+  const outputFolder = dirname(resolve(io.cwd, options.out))
   const inventory = options.inventory ?? findDefaultInventory(folder, io)
   const hosts = inventory === undefined ? undefined : loadInventoryHosts(inventory, folder, io)
   const imported = importPlays(text, {
     name: playbookNameFromPath(path),
     head: [options.from, ...listIgnoredSettings(folder)],
-    beside: createAnsibleFileLookup(folder, to),
+    beside: createAnsibleFileLookup(folder, outputFolder),
     ...(hosts && { hosts }),
   })
   if ('message' in imported) return imported
   const conflict = [...imported.templates].find(([name, content]) =>
-    existsWithOtherContent(join(to, name), content),
+    existsWithOtherContent(join(outputFolder, name), content),
   )
   if (conflict !== undefined && !options.force)
     throw new Quit(
@@ -58,7 +57,7 @@ export function importAnsiblePlaybook(
 /** Lists the settings in `ansible.cfg` that affect tasks but that the import ignores. */
 function listIgnoredSettings(folder: string): readonly string[] {
   return ['ansible_managed', 'hash_behaviour', 'jinja2_native', 'private_role_vars', 'become_user']
-    .filter(name => readSetting(folder, name) !== undefined)
+    .filter(name => readAnsibleConfigSetting(folder, name) !== undefined)
     .map(name => `TODO '${name}' in ansible.cfg is not followed: the steps do what Ansible does without it.`)
 }
 
@@ -66,8 +65,7 @@ function existsWithOtherContent(path: string, text: string): boolean {
   return existsSync(path) && decodeText(readFileSync(path)) !== text
 }
 
-/** Reads a setting from `ansible.cfg` next to the playbook. */
-function readSetting(folder: string, name: string): string | undefined {
+function readAnsibleConfigSetting(folder: string, name: string): string | undefined {
   const settings = join(folder, 'ansible.cfg')
   const text = existsSync(settings) ? decodeText(readFileSync(settings)) : ''
   return new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\S.*?)[ \\t]*$`, 'm').exec(text)?.[1]
@@ -75,26 +73,24 @@ function readSetting(folder: string, name: string): string | undefined {
 
 /** Returns the inventory named in `ansible.cfg` next to the playbook, unless it is an executable or a folder. */
 function findDefaultInventory(folder: string, io: Io): string | undefined {
-  const name = readSetting(folder, 'inventory')
+  const name = readAnsibleConfigSetting(folder, 'inventory')
   const path = name === undefined ? undefined : resolve(folder, name)
   if (path === undefined || !existsSync(path)) return undefined
   const stat = statSync(path)
-  return stat.isFile() && (stat.mode & 0o111) === 0 ? relative(io.cwd, path) : undefined
+  const isExecutable = (stat.mode & 0o111) !== 0
+  return stat.isFile() && !isExecutable ? relative(io.cwd, path) : undefined
 }
 
-function loadInventoryHosts(file: string, playbooks: string, io: Io): PlayImportOptions['hosts'] {
+function loadInventoryHosts(file: string, playbookFolder: string, io: Io): PlayImportOptions['hosts'] {
   const path = resolve(io.cwd, file)
-  const text = readText(path, 'name the inventory that the playbook is for')
-  if (typeof text !== 'string') throw new Quit('usage', text.message, text.help)
-  const parsed = readInventoryWithVars(text, [dirname(path), playbooks])
-  const imported =
-    'message' in parsed
-      ? parsed
-      : importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [] })
-  if ('message' in imported)
-    throw new Quit('invalid', `${file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
-  const said = imported.said.map(note => ({ file, ...note }))
-  return 'message' in parsed ? undefined : { ...parsed, ...imported, said }
+  const text = readTextOrQuit(path, 'name the inventory that the playbook is for')
+  const toInvalidError = ({ line, message }: ParseError) =>
+    new Quit('invalid', `${file}:${line}: ${sanitizeOutput(message)}`)
+  const parsed = readInventoryWithVars(text, [dirname(path), playbookFolder])
+  if ('message' in parsed) throw toInvalidError(parsed)
+  const imported = importInventory(parsed.inventory, parsed.beside, { name: 'hosts', head: [] })
+  if ('message' in imported) throw toInvalidError(imported)
+  return { ...parsed, ...imported, said: imported.said.map(reportEntry => ({ file, ...reportEntry })) }
 }
 
 export function writeTemplates(templates: ReadonlyMap<string, string>, folder: string, io: Io): void {
@@ -106,38 +102,38 @@ export function writeTemplates(templates: ReadonlyMap<string, string>, folder: s
 }
 
 /** Creates a file lookup with Ansible's search order: the role first, then the playbook's folder. */
-function createAnsibleFileLookup(folder: string, to: string): PlaybookFiles {
-  const pathOf = (path: string): string => relative(to, path) || '.'
-  const roleFolders = ['roles', ...(readSetting(folder, 'roles_path')?.split(':') ?? []), '.']
-  const roleAt = (role: string): string =>
+function createAnsibleFileLookup(folder: string, outputFolder: string): PlaybookFiles {
+  const toRelativePath = (path: string): string => relative(outputFolder, path) || '.'
+  const roleFolders = ['roles', ...(readAnsibleConfigSetting(folder, 'roles_path')?.split(':') ?? []), '.']
+  const findRoleFolder = (role: string): string =>
     roleFolders.map(roles => resolve(folder, roles, role)).find(path => existsSync(path)) ??
     resolve(folder, role)
-  const found = (path: string): FoundFile | undefined => {
+  const describeFile = (path: string): FoundFile | undefined => {
     if (!existsSync(path)) return undefined
     const stat = statSync(path)
     return {
-      path: pathOf(path),
+      path: toRelativePath(path),
       isFolder: stat.isDirectory(),
       mode: (stat.mode & 0o7777).toString(8).padStart(4, '0'),
     }
   }
   return {
     find(name, kind, role) {
-      if (isAbsolute(name)) return found(name)
-      const bases = [...(role === undefined ? [] : [roleAt(role)]), folder]
+      if (isAbsolute(name)) return describeFile(name)
+      const bases = [...(role === undefined ? [] : [findRoleFolder(role)]), folder]
       return bases
         .flatMap(base => [join(base, kind, name), join(base, name)])
-        .map(found)
+        .map(describeFile)
         .find(match => match !== undefined)
     },
     part(role, part, file = 'main') {
       const path = ['.yml', '.yaml', '']
-        .map(ending => join(roleAt(role), part, `${file}${ending}`))
+        .map(ending => join(findRoleFolder(role), part, `${file}${ending}`))
         .find(candidate => existsSync(candidate))
-      return path === undefined ? undefined : pathOf(path)
+      return path === undefined ? undefined : toRelativePath(path)
     },
     read(path) {
-      const text = readText(resolve(to, path))
+      const text = readText(resolve(outputFolder, path))
       return typeof text === 'string' ? text : undefined
     },
   }

@@ -20,7 +20,6 @@ export interface InitArgs {
   readonly out?: string
   readonly name?: string
   readonly force: boolean
-  /** Load balancers, such as 'lb1=198.51.100.10,lb2=198.51.100.11'. */
   readonly balancer?: string
   readonly identityFile?: string
   readonly knownHosts?: string
@@ -30,7 +29,6 @@ export interface InitArgs {
   readonly adminPassword: string
 }
 
-/** File name of the generated playbook if `--out` is not given. */
 export const DEFAULT_OUT = 'runbook.yml'
 
 /** Generates a playbook from a running cluster, then checks that its plan is empty. Changes nothing on the hosts. */
@@ -71,7 +69,6 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
   return await checkGeneratedPlaybook(out, io)
 }
 
-/** Throws if the output file exists and `--force` was not given. */
 export function requireNewFile(out: string, force: boolean, io: Io): void {
   if (!force && existsSync(resolve(io.cwd, out)))
     throw new Quit('usage', `${out} is there already`, 'name another one with --out, or say --force')
@@ -92,19 +89,19 @@ export function writeDraft(draft: Draft, out: string, io: Io): void {
   io.out(
     `${basename(out)}: ${pluralize(Object.keys(draft.playbook.hosts).length, 'host')}, ${pluralize(todos.length, 'thing')} to look at\n`,
   )
-  // Skip remarks that quote original source lines, since the import report lists those with their location.
-  for (const { path: at, text } of todos.filter(({ original }) => original === undefined))
-    io.out(`  TODO ${at.join('.')}: ${sanitizeOutput(text)}\n`)
+  // TODOs that come from a line of an imported file are printed by the import report instead, with their line numbers.
+  for (const { path: keyPath, text } of todos.filter(({ original }) => original === undefined))
+    io.out(`  TODO ${keyPath.join('.')}: ${sanitizeOutput(text)}\n`)
 }
 
 /** Plans the generated playbook and prints any steps that would run. An accurate playbook has none. */
 async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(out, io)
-  const { seen, sessions } = await readHosts(playbook, products, 'look', io)
+  const { seen: survey, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
-  const titles = new Map(seen.plan.steps.map(step => [step.id, step.title]))
-  const pending = forecastPlan(seen.plan, seen.facts).filter(forecast => forecast.will !== 'hold')
-  const errors = seen.findings.filter(finding => finding.severity === 'error')
+  const titles = new Map(survey.plan.steps.map(step => [step.id, step.title]))
+  const pending = forecastPlan(survey.plan, survey.facts).filter(forecast => forecast.will !== 'hold')
+  const errors = survey.findings.filter(finding => finding.severity === 'error')
   if (pending.length === 0) io.out('its plan is empty: what it declares is what is there\n')
   else {
     io.out(`its plan is not empty (${pending.length}): look at these before you apply it\n`)
@@ -112,10 +109,10 @@ async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
       io.out(`  ${will === 'run' ? '+' : '?'} ${titles.get(step) ?? ''}  [${step}]\n`)
   }
   for (const { code, message } of errors) io.out(`  error ${code}: ${message}\n`)
-  for (const [host, error] of seen.unreachable)
+  for (const [host, error] of survey.unreachable)
     io.err(`host ${host} could not be reached: ${sanitizeOutput(error.message)}\n`)
   io.err(`next: runbook ${pending.length === 0 ? 'status' : 'plan'} ${quote(out)}\n`)
-  if (seen.unreachable.size > 0) return exits.unreachable
+  if (survey.unreachable.size > 0) return exits.unreachable
   if (errors.length > 0) return exits.refused
   return pending.length === 0 ? exits.ok : exits.changes
 }
@@ -124,9 +121,9 @@ function parseManagerUrl(
   from: string,
   { identityFile, knownHosts, sudo }: Pick<InitArgs, 'identityFile' | 'knownHosts' | 'sudo'>,
 ): { readonly address: string; readonly ssh: SshDefaults } {
-  const found =
+  const match =
     /^ssh:\/\/(?:([^@:/]+)@)?(\[[0-9A-Fa-f:]+\]|[A-Za-z0-9][A-Za-z0-9.-]*)(?::(\d{1,5}))?\/?$/.exec(from)
-  const [, user = 'root', address, port] = found ?? []
+  const [, user = 'root', address, port] = match ?? []
   if (address === undefined || Number(port ?? 22) > 65_535)
     throw new Quit(
       'usage',

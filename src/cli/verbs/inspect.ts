@@ -13,12 +13,12 @@ export async function inspect(
   io: Io,
 ): Promise<number> {
   const playbook = await loadValidPlaybook(args.file, io)
-  const { seen, sessions } = await readHosts(playbook, products, 'look', io)
+  const { seen: survey, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
-  const bytes = serializeSnapshot(seen, new Date(io.clock.now()).toISOString())
-  if (args.out === undefined) io.out(bytes)
-  else saveDocument(args.out, bytes, io)
-  requireReachable(seen, playbook.topology.absent?.nodes)
+  const snapshotJson = serializeSnapshot(survey, new Date(io.clock.now()).toISOString())
+  if (args.out === undefined) io.out(snapshotJson)
+  else saveDocument(args.out, snapshotJson, io)
+  requireReachable(survey, playbook.topology.absent?.nodes)
   if (args.out !== undefined)
     io.err(`next: runbook plan ${quote(args.file)} --offline --from ${quote(args.out)}\n`)
   return exits.ok

@@ -19,7 +19,6 @@ interface LockArgs {
   readonly json: boolean
 }
 
-/** Shows, freezes, releases or breaks the locks on a playbook's hosts. */
 export async function lock(args: LockArgs, io: Io): Promise<number> {
   const { what, reason } = args
   if ((what === 'freeze' || what === 'break') && reason === undefined)
@@ -41,19 +40,15 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
   }
 }
 
-/** Merges hosts with the same lock state and holder into one entry. */
 function groupIdenticalLeases(leases: readonly HostLease[]): readonly HostLease[] {
   const groups = new Map<string, HostLease>()
   for (const lease of leases) {
     // Ignore the timestamps, because a run locks its hosts a few milliseconds apart.
-    const identity = [
-      lease.state,
-      { ...lease.holder, since: '', ttlSeconds: 0 },
-      lease.ageSeconds === undefined,
-    ]
+    const holder = { ...lease.holder, since: '', ttlSeconds: 0 }
+    const identity = [lease.state, holder, lease.ageSeconds === undefined]
     const key = lease.state === 'free' ? 'free' : JSON.stringify(identity)
-    const first = groups.get(key)
-    groups.set(key, first === undefined ? lease : { ...first, host: `${first.host},${lease.host}` })
+    const group = groups.get(key)
+    groups.set(key, group === undefined ? lease : { ...group, host: `${group.host},${lease.host}` })
   }
   return [...groups.values()]
 }
@@ -94,7 +89,7 @@ async function freezeHosts(
   return exits.ok
 }
 
-/** Removes locks from hosts. `release` removes only change freezes, while `break` also removes locks held by runs. */
+/** `lock release` only lifts a change freeze on the hosts, while `lock break` also removes the locks held by runs. */
 async function endLocks(
   what: 'release' | 'break',
   leases: readonly HostLease[],
@@ -102,21 +97,21 @@ async function endLocks(
   sessions: Sessions,
   io: Io,
 ): Promise<void> {
-  const chosen = leases.filter(
+  const leasesToEnd = leases.filter(
     lease => lease.state === 'frozen' || (what === 'break' && lease.state !== 'free'),
   )
-  const other = leases.find(lease => lease.state !== 'free' && !chosen.includes(lease))
-  if (other)
+  const runLease = leases.find(lease => lease.state !== 'free' && !leasesToEnd.includes(lease))
+  if (runLease)
     throw new Quit(
       'locked',
-      `${formatLease(other)}\nonly what is frozen is released`,
+      `${formatLease(runLease)}\nonly what is frozen is released`,
       'runbook lock break FILE --reason ends it by force',
     )
   const { who, from } = identifyController(io.env)
   const at = new Date(Date.now()).toISOString()
   const why = reason === undefined ? {} : { reason }
   const how: LeaseEnding = { how: what === 'break' ? 'broken' : 'released', at, who, ...why }
-  for (const lease of chosen) {
+  for (const lease of leasesToEnd) {
     const { host, holder } = lease
     const run = holder?.run ?? ''
     const audit = { at, who, from, did: what === 'break' ? 'broke' : 'released', run, ...why }
@@ -125,23 +120,19 @@ async function endLocks(
       continue
     }
     // Take over the lock first, so that the old holder cannot start anything, then release it.
-    const taken = await takeLease(
-      [host],
-      sessions,
-      { ...holder, state: 'held', ...identifyController(io.env), since: at, ...why },
-      {
-        nonce: newNonce(),
-        continues: [run],
-        isGone: () => true,
-        mayPass: () => true,
-        thaws: true,
-        waitSeconds: 0,
-        onWait: () => undefined,
-        clock: io.clock,
-      },
-    )
+    const newHolder: Holder = { ...holder, state: 'held', ...identifyController(io.env), since: at, ...why }
+    const taken = await takeLease([host], sessions, newHolder, {
+      nonce: newNonce(),
+      continues: [run],
+      isGone: () => true,
+      mayPass: () => true,
+      thaws: true,
+      waitSeconds: 0,
+      onWait: () => undefined,
+      clock: io.clock,
+    })
     if ('blocked' in taken) throw new Quit('locked', formatLease(taken.blocked), 'look again')
     await taken.lease.end(how, audit)
   }
-  io.out(`${chosen.length} hosts are free again\n`)
+  io.out(`${leasesToEnd.length} hosts are free again\n`)
 }

@@ -26,18 +26,10 @@ import { rehearsePlan, createSimulatedHosts, createProgressPrinter } from '../..
 import { formatAge, readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { formatScopeFlags } from '../nextFlags.ts'
+import { formatScopeFlags, type PlanScopeFlags } from '../nextFlags.ts'
 
-export interface PlanArgs extends PlanDetailFlags {
+export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
   readonly file: string
-  /** Also removes cluster members that are no longer in the playbook. */
-  readonly prune?: boolean
-  /** Comma-separated hosts and sites to skip. */
-  readonly without?: string
-  /** Comma-separated hosts, roles and step names to restrict the plan to. */
-  readonly only?: string
-  /** Number of hosts on which user-defined steps may fail before the run stops. */
-  readonly mayFail?: number
   readonly format: PlanFormat
   readonly offline: boolean
   /** Snapshot file to plan from. Requires `offline`. */
@@ -49,7 +41,7 @@ export interface PlanArgs extends PlanDetailFlags {
   readonly rehearse?: boolean
   /** Maximum number of single failures to inject. Zero means all. */
   readonly faults?: number
-  /** Number of failure pairs to inject. */
+  /** Number of simulated runs with two failures, the second of which hits the resumed run. */
   readonly pairs?: number
   readonly seed?: number
   readonly out?: string
@@ -57,7 +49,6 @@ export interface PlanArgs extends PlanDetailFlags {
   readonly runsDir?: string
 }
 
-/** Shows what `apply` would do, without changing anything. */
 export async function plan(args: PlanArgs, io: Io): Promise<number> {
   const loaded = await loadValidPlaybook(args.file, io, args.prune, args.without, args.only)
   const playbook = applyMayFail(loaded, args.mayFail)
@@ -66,16 +57,12 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
   const planned = await buildPlan(playbook, after, args, io)
   const { seen } = planned
   const saved =
-    args.rehearse === true ? await addRehearsal(playbook, after, planned, args, io) : planned.saved
+    args.rehearse === true ? await addRehearsalResults(playbook, after, planned, args, io) : planned.saved
   if (args.out !== undefined) saveDocument(args.out, serializeSavedPlan(saved), io)
   const report = getPlanReport(saved)
   const show = io.page ?? io.out
-  show(
-    await renderPlan(saved, args.format, io.outPaint, {
-      ...args,
-      ...(args.out !== undefined && { savedFileName: args.out }),
-    }),
-  )
+  const renderOptions = { ...args, ...(args.out !== undefined && { savedFileName: args.out }) }
+  show(await renderPlan(saved, args.format, io.outPaint, renderOptions))
   if (saved.level === 'snapshot' && saved.seen !== undefined)
     io.err(
       `this plan was made from a snapshot of the hosts, taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`,
@@ -88,16 +75,18 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
   const { run, depend } = countForecasts(report.outlooks)
-  io.err(`next: ${run + depend === 0 ? `runbook status ${quote(args.file)}` : suggestApply(args, saved)}\n`)
+  io.err(
+    `next: ${run + depend === 0 ? `runbook status ${quote(args.file)}` : suggestNextCommand(args, saved)}\n`,
+  )
   return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
 }
 
-function suggestApply(args: PlanArgs, { level }: SavedPlan): string {
+function suggestNextCommand(args: PlanArgs, { level }: SavedPlan): string {
   const playbook = `${quote(args.file)}${formatScopeFlags(args)}`
   if (args.out === undefined) return `runbook apply ${playbook}`
   // `apply` refuses an offline plan, so the plan has to be made again from the hosts.
   if (level === 'offline') return `runbook plan ${playbook} -o ${quote(args.out)}`
-  // A saved plan already records flags such as `--only`.
+  // The saved plan file records flags such as `--only`, so the suggested command does not repeat them.
   return `runbook apply ${quote(args.out)}`
 }
 
@@ -116,14 +105,8 @@ async function buildPlan(
         'add --offline, or leave it out',
       )
     const snapshot = readSnapshot(args.from, io)
-    const seen = addPlaybookFindings(
-      guardQuorums(
-        surveyFromSnapshot(playbook.topology, playbook.digest, snapshot),
-        playbook.without,
-        playbook.topology,
-      ),
-      playbook,
-    )
+    const survey = surveyFromSnapshot(playbook.topology, playbook.digest, snapshot)
+    const seen = addPlaybookFindings(guardQuorums(survey, playbook.without, playbook.topology), playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
   }
   if (args.offline && after !== undefined) {
@@ -132,10 +115,8 @@ async function buildPlan(
     return { seen, saved: buildSavedPlan(playbook, seen, 'offline', { after: after.file, ...extras }) }
   }
   if (args.offline) {
-    const seen = addPlaybookFindings(
-      excludeHosts(surveyOffline(playbook.topology, playbook.digest, products), playbook.without),
-      playbook,
-    )
+    const survey = surveyOffline(playbook.topology, playbook.digest, products)
+    const seen = addPlaybookFindings(excludeHosts(survey, playbook.without), playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'offline') }
   }
   const { seen, world, sessions, hostKeys } = await readHosts(playbook, products, 'look', io)
@@ -151,45 +132,37 @@ async function buildPlan(
 }
 
 const DEFAULT_MAX_FAULTS = 400
-const SEED = 1
+const DEFAULT_SEED = 1
 
-/** Runs the plan on simulated hosts and attaches the results to the saved plan. */
-async function addRehearsal(
+async function addRehearsalResults(
   playbook: ValidPlaybook,
-  after: ValidPlaybook | undefined,
-  { saved, seen }: { readonly saved: SavedPlan; readonly seen: Survey },
+  appliedPlaybook: ValidPlaybook | undefined,
+  { saved, seen: survey }: { readonly saved: SavedPlan; readonly seen: Survey },
   args: PlanArgs,
   io: Io,
 ): Promise<SavedPlan> {
-  // Do not rehearse a plan that has errors, since it cannot be applied.
-  requireNoErrorFindings(seen)
-  const hosts = await createSimulatedHosts(playbook, after)
-  const draw = {
+  requireNoErrorFindings(survey)
+  const hosts = await createSimulatedHosts(playbook, appliedPlaybook)
+  const faultSampling = {
     most: args.faults ?? DEFAULT_MAX_FAULTS,
     ...(args.pairs !== undefined && { pairs: args.pairs }),
-    seed: args.seed ?? SEED,
+    seed: args.seed ?? DEFAULT_SEED,
     tell: createProgressPrinter(io),
   }
-  return { ...saved, rehearsed: await rehearsePlan(playbook, { ...seen, level: saved.level }, hosts, draw) }
+  return {
+    ...saved,
+    rehearsed: await rehearsePlan(playbook, { ...survey, level: saved.level }, hosts, faultSampling),
+  }
 }
 
-/** Throws if the flags conflict or a numeric flag is invalid. */
-function validatePlanFlags({
-  after,
-  offline: isOffline,
-  from,
-  rehearse,
-  faults,
-  pairs,
-  seed,
-}: PlanArgs): void {
+function validatePlanFlags({ after, offline, from, rehearse, faults, pairs, seed }: PlanArgs): void {
   if (after !== undefined && from !== undefined)
     throw new Quit(
       'usage',
       '--after and --from cannot be combined: both describe the current state of the hosts',
       'leave one of them out',
     )
-  if (after !== undefined && !isOffline && rehearse !== true)
+  if (after !== undefined && !offline && rehearse !== true)
     throw new Quit(
       'usage',
       '--after has no effect when planning against the real hosts',

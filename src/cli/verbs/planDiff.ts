@@ -11,16 +11,9 @@ interface DiffArgs {
   readonly detailedExitcode: boolean
 }
 
-/** Prints the differences between two saved plans, matching steps by id. */
 export function planDiff(args: DiffArgs, io: Io): number {
   const diff = comparePlans(loadSavedPlan(args.before, io).plan, loadSavedPlan(args.after, io).plan)
-  const { format } = args
-  io.out(
-    format === 'json'
-      ? renderPlanDiffJson(diff)
-      : format === 'md'
-        ? renderPlanDiffMarkdown(diff)
-        : renderPlanDiffText(diff, io.outPaint),
-  )
+  const renderers = { json: renderPlanDiffJson, md: renderPlanDiffMarkdown, text: renderPlanDiffText }
+  io.out(renderers[args.format](diff, io.outPaint))
   return args.detailedExitcode && !arePlansEqual(diff) ? exits.changes : exits.ok
 }

@@ -10,7 +10,7 @@ import type { Recipe } from '../../catalog/recover/recipe.ts'
 import { quote } from '../../plan/quote.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { renderRecipeList } from '../../views/recipes.ts'
-import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
+import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
 import { requireApprovals } from '../../workflow/review/approvals.ts'
@@ -32,7 +32,6 @@ export interface RecoverArgs extends RunArgs {
   readonly yes: boolean
   /** The cluster's name, given to confirm irreversible steps without a prompt. */
   readonly yesName?: string
-  /** File to save the plan to. */
   readonly out?: string
   /** Saved plan that the current plan must still match. */
   readonly plan?: string
@@ -48,11 +47,11 @@ export async function recover(args: RecoverArgs, io: Io): Promise<number> {
   }
   if (recipe === undefined) {
     const names = recipes.map(({ name }) => name)
-    const near = findClosestMatch(args.scenario, names)
+    const closestMatch = findClosestMatch(args.scenario, names)
     throw new Quit(
       'usage',
       `there is no recipe '${args.scenario}'`,
-      near === undefined ? `one of ${names.join(', ')}` : `did you mean ${near}?`,
+      closestMatch === undefined ? `one of ${names.join(', ')}` : `did you mean ${closestMatch}?`,
     )
   }
   if (recipe.restores === true) return recoverFromBackup(recipe, args.file, args, io)
@@ -89,28 +88,20 @@ async function listRecipes(file: string, without: string | undefined, io: Io): P
   const scene = { topology: playbook.topology, facts: seen.facts, lost }
   const { recipe, next } = seen.restorable ?? {}
   const fits = recipe === undefined ? findMatchingRecipes(scene) : [{ name: recipe }]
-  io.out(
-    renderRecipeList(
-      {
-        name: playbook.topology.name,
-        recipes: listRecipesForTopology(playbook.topology).map(({ name, title, when, ladder }) => ({
-          name,
-          title,
-          when,
-          ladder,
-        })),
-        fits: fits.map(({ name }) => name),
-        silent,
-      },
-      io.outPaint,
-    ),
-  )
+  const recipeList = {
+    name: playbook.topology.name,
+    recipes: listRecipesForTopology(playbook.topology),
+    fits: fits.map(({ name }) => name),
+    silent,
+  }
+  io.out(renderRecipeList(recipeList, io.outPaint))
   if (next !== undefined) {
     io.err(`next: ${next}\n`)
     return exits.ok
   }
-  const gone = lost.length === 0 ? '' : ` --without ${lost.join(',')}`
-  for (const { name } of fits) io.err(`next: runbook recover ${name} ${quote(file)}${gone} --dry-run\n`)
+  const withoutFlag = lost.length === 0 ? '' : ` --without ${lost.join(',')}`
+  for (const { name } of fits)
+    io.err(`next: runbook recover ${name} ${quote(file)}${withoutFlag} --dry-run\n`)
   if (fits.length === 0) io.err(`next: runbook status ${quote(file)}\n`)
   return exits.ok
 }
@@ -128,36 +119,33 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
   const playbook = await loadValidPlaybook(file, io, false, without)
-  // After this recovery, lost hosts rejoin through another recovery procedure.
-  // Suggest that instead of rerunning this command.
+  // Lost hosts rejoin through a separate recovery procedure, so suggest that instead of running this one again.
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
-  const { code } = await planAndRun(
-    {
-      playbook,
-      of: recipe.products(playbook.without),
-      by: { verb: 'recover', recipe: recipe.name },
-      ...(saved?.hostKeys && { pins: saved.hostKeys }),
-      maySilent: playbook.without,
-      worded: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
-      ...(args.out !== undefined && { out: args.out }),
-      compare(now) {
-        if (saved !== undefined) requireSamePlan(saved, now)
-      },
-      agree(report, now) {
-        requireApprovals({ ...args, file }, file, now, io)
-        // A saved plan or a resumed run has already been reviewed.
-        const isReviewed = saved !== undefined || args.continues !== undefined
-        if (args.yes && isReviewed) return undefined
-        const final = countIrreversible(report)
-        if (args.yesName !== undefined || (args.yes && final > 0))
-          return requireClusterName(report, `Nothing undoes ${final} of these steps`, args, io)
-        return args.yes ? undefined : confirmPlan(report, io)
-      },
+  const request: PlanRequest = {
+    playbook,
+    of: recipe.products(playbook.without),
+    by: { verb: 'recover', recipe: recipe.name },
+    ...(saved?.hostKeys && { pins: saved.hostKeys }),
+    maySilent: playbook.without,
+    worded: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
+    ...(args.out !== undefined && { out: args.out }),
+    compare(now) {
+      if (saved !== undefined) requireSamePlan(saved, now)
     },
-    args,
-    io,
-  )
-  const rest = args.out === undefined ? formatScopeFlags(args) : ` --plan ${quote(args.out)}`
-  if (args.dryRun && code === exits.ok) io.err(`next: runbook recover ${recipe.name} ${quote(file)}${rest}\n`)
+    agree(report, now) {
+      requireApprovals({ ...args, file }, file, now, io)
+      // A saved plan or a resumed run has already been reviewed.
+      const isReviewed = saved !== undefined || args.continues !== undefined
+      if (args.yes && isReviewed) return undefined
+      const irreversibleCount = countIrreversible(report)
+      if (args.yesName !== undefined || (args.yes && irreversibleCount > 0))
+        return requireClusterName(report, `Nothing undoes ${irreversibleCount} of these steps`, args, io)
+      return args.yes ? undefined : confirmPlan(report, io)
+    },
+  }
+  const { code } = await planAndRun(request, args, io)
+  const nextFlags = args.out === undefined ? formatScopeFlags(args) : ` --plan ${quote(args.out)}`
+  if (args.dryRun && code === exits.ok)
+    io.err(`next: runbook recover ${recipe.name} ${quote(file)}${nextFlags}\n`)
   return code
 }

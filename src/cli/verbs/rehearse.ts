@@ -3,7 +3,6 @@ import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
 import { isRehearsalClean, type RehearsalResult, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { readText } from '../../playbook/read.ts'
-import { evaluateObjectives } from '../../drills/engine/metrics.ts'
 import { renderDrillSummary } from '../../drills/report/formats.ts'
 import { renderDrillMarkdown } from '../../drills/report/markdown.ts'
 import { buildDrillReport } from '../../drills/report/report.ts'
@@ -17,7 +16,6 @@ import { createProgressPrinter } from '../../workflow/review/rehearsal.ts'
 import { plan } from './plan.ts'
 
 export interface RehearseArgs {
-  /** Path of a playbook or a drill. */
   readonly file: string
   /** Playbook that describes the assumed initial state of the hosts. By default the hosts are empty. */
   readonly after?: string
@@ -26,28 +24,19 @@ export interface RehearseArgs {
   readonly pairs?: number
   readonly seed: number
   readonly format: 'text' | 'md' | 'json'
-  /** File to save the rehearsed plan to. */
   readonly out?: string
 }
 
-/** Default number of failure pairs. Drills get fewer because simulating one takes a second or more. */
+/** Default number of simulated runs with two injected failures. Drills get fewer, because each takes a second or more. */
 const DEFAULT_PAIRS = { plan: 40, drill: 10 } as const
 const DRILL_FAULTS = 40
 
 /** Runs a plan or drill on simulated hosts: first without failures, then with single failures and pairs of failures. */
 export async function rehearseFile(args: RehearseArgs, io: Io): Promise<number> {
-  const read = readText(resolve(io.cwd, args.file))
-  if (typeof read === 'string' && /^drill[ \t]*:/m.test(read)) return runDrillRehearsal(args, io)
-  return plan(
-    {
-      ...args,
-      pairs: args.pairs ?? DEFAULT_PAIRS.plan,
-      offline: true,
-      rehearse: true,
-      detailedExitcode: false,
-    },
-    io,
-  )
+  const text = readText(resolve(io.cwd, args.file))
+  if (typeof text === 'string' && /^drill[ \t]*:/m.test(text)) return runDrillRehearsal(args, io)
+  const pairs = args.pairs ?? DEFAULT_PAIRS.plan
+  return plan({ ...args, pairs, offline: true, rehearse: true, detailedExitcode: false }, io)
 }
 
 async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
@@ -59,24 +48,17 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
         'its hosts are as its playbook wants them, and it has several plans',
       )
   const loaded = await loadValidDrill(args.file, io, 'rehearse')
-  const { events, rehearsed } = await rehearseDrillFaults(
-    loaded,
-    {
-      most: args.faults ?? DRILL_FAULTS,
-      pairs: args.pairs ?? DEFAULT_PAIRS.drill,
-      seed: args.seed,
-      tell: createProgressPrinter(io),
-    },
-    io,
-  )
+  const sampling = {
+    most: args.faults ?? DRILL_FAULTS,
+    pairs: args.pairs ?? DEFAULT_PAIRS.drill,
+    seed: args.seed,
+    tell: createProgressPrinter(io),
+  }
+  const { events, rehearsed } = await rehearseDrillFaults(loaded, sampling, io)
   const journal = createHash('sha256').update(JSON.stringify(events)).digest('hex')
-  const report = buildDrillReport(
-    {
-      ...{ id: 'rehearsal', tool: packageVersion(), journal, drill: loaded.drill, identity: loaded.identity },
-      hosts: loaded.playbook.topology.hosts,
-    },
-    events,
-  )
+  const { drill, identity, playbook } = loaded
+  const source = { id: 'rehearsal', tool: packageVersion(), journal, drill, identity }
+  const report = buildDrillReport({ ...source, hosts: playbook.topology.hosts }, events)
   if (args.format === 'json') io.out(`${JSON.stringify({ ...report, rehearsed }, null, 1)}\n`)
   else if (args.format === 'md')
     io.out(`${renderDrillMarkdown(report)}\n${formatRehearsalMarkdown(rehearsed)}`)
@@ -90,23 +72,15 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
   if (report.outcome !== 'done')
     throw new Quit('failed', `the drill did not finish: ${report.outcomeDetail ?? report.outcome}`)
   io.err(`next: runbook drill plan ${quote(args.file)}\n`)
-  return evaluateObjectives(report.figures, loaded.drill).some(verdict => verdict.met === false)
-    ? exits.unsteady
-    : exits.ok
+  return report.objectives.some(({ met }) => met === false) ? exits.unsteady : exits.ok
 }
 
 function formatRehearsalText(rehearsed: RehearsalResult): string {
   return [summarizeRehearsal(rehearsed), ...rehearsed.stuck.map(fault => `  ${fault}`), ''].join('\n')
 }
 
-function formatRehearsalMarkdown(rehearsed: RehearsalResult): string {
-  return [
-    '## With failures',
-    '',
-    escapeMarkdown(summarizeRehearsal(rehearsed)),
-    ...(rehearsed.stuck.length > 0
-      ? ['', ...rehearsed.stuck.map(fault => `- ${escapeMarkdown(fault)}`)]
-      : []),
-    '',
-  ].join('\n')
+function formatRehearsalMarkdown(rehearsal: RehearsalResult): string {
+  const stuckFaultList = rehearsal.stuck.map(fault => `\n- ${escapeMarkdown(fault)}`).join('')
+  const summary = `## With failures\n\n${escapeMarkdown(summarizeRehearsal(rehearsal))}\n`
+  return stuckFaultList === '' ? summary : `${summary}${stuckFaultList}\n`
 }

@@ -3,7 +3,7 @@ import { requireClusterName } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
+import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
 
 export interface ResetArgs extends RunArgs {
   readonly file: string
@@ -22,15 +22,11 @@ export async function reset(args: ResetArgs, io: Io): Promise<number> {
       `${args.file} declares neither UCP nor a swarm nor a registry: there is nothing to take away`,
     )
   // All hosts must be reachable, because a skipped host would stay a member of the deleted swarm.
-  const { code } = await planAndRun(
-    {
-      playbook,
-      of: resetProducts,
-      by: { verb: 'reset' },
-      agree: report => requireClusterName(report, `All of ${name} goes, and nothing undoes it`, args, io),
-    },
-    args,
-    io,
-  )
-  return code
+  const request: PlanRequest = {
+    playbook,
+    of: resetProducts,
+    by: { verb: 'reset' },
+    agree: report => requireClusterName(report, `All of ${name} goes, and nothing undoes it`, args, io),
+  }
+  return (await planAndRun(request, args, io)).code
 }

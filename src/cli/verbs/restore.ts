@@ -4,36 +4,29 @@ import { requireClusterName } from '../../workflow/terminal/consent.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { ValidPlaybook } from '../../workflow/reach/load.ts'
-import { planAndRun, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
+import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
 import { openBackups, verifySetForRestore } from '../../workflow/backups.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
-  /** Backup set to restore. Defaults to the newest complete set. */
   readonly set?: string
   /** The cluster's name, given to confirm without a prompt. */
   readonly yesName?: string
 }
 
-/**
- * Rebuilds a cluster from a backup set. Verifies the whole set first, then shows the plan and asks for the cluster's
- * name.
- */
+/** Rebuilds a cluster from a backup set. Verifies the whole set before it shows the plan and asks for confirmation. */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
-  const { playbook, found } = await openVerifiedBackupSet(args, io)
-  const { set } = found.set
-  const { code, steps } = await planAndRun(
-    {
-      playbook,
-      of: productsForRestore(found),
-      by: { verb: 'restore', set },
-      agree: report =>
-        requireClusterName(report, `${playbook.topology.name} becomes what it was in set ${set}`, args, io),
-    },
-    args,
-    io,
-  )
+  const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
+  const { set } = restoreSource.set
+  const request: PlanRequest = {
+    playbook,
+    of: productsForRestore(restoreSource),
+    by: { verb: 'restore', set },
+    agree: report =>
+      requireClusterName(report, `${playbook.topology.name} becomes what it was in set ${set}`, args, io),
+  }
+  const { code, steps } = await planAndRun(request, args, io)
   if (code === exits.ok && steps > 0)
     io.err(
       playbook.topology.ucp || playbook.topology.swarm
@@ -43,18 +36,15 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   return code
 }
 
-/** Opens the backup set and verifies all its files. Throws if any file is missing or damaged. */
 async function openVerifiedBackupSet(
   args: RestoreArgs,
   io: Io,
-): Promise<{ readonly playbook: ValidPlaybook; readonly found: RestoreSource }> {
-  const opened = await openBackups(args.file, io)
+): Promise<{ readonly playbook: ValidPlaybook; readonly restoreSource: RestoreSource }> {
+  const backups = await openBackups(args.file, io)
   try {
-    const found = await verifySetForRestore(opened, args.set, line => {
-      io.err(`${line}\n`)
-    })
-    return { playbook: opened.playbook, found }
+    const restoreSource = await verifySetForRestore(backups, args.set, line => io.err(`${line}\n`))
+    return { playbook: backups.playbook, restoreSource }
   } finally {
-    await opened.sessions.closeAll()
+    await backups.sessions.closeAll()
   }
 }

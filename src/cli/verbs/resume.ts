@@ -35,10 +35,7 @@ import type { OnFailure } from '../../workflow/terminal/options.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
 
 export interface ResumeArgs extends DisplayFlags {
-  /**
-   * The run id. If it is the only argument with `--assume`, it is a step id. With `--from-host`, it is the
-   * playbook's path.
-   */
+  /** The run id. Holds the step id instead in `resume STEP --assume …`, and the playbook path with `--from-host`. */
   readonly run?: string
   readonly step?: string
   /** Outcome to assume for an interrupted step: 'done' or 'not-done', optionally prefixed with 'STEP='. */
@@ -50,7 +47,6 @@ export interface ResumeArgs extends DisplayFlags {
   readonly despiteFreeze?: string
   /** Finishes the run with a new plan based on the hosts' current state. */
   readonly replan?: boolean
-  /** Skips the confirmation of a new plan. */
   readonly yes?: boolean
   readonly onFailure?: OnFailure
 }
@@ -58,42 +54,41 @@ export interface ResumeArgs extends DisplayFlags {
 /** Resumes a run from its journal. Finished steps are skipped, and interrupted steps are checked first. */
 export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const runsDir = resolvePath(io.cwd, args.runsDir)
-  const { kept, assume } = await selectRunToResume(args, runsDir, io)
-  const { at, plan, origin, past } = kept
+  const { storedRun, assume } = await selectRunToResume(args, runsDir, io)
+  const { at, plan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  if (args.replan === true) return replanRun(args, kept, io)
+  if (args.replan === true) return replanRun(args, storedRun, io)
   if (!existsSync(at.journal)) {
     // The run was killed after locking its hosts but before its first step, so plan again.
     io.err(`run ${at.id} never began, so nothing was changed; making a new plan from the current state\n`)
-    return replanRun(args, kept, io)
+    return replanRun(args, storedRun, io)
   }
   requireWritableJournal(at)
-  requireNotReplaced(kept)
-  requireSameVersion(kept, packageVersion())
+  requireNotReplaced(storedRun)
+  requireSameVersion(storedRun, packageVersion())
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   const last = past.events.at(-1)
   if (last?.kind === 'run-ended' && last.outcome === 'done') {
     // Release locks on hosts that were unreachable when the run ended.
-    const { freed, untold: unreachable } = await releaseRun(kept, 'ok', io)
+    const { freed, untold: unreachable } = await releaseRun(storedRun, 'ok', io)
     const print = args.output === 'json' ? io.err : io.out
     print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
     for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
     io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
     return exits.ok
   }
-  const isEdited = await hasPlaybookChanged(kept, io)
-  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !hasUnresolvedSteps(kept)
-  // Refuse only a failed `apply`.
-  // Runs of other commands keep their old plan, because they may not be replannable halfway through.
-  if (isEdited && hasFailed && origin.by === undefined) return refuseOldPlan(kept, io)
+  const isEdited = await hasPlaybookChanged(storedRun, io)
+  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !hasUnresolvedSteps(storedRun)
+  // Only a failed `apply` is refused after a playbook edit. Other commands may be impossible to plan again halfway.
+  if (isEdited && hasFailed && origin.by === undefined) return refuseToResumeOutdatedPlan(storedRun, io)
   await loadToolsToRun(plan)
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
-    await requireNewestCopy(kept, sessions)
-    await requireNoLaterRun(kept, sessions, io.cwd)
+    await requireNewestCopy(storedRun, sessions)
+    await requireNoLaterRun(storedRun, sessions, io.cwd)
     const changes = [
-      ...(isEdited ? [describeEdit(kept)] : []),
-      ...(await findMovedBranches(kept, world, sessions)),
+      ...(isEdited ? [describeEdit(storedRun)] : []),
+      ...(await findMovedBranches(storedRun, world, sessions)),
     ]
     for (const change of changes) io.err(`${change}; the resumed run still follows its original plan\n`)
     const code = await runLocked({
@@ -110,10 +105,10 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       next: {
         done:
           changes.length > 0 && origin.by === undefined
-            ? formatApplyCommand(kept, io.cwd)
+            ? formatApplyCommand(storedRun, io.cwd)
             : suggestCommandAfterRun(origin),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
-        failed: createFailureAdvisor(kept, io.cwd, changes.length > 0),
+        failed: createFailureAdvisor(storedRun, io.cwd, changes.length > 0),
       },
       io,
       scope: listHostsToLock(plan),
@@ -135,21 +130,21 @@ function describeEdit({ origin, at }: StoredRun): string {
 }
 
 /** Refuses to resume a failed run whose playbook has changed, because the old plan would ignore the edit. */
-function refuseOldPlan(kept: StoredRun, io: Io): never {
-  const apply = formatApplyCommand(kept, io.cwd)
+function refuseToResumeOutdatedPlan(storedRun: StoredRun, io: Io): never {
+  const applyCommand = formatApplyCommand(storedRun, io.cwd)
   throw new Quit(
     'stale',
-    `${describeEdit(kept)}, and a resume would repeat the old plan`,
-    `nothing was changed. To resume the old plan, undo the edit. To carry out the new text:\nnext: ${apply}`,
+    `${describeEdit(storedRun)}, and a resume would repeat the old plan`,
+    `nothing was changed. To resume the old plan, undo the edit. To carry out the new text:\nnext: ${applyCommand}`,
   )
 }
 
 /** Replaces the rest of a run with a new plan, by rerunning the command that started the run. */
 async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: Io): Promise<number> {
-  const isHere = resolvePath(io.cwd, origin.named) === origin.playbook
+  const isInOriginalFolder = resolvePath(io.cwd, origin.named) === origin.playbook
   const { by } = origin
   const yes = args.yes === true
-  // Suggest `resume --yes` here: the original command would be blocked by this run's locks.
+  // Suggest `resume --yes` rather than the original command, which the stopped run's host locks would block.
   if (!yes && !io.interactive && by?.verb !== 'backup')
     throw new Quit(
       'usage',
@@ -157,7 +152,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
       `runbook resume ${formatRunArgument(at, io.cwd)}${args.replan === true ? ' --replan' : ''} --yes`,
     )
   const common = {
-    file: isHere ? origin.named : origin.playbook,
+    file: isInOriginalFolder ? origin.named : origin.playbook,
     dryRun: false,
     output: args.output,
     verbose: args.verbose === true,
@@ -169,34 +164,29 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     ...(args.despiteFreeze !== undefined && { despiteFreeze: args.despiteFreeze }),
     ...(args.onFailure !== undefined && { onFailure: args.onFailure }),
   }
-  const without = scopeFlagsOf(plan)
+  const scopeFlags = scopeFlagsOf(plan)
   // The user already confirmed the cluster's name when the run started.
-  const named = yes && { yesName: plan.name }
+  const confirmation = yes && { yesName: plan.name }
   switch (by?.verb) {
-    case undefined:
-      return (await import('./apply.ts')).apply(
-        {
-          ...common,
-          yes,
-          prune: origin.prune === true,
-          ...(origin.mayFail !== undefined && { mayFail: origin.mayFail }),
-          ...without,
-        },
-        io,
-      )
+    case undefined: {
+      const { apply } = await import('./apply.ts')
+      const mayFail = origin.mayFail !== undefined && { mayFail: origin.mayFail }
+      return apply({ ...common, yes, prune: origin.prune === true, ...mayFail, ...scopeFlags }, io)
+    }
     case 'recover': {
       const { recover } = await import('./recover.ts')
       try {
-        return await recover({ ...common, scenario: by.recipe, yes, ...without }, io)
+        return await recover({ ...common, scenario: by.recipe, yes, ...scopeFlags }, io)
       } catch (error) {
-        // The recipe no longer applies once recovery has progressed, so suggest checking which recipe is needed now.
+        // A half-finished recovery may no longer match its own preconditions, so tell the user how to find the next
+        // step.
         if (!(error instanceof Quit) || error.exit !== 'refused') throw error
         const next = `runbook abandon ${at.id}, then runbook recover ${common.file} says what is left to do`
         throw new Quit('refused', error.message, next)
       }
     }
     case 'reset':
-      return (await import('./reset.ts')).reset({ ...common, ...named }, io)
+      return (await import('./reset.ts')).reset({ ...common, ...confirmation }, io)
     case 'collect':
       return (await import('./collect.ts')).collect({ ...common, yes }, io)
     case 'migrate':
@@ -214,7 +204,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
         io,
       )
     case 'restore':
-      return (await import('./restore.ts')).restore({ ...common, set: by.set, ...named }, io)
+      return (await import('./restore.ts')).restore({ ...common, set: by.set, ...confirmation }, io)
     case 'backup':
       return (await import('./backup.ts')).backup(
         { ...common, what: 'create', set: by.set, yes, json: false },
@@ -223,32 +213,31 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   }
 }
 
-/** Finds the run to resume, fetching it from a host if requested, and parses the `--assume` flag. */
 async function selectRunToResume(
   { run, step, assume, fromHost }: ResumeArgs,
   runsDir: string,
   io: Io,
 ): Promise<{
-  readonly kept: StoredRun
+  readonly storedRun: StoredRun
   readonly assume?: { readonly step: string; readonly done: boolean }
 }> {
   if (fromHost !== undefined) {
     if (run === undefined)
       throw new Quit('usage', '--from-host needs the playbook', 'runbook resume --from-host HOST FILE')
-    return { kept: loadRun(runsDir, await fetchRun(fromHost, run, runsDir, io)) }
+    return { storedRun: loadRun(runsDir, await fetchRun(fromHost, run, runsDir, io)) }
   }
-  if (assume === undefined) return { kept: loadRun(runsDir, run) }
-  const [, inFlag, ending] = /^(?:(.+)=)?(done|not-done)$/.exec(assume) ?? []
+  if (assume === undefined) return { storedRun: loadRun(runsDir, run) }
+  const [, stepInFlag, ending] = /^(?:(.+)=)?(done|not-done)$/.exec(assume) ?? []
   if (ending === undefined)
     throw new Quit('usage', `--assume cannot be '${assume}'`, '--assume STEP=done or --assume STEP=not-done')
-  const [id, named] =
-    inFlag !== undefined ? [run, inFlag] : step === undefined ? [undefined, run] : [run, step]
-  const kept = loadRun(runsDir, id)
-  if (named === undefined || !kept.plan.steps.some(candidate => candidate.id === named))
+  const [id, stepId] =
+    stepInFlag !== undefined ? [run, stepInFlag] : step === undefined ? [undefined, run] : [run, step]
+  const storedRun = loadRun(runsDir, id)
+  if (stepId === undefined || !storedRun.plan.steps.some(candidate => candidate.id === stepId))
     throw new Quit(
       'usage',
-      `--assume needs a step of run ${kept.at.id}${named === undefined ? '' : `, and '${named}' is none`}`,
-      `runbook resume ${formatRunArgument(kept.at, io.cwd)} --assume STEP=${ending}`,
+      `--assume needs a step of run ${storedRun.at.id}${stepId === undefined ? '' : `, and '${stepId}' is none`}`,
+      `runbook resume ${formatRunArgument(storedRun.at, io.cwd)} --assume STEP=${ending}`,
     )
-  return { kept, assume: { step: named, done: ending === 'done' } }
+  return { storedRun, assume: { step: stepId, done: ending === 'done' } }
 }

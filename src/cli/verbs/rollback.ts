@@ -6,8 +6,8 @@ import type { Io } from '../../workflow/terminal/io.ts'
 
 /** Undoes a run's changes in reverse order, back to its last irreversible step. */
 export async function rollback(args: RollbackArgs, io: Io): Promise<number> {
-  const { code, undone } = await undoRun(args, io)
+  const { code, undone: undoneSteps } = await undoRun(args, io)
   // Even with nothing to undo, the run may still hold host locks.
-  if (undone === 0) await releaseRun(loadRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)
+  if (undoneSteps === 0) await releaseRun(loadRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)
   return code
 }

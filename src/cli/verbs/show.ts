@@ -9,13 +9,12 @@ export async function show(
   args: PlanDetailFlags & { readonly plan: string; readonly format: PlanFormat },
   io: Io,
 ): Promise<number> {
-  const saved = loadSavedPlan(args.plan, io)
-  ;(io.page ?? io.out)(
-    await renderPlan(saved, args.format, io.outPaint, { ...args, savedFileName: args.plan }),
-  )
-  if (saved.seen !== undefined)
+  const savedPlan = loadSavedPlan(args.plan, io)
+  const print = io.page ?? io.out
+  print(await renderPlan(savedPlan, args.format, io.outPaint, { ...args, savedFileName: args.plan }))
+  if (savedPlan.seen !== undefined)
     io.err(
-      `this plan was made from the state that the hosts had ${formatAge(saved.seen.at, io.clock.now())} ago\n`,
+      `this plan was made from the state that the hosts had ${formatAge(savedPlan.seen.at, io.clock.now())} ago\n`,
     )
   return exits.ok
 }

@@ -18,13 +18,11 @@ import { watchStatus } from '../../workflow/review/watch.ts'
 export interface StatusArgs {
   readonly file: string
   readonly json: boolean
-  /** Refreshes the status repeatedly until Ctrl-C. */
   readonly watch?: boolean
-  /** Interval between refreshes, such as '10s'. */
   readonly every?: string
   /** Folder of past drills, used to report overdue drills. */
   readonly drillsDir?: string
-  /** Skips the test push to the open-source registry. */
+  /** Skips the health check that pushes a test layer to the registry, so that `status` writes nothing. */
   readonly withoutPush?: true
 }
 
@@ -35,21 +33,26 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   const { digest } = playbook
   const topology = { ...playbook.topology, ...(args.withoutPush && { withoutPush: true as const }) }
   const overdue = findOverdueDrills(playbook.path, topology.hosts, args.drillsDir ?? '.runbook/drills', io)
-  const first = await readHosts(playbook, products, 'look', io)
-  const { world, sessions } = first
-  let seen: Survey | undefined = first.seen
+  const firstRead = await readHosts(playbook, products, 'look', io)
+  const { world, sessions } = firstRead
+  let unusedFirstSurvey: Survey | undefined = firstRead.seen
   const collectReport = async (): Promise<StatusReport> => {
-    const now =
-      seen ??
+    const survey =
+      unusedFirstSurvey ??
       (await checkForRestorableData(
         playbook,
         await surveyHosts(topology, digest, products, world, sessions),
-        first,
+        firstRead,
         io,
       ))
-    seen = undefined
-    const report = await buildStatusReport(topology, now, args.file, world, sessions, overdue)
-    return addUnfinishedRun(adviseRestore(report, now.restorable), now, args.file, resolve(io.cwd, RUNS_DIR))
+    unusedFirstSurvey = undefined
+    const report = await buildStatusReport(topology, survey, args.file, world, sessions, overdue)
+    return addUnfinishedRun(
+      adviseRestore(report, survey.restorable),
+      survey,
+      args.file,
+      resolve(io.cwd, RUNS_DIR),
+    )
   }
   try {
     if (args.watch === true) {
@@ -58,9 +61,7 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
         () => undefined,
       )
       const outputClosed = new AbortController()
-      process.stdout.once('error', () => {
-        outputClosed.abort()
-      })
+      process.stdout.once('error', () => outputClosed.abort())
       const signal = AbortSignal.any([interrupt.signal, outputClosed.signal])
       try {
         return statusExitCode(await watchStatus(collectReport, { everySeconds, json: args.json, signal }, io))

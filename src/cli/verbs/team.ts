@@ -10,6 +10,7 @@ import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { type PlanDetailFlags, renderPlan, saveDocument } from '../../workflow/review/planFile.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
+import type { PlanScopeFlags } from '../nextFlags.ts'
 
 interface DatabaseArgs {
   readonly database?: string
@@ -18,26 +19,19 @@ interface ChangeArgs extends DatabaseArgs {
   readonly change: string
 }
 
-/** Maximum number of changes to list. */
 const MAX_LISTED_CHANGES = 50
-const PAUSE_MS = 500
+const POLL_INTERVAL_MS = 500
 
 /** Submits a change request for the team's workers to plan and apply. */
 export async function request(
-  args: DatabaseArgs & {
-    readonly file: string
-    readonly prune?: boolean
-    readonly without?: string
-    readonly only?: string
-    readonly wait: boolean
-    readonly as?: string
-  },
+  args: DatabaseArgs &
+    PlanScopeFlags & { readonly file: string; readonly wait: boolean; readonly as?: string },
   io: Io,
 ): Promise<number> {
   const file = requirePathInside(args.file, io.cwd)
   const { topology } = await loadValidPlaybook(args.file, io, args.prune, args.without, args.only)
-  return withRequests(args, io, async requests => {
-    const id = await requests.ask(topology.name, {
+  return withTeamClient(args, io, async client => {
+    const id = await client.ask(topology.name, {
       file,
       by: args.as ?? localUserName(),
       ...(args.prune === true && { prune: true }),
@@ -49,39 +43,38 @@ export async function request(
       io.err(`next: runbook team show ${id}\n`)
       return exits.ok
     }
-    for (let last = ''; ;) {
-      const change = await requests.find(id)
-      const now = describeStage(change)
-      if (now !== last) io.err(`${now}\n`)
-      last = now
+    for (let printedStageText = ''; ;) {
+      const change = await client.find(id)
+      const stageText = describeStage(change)
+      if (stageText !== printedStageText) io.err(`${stageText}\n`)
+      printedStageText = stageText
       if (change.code !== undefined) {
         io.err(change.said)
         return change.code
       }
-      await sleep(PAUSE_MS)
+      await sleep(POLL_INTERVAL_MS)
     }
   })
 }
 
 export async function withdraw(args: ChangeArgs & { readonly as?: string }, io: Io): Promise<number> {
-  return withRequests(args, io, async requests => {
-    const { stage } = await requests.find(args.change)
+  return withTeamClient(args, io, async client => {
+    const { stage } = await client.find(args.change)
     if (stage === 'applying' || stage === 'over')
       throw new Quit(
         'usage',
         `${args.change} cannot be withdrawn any more: it is ${stage}`,
         'a run is ended by runbook abort, and undone by runbook rollback',
       )
-    await requests.tell(args.change, { kind: 'withdrawn', by: args.as ?? localUserName() })
+    await client.tell(args.change, { kind: 'withdrawn', by: args.as ?? localUserName() })
     io.out(`${args.change} is withdrawn\n`)
     return exits.ok
   })
 }
 
-/** Lists the newest change requests and the latest result of each schedule. */
 export async function list(args: DatabaseArgs & { readonly json: boolean }, io: Io): Promise<number> {
-  return withRequests(args, io, async (requests, warnings) => {
-    const [changes, schedules] = [await requests.list(MAX_LISTED_CHANGES), await requests.schedules()]
+  return withTeamClient(args, io, async (client, warnings) => {
+    const [changes, schedules] = [await client.list(MAX_LISTED_CHANGES), await client.schedules()]
     if (args.json) {
       io.out(formatListJson(changes, schedules, warnings))
       return exits.ok
@@ -120,13 +113,12 @@ function formatListJson(
   return `{"format":"runbook.team/1","warnings":${JSON.stringify(warnings)},"changes":${formatArray(changeItems)},"schedules":${formatArray(scheduleItems)}}\n`
 }
 
-/** Prints one change request with its plan. */
 export async function show(
   args: ChangeArgs & PlanDetailFlags & { readonly json: boolean; readonly out?: string },
   io: Io,
 ): Promise<number> {
-  return withRequests(args, io, async requests => {
-    const { plan, plans: _plans, said, ...change } = await requests.find(args.change)
+  return withTeamClient(args, io, async client => {
+    const { plan, plans: _plans, said, ...change } = await client.find(args.change)
     if (args.out !== undefined) {
       if (plan === undefined) throw new Quit('usage', `${args.change} has no plan: ${describeStage(change)}`)
       saveDocument(args.out, plan, io)
@@ -158,15 +150,14 @@ function describeScheduleResult({ wrong: problems, endedAt }: ScheduleStatus): s
   return `${endedAt}: ${problems.length === 0 ? 'all is well' : problems.join('; ')}`
 }
 
-/** Opens the team's database, prints the team's warnings, and runs a task. */
-async function withRequests<T>(
+async function withTeamClient<T>(
   args: DatabaseArgs,
   io: Io,
-  task: (requests: TeamClient, warnings: readonly string[]) => Promise<T>,
+  task: (client: TeamClient, warnings: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  return TeamClient.use(await resolveDatabaseUrl(args.database, io), async requests => {
-    const warnings = await requests.warnings()
+  return TeamClient.use(await resolveDatabaseUrl(args.database, io), async client => {
+    const warnings = await client.warnings()
     for (const warning of warnings) io.err(`warning: ${warning}\n`)
-    return task(requests, warnings)
+    return task(client, warnings)
   })
 }

@@ -21,11 +21,10 @@ interface ApproveArgs {
   readonly digest?: string
 }
 
-const PAUSE_MS = 500
+const POLL_INTERVAL_MS = 500
 /** Time to wait for a worker to register an approval, which normally takes under a second. */
 const APPROVAL_WAIT_MS = 10_000
 
-/** Approves a change by signing its plan. */
 export async function approve(args: ApproveArgs, io: Io): Promise<number> {
   if (args.digest !== undefined && !/^[0-9a-f]{12,64}$/.test(args.digest))
     throw new Quit(
@@ -46,10 +45,10 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
     io.out(`${by} approves plan ${saved.digest.slice(0, 12)} of ${args.change}\n`)
     const untilMs = performance.now() + APPROVAL_WAIT_MS
     while (performance.now() < untilMs) {
-      await sleep(PAUSE_MS)
-      const now = await client.find(args.change)
-      if (now.counts === counts) continue
-      io.err(`${describeStage(now)}\n`)
+      await sleep(POLL_INTERVAL_MS)
+      const updatedChange = await client.find(args.change)
+      if (updatedChange.counts === counts) continue
+      io.err(`${describeStage(updatedChange)}\n`)
       return exits.ok
     }
     io.err('no worker has registered the approval yet; start a worker with runbook team start\n')
@@ -58,38 +57,39 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
 }
 
 /**
- * Ensures that the approver has seen the current plan.
- * One of these must hold: the approver gave its digest, confirmed it on screen, or the change never had another plan.
- * @throws Quit otherwise
+ * Throws unless the approver has seen the current plan: they gave its digest, confirmed it at the prompt, or the change
+ * never had another plan.
  */
 export async function requirePlanSeen(
   { id, plans, approvals }: Pick<ChangeDetails, 'id' | 'plans' | 'approvals'>,
   current: SavedPlan,
   by: string,
-  named: string | undefined,
+  givenDigest: string | undefined,
   io: Io,
 ): Promise<void> {
   const hint = `To see every command: runbook team show ${id} --commands`
   io.err(renderPlanText(getPlanReport(current), io.errPaint, { hint }))
-  if (named !== undefined && current.digest.startsWith(named)) return
-  const short = current.digest.slice(0, 12)
+  if (givenDigest !== undefined && current.digest.startsWith(givenDigest)) return
+  const shortDigest = current.digest.slice(0, 12)
   const earlier = plans.map(readSavedPlan).filter(({ digest }) => digest !== current.digest)
-  const known = named ?? approvals.findLast(approval => approval.by === by)?.digest
-  const before = earlier.find(({ digest }) => known !== undefined && digest.startsWith(known)) ?? earlier[0]
-  if (before !== undefined)
+  const lastReadDigest = givenDigest ?? approvals.findLast(approval => approval.by === by)?.digest
+  const replacedPlan =
+    earlier.find(({ digest }) => lastReadDigest !== undefined && digest.startsWith(lastReadDigest)) ??
+    earlier[0]
+  if (replacedPlan !== undefined)
     io.err(
-      `\nThis plan has replaced plan ${before.digest.slice(0, 12)}:\n${describePlanChanges(before, current, io.errPaint)}`,
+      `\nThis plan has replaced plan ${replacedPlan.digest.slice(0, 12)}:\n${describePlanChanges(replacedPlan, current, io.errPaint)}`,
     )
-  if (named === undefined && io.interactive) {
-    if (/^\s*y(es)?\s*$/i.test(await io.question(`\nSign plan ${short} as ${by}? [y/N] `))) return
+  if (givenDigest === undefined && io.interactive) {
+    if (/^\s*y(es)?\s*$/i.test(await io.question(`\nSign plan ${shortDigest} as ${by}? [y/N] `))) return
     throw new Quit('unanswered', 'the plan was not confirmed; nothing was signed')
   }
-  if (named === undefined && before === undefined) return
+  if (givenDigest === undefined && replacedPlan === undefined) return
   throw new Quit(
     'stale',
-    named === undefined
+    givenDigest === undefined
       ? `${id} has had more than one plan, and --digest does not say which one you have read; nothing was signed`
-      : `the plan of ${id} is ${short}, not ${named}; nothing was signed`,
-    `read the plan above, then: runbook team approve ${id} --digest ${short}`,
+      : `the plan of ${id} is ${shortDigest}, not ${givenDigest}; nothing was signed`,
+    `read the plan above, then: runbook team approve ${id} --digest ${shortDigest}`,
   )
 }

@@ -17,7 +17,6 @@ interface PageArgs extends PageFolders {
   readonly listen?: number
 }
 
-/** Writes the team's page, or serves it until Ctrl-C. */
 export async function page(args: PageArgs, io: Io): Promise<number> {
   const { out, listen: port } = args
   if (out !== undefined && !/\.html?$/.test(out))

@@ -7,6 +7,6 @@ export async function start(
   args: { readonly database?: string; readonly approvalsFrom?: string },
   io: Io,
 ): Promise<number> {
-  const rulesFrom = args.approvalsFrom ?? (io.env['RUNBOOK_APPROVALS_FROM'] || 'HEAD')
-  return runWorker(await resolveOrStartDatabase(args.database, io), rulesFrom, io)
+  const approvalRulesBranch = args.approvalsFrom ?? (io.env['RUNBOOK_APPROVALS_FROM'] || 'HEAD')
+  return runWorker(await resolveOrStartDatabase(args.database, io), approvalRulesBranch, io)
 }

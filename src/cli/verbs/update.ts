@@ -32,33 +32,33 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   const target = resolve(io.cwd, file)
   const isFolder = statSync(target, { throwIfNoEntry: false })?.isDirectory() === true
   const folder = isFolder ? target : dirname(target)
-  const chosen = isFolder ? listPlaybooks(folder) : [target]
-  if (chosen.length === 0)
+  const playbooks = isFolder ? listPlaybooks(folder) : [target]
+  if (playbooks.length === 0)
     throw new Quit('usage', `there is no playbook in ${folder}`, 'name one: runbook update FILE')
   // Load each playbook the normal way first, so that syntax errors are reported as in every other command.
-  for (const path of chosen)
+  for (const path of playbooks)
     if (listGitSources(path, []) === undefined) await loadValidPlaybook(relative(io.cwd, path), io)
   if (locked) {
-    for (const pin of restorePinned(folder, chosen, io)) io.out(`${describePin(pin)}\n`)
+    for (const pin of restorePinned(folder, playbooks, io)) io.out(`${describePin(pin)}\n`)
     return exits.ok
   }
   const oldPins = loadPins(folder)
-  const fetched = pinSources(chosen, source => fetchCheckout(folder, source, source.version, io))
-  const all = [...new Set([...chosen, ...listPlaybooks(folder)])]
-  const pins = [...fetched, ...listPinsToKeep(oldPins, fetched, all)]
+  const fetched = pinSources(playbooks, source => fetchCheckout(folder, source, source.version, io))
+  const allPlaybooks = [...new Set([...playbooks, ...listPlaybooks(folder)])]
+  const pins = [...fetched, ...listPinsToKeep(oldPins, fetched, allPlaybooks)]
   if (fetched.length === 0) io.out('no steps come from git\n')
   const previous = fetched.flatMap(pin => {
     const old = findPreviousPin(pin, oldPins, pins)
-    io.out(`${describePin(pin)}${describeMove(pin, old)}\n`)
+    io.out(`${describePin(pin)}${describePinChange(pin, old)}\n`)
     return old === undefined ? [] : [{ ...old, version: pin.version }]
   })
   const changed = fetched.filter(
     pin => !oldPins.some(old => isSameSource(old, pin) && old.commit === pin.commit),
   )
-  const affected = all.filter(path =>
+  const affected = allPlaybooks.filter(path =>
     listGitSources(path, pins)?.some(source => changed.some(pin => isSameSource(pin, source))),
   )
-  if (affected.length > 0) for (const pin of oldPins) tryRestore(folder, pin, io)
+  if (affected.length > 0) for (const pin of oldPins) restoreCheckoutOrWarn(folder, pin, io)
   let code: number = exits.ok
   for (const path of affected)
     if (!(await showPlanChange(path, [...previous, ...oldPins], pins, io))) code = exits.invalid
@@ -75,45 +75,36 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
 }
 
 function listPlaybooks(folder: string): readonly string[] {
-  return readdirSync(folder)
-    .filter(name => /\.(ya?ml|json)$/.test(name))
-    .sort()
-    .map(name => join(folder, name))
-    .filter(path => {
-      const text = readText(path)
-      return (
-        typeof text === 'string' &&
-        ['runbook', 'hosts'].every(key => new RegExp(`^(${key}|\\s*"${key}"):`, 'm').test(text))
-      )
-    })
+  const dataFiles = readdirSync(folder).filter(name => /\.(ya?ml|json)$/.test(name))
+  const paths = dataFiles.sort().map(name => join(folder, name))
+  return paths.filter(path => {
+    const text = readText(path)
+    const hasTopLevelKey = (key: string): boolean =>
+      typeof text === 'string' && new RegExp(`^(${key}|\\s*"${key}"):`, 'm').test(text)
+    return hasTopLevelKey('runbook') && hasTopLevelKey('hosts')
+  })
 }
 
-/**
- * Returns the lock file entries that were not fetched again.
- * They are dropped only if no playbook in the folder can be using them.
- */
+/** Returns the lock file entries that this update did not fetch but that another playbook in the folder may still use. */
 function listPinsToKeep(
   oldPins: readonly Pin[],
-  fetched: readonly Pin[],
+  fetchedPins: readonly Pin[],
   playbooks: readonly string[],
 ): readonly Pin[] {
-  const others = oldPins.filter(old => !fetched.some(pin => isSameSource(pin, old)))
-  const used = playbooks.map(path => listGitSources(path, [...fetched, ...others]))
-  const isFetched = (source: GitSource): boolean => fetched.some(pin => isSameSource(pin, source))
-  // Keep the old entries if any repository was not fetched: it may use further repositories that are unknown here.
-  return used.every(sources => sources?.every(isFetched)) ? [] : others
+  const unfetchedPins = oldPins.filter(old => !fetchedPins.some(pin => isSameSource(pin, old)))
+  const sourcesPerPlaybook = playbooks.map(path => listGitSources(path, [...fetchedPins, ...unfetchedPins]))
+  const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))
+  // A Git repository that was not fetched may include further repositories, so in that case keep every old pin.
+  return sourcesPerPlaybook.every(sources => sources?.every(isFetched)) ? [] : unfetchedPins
 }
 
-/**
- * Returns the old lock file entry for the same version, or else the entry for the version that the playbook used
- * before.
- */
+/** Finds the lock file entry that a newly fetched pin replaces, preferring one with the same version. */
 function findPreviousPin(pin: Pin, oldPins: readonly Pin[], pins: readonly Pin[]): Pin | undefined {
-  const ofRepository = oldPins.filter(({ git }) => git === pin.git)
+  const oldPinsOfRepository = oldPins.filter(({ git }) => git === pin.git)
   return (
-    ofRepository.find(old => isSameSource(old, pin)) ??
-    ofRepository.find(old => !pins.some(kept => isSameSource(kept, old))) ??
-    ofRepository.at(-1)
+    oldPinsOfRepository.find(old => isSameSource(old, pin)) ??
+    oldPinsOfRepository.find(old => !pins.some(current => isSameSource(current, old))) ??
+    oldPinsOfRepository.at(-1)
   )
 }
 
@@ -121,7 +112,7 @@ function describePin({ git, version, commit }: Pin): string {
   return `${git} ${version}: ${commit.slice(0, 12)}`
 }
 
-function describeMove(pin: Pin, old: Pin | undefined): string {
+function describePinChange(pin: Pin, old: Pin | undefined): string {
   if (old === undefined) return ', new'
   if (old.version !== pin.version) return `, was ${old.version} at ${old.commit.slice(0, 12)}`
   return old.commit === pin.commit
@@ -129,11 +120,8 @@ function describeMove(pin: Pin, old: Pin | undefined): string {
     : `, MOVED in the repository from ${old.commit.slice(0, 12)}`
 }
 
-/**
- * Tries to restore the old files.
- * They are needed only for the comparison, so a deleted commit does not stop the update.
- */
-function tryRestore(folder: string, pin: Pin, io: Io): void {
+/** The old checkout of shared steps is needed only to compare plans, so a deleted commit does not stop the update. */
+function restoreCheckoutOrWarn(folder: string, pin: Pin, io: Io): void {
   try {
     restoreCheckout(folder, pin, io)
   } catch (error) {
