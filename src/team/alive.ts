@@ -3,16 +3,15 @@ import { Quit } from '../workflow/terminal/exit.ts'
 import { createDatabaseConnection, type Database, databaseUnreachableError, type Dbos } from './dbos.ts'
 import { isPermanentFailure } from './tables.ts'
 
-/** The first key of the PostgreSQL advisory locks by which workers show that they are alive. */
+/** Namespace of the PostgreSQL advisory locks that workers hold to show that they are alive. */
 const WORKER_LOCK_CLASS = 0x72756e62
 const POLL_INTERVAL_MS = 2000
 /** A worker counts as dead only after several missed polls, because a database restart disconnects all workers briefly. */
 const MAX_MISSED_POLLS = 3
 
-/** The connection on which a worker holds its lock, and the PostgreSQL process that serves it. */
 interface WorkerLock {
   readonly connection: Database
-  readonly backend: unknown
+  readonly backendPid: unknown
 }
 
 const sharedSessionsError = (): Quit =>
@@ -32,12 +31,11 @@ export async function requireOwnSessions(url: string): Promise<void> {
   const pairings = new Set<string>()
   try {
     for (const connection of connections) await connection.connect()
-    // Query two connections alternately.
-    // Behind a pooler, they would share one backend process or keep changing processes.
+    // Alternate between the connections. Behind a pooler, they would share or swap PostgreSQL backend processes.
     for (const index of [0, 1, 0, 0, 1, 1, 0, 1]) {
-      const backend = await readBackend(connections[index] as Database)
-      backends.add(backend)
-      pairings.add(JSON.stringify([index, backend]))
+      const backendPid = await readBackendPid(connections[index] as Database)
+      backends.add(backendPid)
+      pairings.add(JSON.stringify([index, backendPid]))
     }
   } catch (error) {
     throw databaseUnreachableError((error as Error).message)
@@ -47,7 +45,7 @@ export async function requireOwnSessions(url: string): Promise<void> {
   if (backends.size !== 2 || pairings.size !== 2) throw sharedSessionsError()
 }
 
-async function readBackend(connection: Database): Promise<unknown> {
+async function readBackendPid(connection: Database): Promise<unknown> {
   return (await connection.query('SELECT pg_backend_pid() AS pid')).rows[0]?.['pid']
 }
 
@@ -59,10 +57,10 @@ export async function holdWorkerLock(url: string, workerId: string): Promise<Wor
     await connection.query(
       'SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 4',
     )
-    // Retry: another worker may hold the lock briefly to test whether this one is alive, or a lost session may
-    // hold it until it times out.
+    // The worker's lock may be taken briefly by another worker's liveness check, or by a lost session until it times
+    // out.
     while (!(await tryWorkerLock(connection, workerId))) await sleep(POLL_INTERVAL_MS / 10)
-    return { connection, backend: await readBackend(connection) }
+    return { connection, backendPid: await readBackendPid(connection) }
   } catch (error) {
     await connection.end().catch(() => undefined)
     throw error
@@ -91,46 +89,47 @@ export async function watchWorkers(
   log: (text: string) => void,
 ): Promise<never> {
   let lock: WorkerLock | undefined = firstLock
-  const missed = new Map<string, number>()
+  const missedPolls = new Map<string, number>()
   for (;;) {
     await sleep(POLL_INTERVAL_MS)
     try {
       lock ??= await holdWorkerLock(url, workerId)
-      if ((await readBackend(lock.connection)) !== lock.backend) throw sharedSessionsError()
-      await checkOtherWorkers(lock.connection, workerId, missed, DBOS, log)
+      if ((await readBackendPid(lock.connection)) !== lock.backendPid) throw sharedSessionsError()
+      await checkOtherWorkers(lock.connection, workerId, missedPolls, DBOS, log)
     } catch (error) {
       if (error instanceof Quit || isPermanentFailure(error)) throw error
       // The database is unreachable. DBOS already logs the error, so just reconnect.
       await lock?.connection.end().catch(() => undefined)
       lock = undefined
-      missed.clear()
+      missedPolls.clear()
     }
   }
 }
 
-/** @param missed the number of polls in a row at which each worker did not hold its lock */
+/** Takes over the workflows of dead workers. `missedPolls` counts how often in a row each worker's lock was free. */
 async function checkOtherWorkers(
   connection: Database,
   workerId: string,
-  missed: Map<string, number>,
+  missedPolls: Map<string, number>,
   DBOS: Dbos['DBOS'],
   log: (text: string) => void,
 ): Promise<void> {
-  const others = new Set<string>()
+  const otherWorkers = new Set<string>()
   for (const { executorId } of await listPendingWorkflows(DBOS))
-    if (executorId !== undefined && executorId !== workerId) others.add(executorId)
-  for (const other of missed.keys()) if (!others.has(other)) missed.delete(other)
-  for (const other of others) {
-    if (!(await tryWorkerLock(connection, other))) {
-      missed.delete(other)
+    if (executorId !== undefined && executorId !== workerId) otherWorkers.add(executorId)
+  for (const otherWorker of missedPolls.keys())
+    if (!otherWorkers.has(otherWorker)) missedPolls.delete(otherWorker)
+  for (const otherWorker of otherWorkers) {
+    if (!(await tryWorkerLock(connection, otherWorker))) {
+      missedPolls.delete(otherWorker)
       continue
     }
     try {
-      const count = (missed.get(other) ?? 0) + 1
-      missed.set(other, count)
-      if (count >= MAX_MISSED_POLLS) await resumeWorkflowsOf(other, DBOS, log)
+      const count = (missedPolls.get(otherWorker) ?? 0) + 1
+      missedPolls.set(otherWorker, count)
+      if (count >= MAX_MISSED_POLLS) await resumeWorkflowsOf(otherWorker, DBOS, log)
     } finally {
-      await connection.query('SELECT pg_advisory_unlock($1, hashtext($2))', [WORKER_LOCK_CLASS, other])
+      await connection.query('SELECT pg_advisory_unlock($1, hashtext($2))', [WORKER_LOCK_CLASS, otherWorker])
     }
   }
 }
@@ -151,7 +150,7 @@ const listPendingWorkflows = (DBOS: Dbos['DBOS'], executorId?: string) =>
     ...(executorId !== undefined && { executorId }),
   })
 
-/** Call only while holding the dead worker's lock, so that two workers do not take over the same workflows. */
+/** CallApi only while holding the dead worker's lock, so that two workers do not take over the same workflows. */
 async function resumeWorkflowsOf(
   deadWorker: string,
   DBOS: Dbos['DBOS'],

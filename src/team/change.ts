@@ -11,7 +11,6 @@ export interface ChangeRequest {
   readonly only?: string
 }
 
-/** A message sent to a change that is waiting for approval. */
 export type ChangeMessage =
   | {
       readonly kind: 'approval'
@@ -23,37 +22,26 @@ export type ChangeMessage =
   | { readonly kind: 'withdrawn'; readonly by: string }
 export type Approval = Extract<ChangeMessage, { kind: 'approval' }>
 
-export interface PlanResult {
-  readonly code: number
-  readonly said: string
+export interface PlanResult extends StageResult {
   /** The saved plan as JSON. Absent if planning failed or there is nothing to change. */
   readonly plan?: string
   readonly digest?: string
 }
 
-/** The exit code and final output of a stage. */
 export interface StageResult {
   readonly code: number
   readonly said: string
 }
 
-/** The stages of a change. Each stage must be safe for another worker to restart after a crash. */
+/** The stages of a change request. Another worker must be able to restart each stage safely after a crash. */
 export interface ChangeStages {
   readonly plan: (id: string, request: ChangeRequest) => Promise<PlanResult>
   /** Returns a result that lists the missing approvals, or null if the plan is fully approved. */
-  readonly missing: (
-    id: string,
-    request: ChangeRequest,
-    plan: string,
-    approvals: readonly Approval[],
-  ) => Promise<StageResult | null>
-  readonly apply: (
-    id: string,
-    request: ChangeRequest,
-    plan: string,
-    approvals: readonly Approval[],
-  ) => Promise<StageResult>
+  readonly missing: (...args: ApprovedPlanArgs) => Promise<StageResult | null>
+  readonly apply: (...args: ApprovedPlanArgs) => Promise<StageResult>
 }
+
+type ApprovedPlanArgs = [id: string, request: ChangeRequest, plan: string, approvals: readonly Approval[]]
 
 /** An event about a change request that the team is notified of. The same event may be reported several times. */
 export type ChangeEvent = {
@@ -78,8 +66,8 @@ const APPROVAL_TIMEOUT_SECONDS = 30 * 86_400
 const MAX_REPLANS = 20
 
 /**
- * Creates the durable workflow that plans a change, waits for approvals and applies the plan. DBOS stores each step's
- * result by its position and reruns interrupted steps, so a step added here would break the changes under way.
+ * Creates the durable workflow that plans a change, waits for approvals and applies the plan. The workflow engine
+ * (DBOS) stores step results by position, so adding a step would break the changes that are in progress.
  */
 export function createChangeWorkflow(
   { DBOS }: Dbos,

@@ -11,25 +11,22 @@ export interface ChildResult {
   readonly err: string
 }
 
-/**
- * Returns the last lines of a child's stderr and stdout.
- * After a failure, more of stdout is kept, because it explains the failure.
- */
-export function outputTail({ code, out, err }: ChildResult): string {
+/** Keeps more lines of stdout if the child process failed, because they explain the failure. */
+export function formatOutputTail({ code, out, err }: ChildResult): string {
   const lastLines = (text: string, count: number): readonly string[] =>
     text.trimEnd().split('\n').slice(-count)
-  const result = lastLines(out, code === 0 ? SUCCESS_LINES : TAIL_LINES)
-  return `${[...lastLines(err, TAIL_LINES), ...result].join('\n').trim()}\n`
+  const stdoutLines = lastLines(out, code === 0 ? SUCCESS_LINES : TAIL_LINES)
+  return `${[...lastLines(err, TAIL_LINES), ...stdoutLines].join('\n').trim()}\n`
 }
 
-const running = new Set<ChildProcess>()
+const runningChildren = new Set<ChildProcess>()
 let isStopping = false
 
 /** Number of trailing output lines to keep. The full record is in the run's journal. */
 const TAIL_LINES = 25
 const SUCCESS_LINES = 5
 
-/** Commands that are retried automatically if they are killed. */
+/** runbook commands that change nothing, and so are safe to retry if their process is killed. */
 const READ_ONLY_COMMANDS = [['plan'], ['lock', 'status'], ['drill', 'check'], ['drill', 'report']]
 const MAX_TRIES = 5
 
@@ -38,11 +35,12 @@ const MAX_TRIES = 5
  * unfinished and another worker picks it up.
  */
 export async function spawnRunbook(args: readonly string[], cwd: string): Promise<ChildResult> {
-  const program = isSea() ? args : [...process.execArgv, process.argv[1] ?? '', ...args]
+  const isSingleExecutable = isSea()
+  const nodeArgs = isSingleExecutable ? args : [...process.execArgv, process.argv[1] ?? '', ...args]
   const isReadOnly = READ_ONLY_COMMANDS.some(command => command.every((word, i) => args[i] === word))
   for (let tries = 1; ; tries++) {
-    const ended = await spawnProgram(process.execPath, program, cwd, { env: { RUNBOOK_NO_INPUT: '1' } })
-    if (!ended.isKilled || !isReadOnly || tries === MAX_TRIES) return ended
+    const result = await spawnProgram(process.execPath, nodeArgs, cwd, { env: { RUNBOOK_NO_INPUT: '1' } })
+    if (!result.isKilled || !isReadOnly || tries === MAX_TRIES) return result
   }
 }
 
@@ -51,17 +49,14 @@ export async function spawnProgram(
   program: string,
   args: readonly string[],
   cwd: string,
-  {
-    env,
-    input = '',
-    timeoutMs,
-  }: { readonly env: NodeJS.ProcessEnv; readonly input?: string; readonly timeoutMs?: number },
+  options: { readonly env: NodeJS.ProcessEnv; readonly input?: string; readonly timeoutMs?: number },
 ): Promise<ChildResult> {
+  const { env, input = '', timeoutMs } = options
   if (isStopping) await new Promise(() => undefined)
   // Use a separate process group, so that Ctrl-C reaches the child only once, forwarded by the worker.
   const child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: true })
-  running.add(child)
-  const timer = timeoutMs === undefined ? undefined : setTimeout(() => killGroup(child), timeoutMs)
+  runningChildren.add(child)
+  const timer = timeoutMs === undefined ? undefined : setTimeout(() => killProcessGroup(child), timeoutMs)
   const output = { out: '', err: '' }
   for (const [name, stream] of [['out', child.stdout] as const, ['err', child.stderr] as const])
     stream.setEncoding('utf8').on('data', (text: string) => (output[name] += text))
@@ -77,24 +72,24 @@ export async function spawnProgram(
     })
   })
   clearTimeout(timer)
-  running.delete(child)
+  runningChildren.delete(child)
   if (isStopping) await new Promise(() => undefined)
   return { ...end, ...output }
 }
 
 /** Kills the whole process group, because a grandchild would keep the output open. */
-function killGroup({ pid }: ChildProcess): void {
+function killProcessGroup({ pid }: ChildProcess): void {
   try {
     if (pid !== undefined) process.kill(-pid, 'SIGKILL')
   } catch {
-    // The group has just ended.
+    // The process group has already exited.
   }
 }
 
 /** Sends SIGTERM to all children and waits for them to release their hosts and exit. */
 export async function stopAllChildren(): Promise<void> {
   isStopping = true
-  const ends = [...running].map(child => new Promise(resolve => child.once('close', resolve)))
-  for (const child of running) child.kill('SIGTERM')
-  await Promise.all(ends)
+  const exitPromises = [...runningChildren].map(child => new Promise(resolve => child.once('close', resolve)))
+  for (const child of runningChildren) child.kill('SIGTERM')
+  await Promise.all(exitPromises)
 }

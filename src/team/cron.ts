@@ -6,15 +6,15 @@ export type NextDueTime = (afterMs: number) => number
 /** Parses a crontab time in UTC, with an optional field for seconds in front. @throws Error if it is invalid */
 export function parseCron(expression: string): NextDueTime {
   const CronMatcher = loadCronMatcher()
-  const matchers = splitDayFields(expression).map(part => new CronMatcher(part, 'UTC'))
+  const matchers = splitCronByDayFields(expression).map(part => new CronMatcher(part, 'UTC'))
   return afterMs => Math.min(...matchers.map(matcher => matcher.nextWakeupTime(afterMs).getTime()))
 }
 
 /**
- * Splits a cron expression by its two day fields.
- * Per crontab(5) either may match if neither begins with '*', but the library requires both.
+ * In cron, a day matches if either its day of month or its weekday does. The cron library requires both, so an
+ * expression that restricts both fields is split in two.
  */
-function splitDayFields(expression: string): readonly string[] {
+function splitCronByDayFields(expression: string): readonly string[] {
   const fields = expression.trim().split(/\s+/)
   const [dayOfMonth = '*', month = '*', weekday = '*'] = fields.slice(-3)
   if (fields.length < 5 || /^[*?]/.test(dayOfMonth) || /^[*?]/.test(weekday)) return [expression]
@@ -22,15 +22,16 @@ function splitDayFields(expression: string): readonly string[] {
   return [`${time} ${dayOfMonth} ${month} *`, `${time} * ${month} ${weekday}`]
 }
 
-/**
- * Returns the last due time after `sinceMs` and up to `nowMs`.
- * Searches backwards, since a long gap may contain millions of due times.
- */
-export function findLastDueTime(next: NextDueTime, sinceMs: number, nowMs: number): number | undefined {
-  for (let spanMs = 1000; ; spanMs *= 2) {
-    const fromMs = Math.max(sinceMs, nowMs - spanMs)
-    let last: number | undefined
-    for (let due = next(fromMs); due <= nowMs; due = next(due)) last = due
-    if (last !== undefined || fromMs === sinceMs) return last
+/** Searches backwards from now in growing windows, because a long downtime may span millions of due times. */
+export function findLastDueTime(
+  nextDueTime: NextDueTime,
+  sinceMs: number,
+  nowMs: number,
+): number | undefined {
+  for (let lookBackMs = 1000; ; lookBackMs *= 2) {
+    const fromMs = Math.max(sinceMs, nowMs - lookBackMs)
+    let lastDueMs: number | undefined
+    for (let dueMs = nextDueTime(fromMs); dueMs <= nowMs; dueMs = nextDueTime(dueMs)) lastDueMs = dueMs
+    if (lastDueMs !== undefined || fromMs === sinceMs) return lastDueMs
   }
 }

@@ -6,7 +6,6 @@ import type { Io } from '../workflow/terminal/io.ts'
 import { readLocalPostgresUrl, startLocalPostgres } from './postgres.ts'
 import { TEAM_DIR } from './stages.ts'
 
-/** The environment variable with the database URL, used if `--database` is not given. */
 const DATABASE_VARIABLE = 'RUNBOOK_TEAM_DATABASE'
 
 /**
@@ -18,25 +17,24 @@ export async function resolveDatabaseUrl(databaseFlag: string | undefined, io: I
   return (await configuredDatabaseUrl(databaseFlag, io)) ?? requireLocalDatabaseUrl(io)
 }
 
-/** Returns the configured database URL, or else starts this folder's local PostgreSQL server. */
 export async function resolveOrStartDatabase(databaseFlag: string | undefined, io: Io): Promise<string> {
-  const named = await configuredDatabaseUrl(databaseFlag, io)
-  if (named !== undefined) return named
-  const { url, stop } = await startLocalPostgres(serverFolder(io))
+  const configuredUrl = await configuredDatabaseUrl(databaseFlag, io)
+  if (configuredUrl !== undefined) return configuredUrl
+  const { url, stop: stopCommand } = await startLocalPostgres(localPostgresFolder(io))
   io.err(
-    `database: using this folder's local PostgreSQL server, which keeps running after the worker exits. To stop it, ${stop}\n`,
+    `database: using this folder's local PostgreSQL server, which keeps running after the worker exits. To stop it, ${stopCommand}\n`,
   )
   return url
 }
 
 /** For root, the data goes under /var/lib, because the postgres user usually cannot read root's folders. */
-function serverFolder({ cwd }: Io): string {
+function localPostgresFolder({ cwd }: Io): string {
   if (process.getuid?.() !== 0) return join(cwd, TEAM_DIR, 'postgres')
   return join('/var/lib/runbook-team', createHash('sha256').update(cwd).digest('hex').slice(0, 16))
 }
 
 function requireLocalDatabaseUrl(io: Io): string {
-  const url = readLocalPostgresUrl(serverFolder(io))
+  const url = readLocalPostgresUrl(localPostgresFolder(io))
   if (url !== undefined) return url
   throw new Quit(
     'usage',

@@ -13,14 +13,18 @@ const CRON_MODULE = `${DBOS_PACKAGE}/internal/scheduler/crontab` as const
 
 let embeddedPackages: Record<string, unknown> | undefined
 
-/** Loads DBOS or its driver `pg`: from node_modules, or from the bundle that scripts/executable.mjs puts into the single executable. */
-function requireTeamPackage(name: typeof DBOS_PACKAGE | typeof CRON_MODULE | 'pg'): unknown {
+/** Loads an optional dependency of team mode, from node_modules or from inside the single-file executable. */
+function loadOptionalPackage(name: typeof DBOS_PACKAGE | typeof CRON_MODULE | 'pg'): unknown {
   const nodeRequire = createRequire(import.meta.url)
-  if (!isSea()) return createRequire(nodeRequire.resolve(DBOS_PACKAGE))(name)
+  const isSingleExecutable = isSea()
+  if (!isSingleExecutable) return createRequire(nodeRequire.resolve(DBOS_PACKAGE))(name)
   if (embeddedPackages === undefined) {
     const module = { exports: {} }
-    const run = compileFunction(readShippedFile('team-packages.js').toString(), ['module', 'require'])
-    run.call(undefined, module, nodeRequire)
+    const evaluateBundle = compileFunction(readShippedFile('team-packages.js').toString(), [
+      'module',
+      'require',
+    ])
+    evaluateBundle.call(undefined, module, nodeRequire)
     embeddedPackages = module.exports
   }
   return embeddedPackages[name]
@@ -30,22 +34,19 @@ function requireTeamPackage(name: typeof DBOS_PACKAGE | typeof CRON_MODULE | 'pg
 export function loadDbos(): Dbos {
   // Silence deprecation warnings that DBOS triggers in its PostgreSQL driver.
   process.noDeprecation = true
-  return requireInstalled(DBOS_PACKAGE) as Dbos
+  return loadPackageOrQuit(DBOS_PACKAGE) as Dbos
 }
 
 type CronMatcher = new (expression: string, timezone: string) => { nextWakeupTime(afterMs: number): Date }
 
-/**
- * Loads DBOS's internal cron parser, which its main module does not export.
- * Another parser would reject some stored schedules.
- */
+/** Uses the DBOS workflow engine's internal cron parser, because other parsers would reject some stored schedules. */
 export function loadCronMatcher(): CronMatcher {
-  return (requireInstalled(CRON_MODULE) as { readonly TimeMatcher: CronMatcher }).TimeMatcher
+  return (loadPackageOrQuit(CRON_MODULE) as { readonly TimeMatcher: CronMatcher }).TimeMatcher
 }
 
-function requireInstalled(name: typeof DBOS_PACKAGE | typeof CRON_MODULE): unknown {
+function loadPackageOrQuit(name: typeof DBOS_PACKAGE | typeof CRON_MODULE): unknown {
   try {
-    return requireTeamPackage(name)
+    return loadOptionalPackage(name)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
     throw new Quit(
@@ -56,7 +57,7 @@ function requireInstalled(name: typeof DBOS_PACKAGE | typeof CRON_MODULE): unkno
   }
 }
 
-/** The part of a client or pool of `pg` that team mode uses. */
+/** The methods of a PostgreSQL client or pool (package `pg`) that runbook uses. */
 export interface Database {
   query(text: string, values?: readonly unknown[]): Promise<{ readonly rows: readonly Row[] }>
   end(): Promise<void>
@@ -69,25 +70,24 @@ type Row = { readonly [column: string]: unknown }
 
 const TIMEOUT_MS = 30_000
 
-/** Creates an unconnected client. */
 export function createDatabaseConnection(url: string): DatabaseConnection {
-  return createPgObject('Client', url)
+  return createPostgresClient('Client', url)
 }
 
-/** Creates a pool of one connection, which is opened again after a loss. */
+/** Creates a PostgreSQL pool of size one, which unlike a plain client reconnects after losing its connection. */
 export function createDatabasePool(url: string): Database {
-  return createPgObject('Pool', url)
+  return createPostgresClient('Pool', url)
 }
 
-function createPgObject(kind: 'Client' | 'Pool', url: string): DatabaseConnection {
-  const pg = requireTeamPackage('pg') as {
+function createPostgresClient(kind: 'Client' | 'Pool', url: string): DatabaseConnection {
+  const pg = loadOptionalPackage('pg') as {
     readonly [name in typeof kind]: new (options: object) => DatabaseConnection
   }
   const limits = { connectionTimeoutMillis: TIMEOUT_MS, query_timeout: TIMEOUT_MS, max: 1 }
-  const created = new pg[kind]({ connectionString: url, keepAlive: true, ...limits })
+  const client = new pg[kind]({ connectionString: url, keepAlive: true, ...limits })
   // Without an error listener, a lost connection would crash the process. The next query reports the error.
-  created.on('error', () => undefined)
-  return created
+  client.on('error', () => undefined)
+  return client
 }
 
 export function databaseUnreachableError(message: string): Quit {

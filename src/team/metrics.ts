@@ -4,7 +4,6 @@ import type { Io } from '../workflow/terminal/io.ts'
 import { type TeamChange, TeamClient, type ScheduleStatus, type ChangeStage } from './requests.ts'
 
 const REFRESH_INTERVAL_MS = 15_000
-/** Only this many of the newest changes are included in the metrics. */
 const MAX_CHANGES_COUNTED = 100
 
 /** Rewrites the metrics file periodically. While the database is unreachable, the file is left unchanged. */
@@ -32,7 +31,9 @@ const OPEN_STAGES: readonly Exclude<ChangeStage, 'over'>[] = ['waiting', 'planni
 export function formatMetrics(changes: readonly TeamChange[], schedules: readonly ScheduleStatus[]): string {
   const metric = (name: string, help: string, lines: readonly string[]): string =>
     [`# HELP ${name} ${help}`, `# TYPE ${name} gauge`, ...lines.map(line => `${name}${line}`), ''].join('\n')
-  const ran = schedules.filter(schedule => schedule.code !== undefined && schedule.endedAt !== undefined)
+  const finishedSchedules = schedules.filter(
+    schedule => schedule.code !== undefined && schedule.endedAt !== undefined,
+  )
   const labelsOf = ({ name, does }: ScheduleStatus): string => `{schedule="${name}",does="${does}"}`
   return [
     metric(
@@ -45,17 +46,19 @@ export function formatMetrics(changes: readonly TeamChange[], schedules: readonl
     metric(
       'runbook_team_schedule_wrong',
       'Number of problems found by the last run of the schedule.',
-      ran.map(schedule => `${labelsOf(schedule)} ${schedule.wrong?.length ?? 0}`),
+      finishedSchedules.map(schedule => `${labelsOf(schedule)} ${schedule.wrong?.length ?? 0}`),
     ),
     metric(
       'runbook_team_schedule_exit_code',
       'Exit code of the last run of the schedule.',
-      ran.map(schedule => `${labelsOf(schedule)} ${schedule.code ?? ''}`),
+      finishedSchedules.map(schedule => `${labelsOf(schedule)} ${schedule.code ?? ''}`),
     ),
     metric(
       'runbook_team_schedule_ended_seconds',
       'Unix time at which the last run of the schedule ended.',
-      ran.map(schedule => `${labelsOf(schedule)} ${Math.floor(Date.parse(schedule.endedAt ?? '') / 1000)}`),
+      finishedSchedules.map(
+        schedule => `${labelsOf(schedule)} ${Math.floor(Date.parse(schedule.endedAt ?? '') / 1000)}`,
+      ),
     ),
   ].join('')
 }

@@ -13,7 +13,11 @@ export const workflowNames = {
   tell: 'tell',
 } as const
 
-/** Returns the name of the queue through which all runs of a schedule go. */
 export function getScheduleQueue(schedule: string): string {
   return `schedule ${schedule}`
+}
+
+export function lastFinishedRunQuery(schedule: string) {
+  const queueName = getScheduleQueue(schedule)
+  return { queueName, status: 'SUCCESS', sortDesc: true, limit: 1, loadOutput: true } as const
 }

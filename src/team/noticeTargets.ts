@@ -3,7 +3,7 @@ import { createProxyFetch } from '../workflow/reach/http/proxy.ts'
 import { fetchSecrets } from '../workflow/reach/secrets.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { outputTail, spawnProgram } from './child.ts'
+import { formatOutputTail, spawnProgram } from './child.ts'
 import type { Notice } from './noticeTexts.ts'
 import { TEAM_FILE, type TeamSettings, type TellSettings } from './settings.ts'
 
@@ -12,15 +12,12 @@ type Send = (notice: Notice) => Promise<void>
 export type NoticeTargets = ReadonlyMap<keyof TellSettings, Send>
 
 type TargetIo = Pick<Io, 'cwd' | 'env' | 'err'>
-/** A notice whose texts are safe to display. `text` is the whole message. */
+/** A notification with control characters escaped. `text` joins its subject, body and link. */
 type Message = Notice & { readonly link?: string; readonly text: string }
 
 const TIMEOUT_MS = 60_000
 
-/**
- * Returns the notification targets configured under `tell`, with their secrets resolved.
- * @throws Quit if a secret is missing or is not a URL
- */
+/** Creates a sender for each notification target in team.yml (mail, webhook, command), and resolves their secrets. */
 export async function openNoticeTargets(
   { tell = {}, link }: Pick<TeamSettings, 'tell' | 'link'>,
   io: TargetIo,
@@ -28,19 +25,19 @@ export async function openNoticeTargets(
   const { mail, webhook, command } = tell
   const targets = new Map<keyof TellSettings, Send>()
   if (mail !== undefined) {
-    const server = mail.server === undefined ? undefined : await readUrl(mail.server, 'smtp', io)
-    targets.set('mail', notice => sendMail(mail, server, toMessage(notice, link)))
+    const server = mail.server === undefined ? undefined : await readSecretUrl(mail.server, 'smtp', io)
+    targets.set('mail', notice => sendMail(mail, server, buildDisplayMessage(notice, link)))
   }
   if (webhook !== undefined) {
-    const url = await readUrl(webhook, 'http', io)
-    targets.set('webhook', notice => postWebhook(url, toMessage(notice, link), io))
+    const url = await readSecretUrl(webhook, 'http', io)
+    targets.set('webhook', notice => postWebhook(url, buildDisplayMessage(notice, link), io))
   }
   if (command !== undefined)
-    targets.set('command', notice => runCommand(command, toMessage(notice, link), io))
+    targets.set('command', notice => runNotificationCommand(command, buildDisplayMessage(notice, link), io))
   return targets
 }
 
-async function readUrl(reference: string, scheme: string, { env, cwd }: TargetIo): Promise<string> {
+async function readSecretUrl(reference: string, scheme: string, { env, cwd }: TargetIo): Promise<string> {
   const url = (await fetchSecrets([reference], { env, folder: cwd }))(reference)
   if (URL.canParse(url) && [`${scheme}:`, `${scheme}s:`].includes(new URL(url).protocol)) return url
   throw new Quit(
@@ -49,7 +46,7 @@ async function readUrl(reference: string, scheme: string, { env, cwd }: TargetIo
   )
 }
 
-function toMessage(notice: Notice, pageUrl: string | undefined): Message {
+function buildDisplayMessage(notice: Notice, pageUrl: string | undefined): Message {
   const anchor = notice.change ?? (notice.schedule === undefined ? '' : `schedule-${notice.schedule}`)
   const link = pageUrl === undefined ? undefined : `${pageUrl}#${encodeURIComponent(anchor)}`
   const [subject, body] = [escapeToOneLine(notice.subject), escapeForDisplay(notice.body)]
@@ -66,14 +63,11 @@ async function sendMail(
   const transport =
     server === undefined
       ? nodemailer.createTransport({ sendmail: true, newline: 'unix' })
-      : nodemailer.createTransport(withMailOptions(server))
+      : nodemailer.createTransport(addSmtpDefaultsToUrl(server))
   try {
     await transport.sendMail({ from, to: [...to], subject: `runbook: ${subject}`, text })
   } catch (error) {
-    const { code = 'error', responseCode } = error as {
-      readonly code?: string
-      readonly responseCode?: number
-    }
+    const { code = 'error', responseCode } = error as { code?: string; responseCode?: number }
     // Report only the error codes, because the mail server's reply may contain the credentials.
     throw new Error(
       `${server === undefined ? 'sendmail' : 'the mail server'} failed: ${code} ${responseCode ?? ''}`.trim(),
@@ -83,8 +77,7 @@ async function sendMail(
   }
 }
 
-/** Adds defaults to the URL of a mail server: a time limit, and no password without TLS. */
-function withMailOptions(server: string): string {
+function addSmtpDefaultsToUrl(server: string): string {
   const url = new URL(server)
   const defaults = {
     socketTimeout: TIMEOUT_MS,
@@ -124,7 +117,7 @@ async function postWebhook(url: string, message: Message, { env }: TargetIo): Pr
   if (!response.ok) throw new Error(`the webhook answered with status ${response.status}`)
 }
 
-async function runCommand(
+async function runNotificationCommand(
   [program = '', ...args]: readonly string[],
   message: Message,
   io: TargetIo,
@@ -135,9 +128,13 @@ async function runCommand(
     RUNBOOK_SCHEDULE: message.schedule ?? '',
     RUNBOOK_EXIT_CODE: String(message.code ?? ''),
   }
-  const ended = await spawnProgram(program, args, io.cwd, { env, input: message.text, timeoutMs: TIMEOUT_MS })
-  if (ended.code === 0) return
-  // The command's output is not masked, so it goes to the worker's log only.
-  io.err(outputTail(ended))
-  throw new Error(`${program} ended with exit code ${ended.code}`)
+  const result = await spawnProgram(program, args, io.cwd, {
+    env,
+    input: message.text,
+    timeoutMs: TIMEOUT_MS,
+  })
+  if (result.code === 0) return
+  // The notification command's output may contain secrets, so it goes to the worker's log and not into the error.
+  io.err(formatOutputTail(result))
+  throw new Error(`${program} ended with exit code ${result.code}`)
 }

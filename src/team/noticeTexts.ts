@@ -18,10 +18,10 @@ export interface Notice {
   readonly code?: number
 }
 
-/** Chat services cut or refuse long messages. */
+/** Plans in notifications are truncated, because chat services cut off or reject long messages. */
 const MAX_PLAN_LINES = 60
 
-export function describeChangeEvent(event: ChangeEvent): Notice {
+export function buildChangeNotice(event: ChangeEvent): Notice {
   const { id: change, request, plan, said } = event
   const name = `change ${change} (${request.file}, requested by ${request.by})`
   const planText = plan === undefined ? '' : renderShortPlan(plan)
@@ -51,30 +51,29 @@ export function describeChangeEvent(event: ChangeEvent): Notice {
   }
 }
 
-export function describeScheduleNews(
+export function buildScheduleNotice(
   id: string,
-  { name, does, file }: Schedule,
-  { code, wrong, said }: ScheduleResult,
+  { name, does: task, file }: Schedule,
+  { code, wrong: problems, said: output }: ScheduleResult,
 ): Notice {
+  const status = problems.length === 0 ? 'all is well again' : `${problems.length} to look at`
+  const body = joinParagraphs(problems.map(problem => `- ${problem}`).join('\n'), output)
   return {
     id,
     event: 'schedule',
-    subject: `${name} (${does} of ${file}): ${wrong.length === 0 ? 'all is well again' : `${wrong.length} to look at`}`,
-    body: joinParagraphs(wrong.map(problem => `- ${problem}`).join('\n'), said),
+    subject: `${name} (${task} of ${file}): ${status}`,
+    body,
     schedule: name,
     code,
   }
 }
 
-/** Renders a saved plan as `runbook plan` does, and cuts it if it is very long. */
-export function renderShortPlan(plan: string): string {
-  const lines = renderPlanText(getPlanReport(readSavedPlan(plan)))
-    .trimEnd()
-    .split('\n')
-  const omitted = lines.length - MAX_PLAN_LINES
-  return [...lines.slice(0, MAX_PLAN_LINES), ...(omitted > 0 ? [`... and ${omitted} more lines`] : [])].join(
-    '\n',
-  )
+export function renderShortPlan(planJson: string): string {
+  const planText = renderPlanText(getPlanReport(readSavedPlan(planJson)))
+  const lines = planText.trimEnd().split('\n')
+  const omittedLines = lines.splice(MAX_PLAN_LINES)
+  if (omittedLines.length > 0) lines.push(`... and ${omittedLines.length} more lines`)
+  return lines.join('\n')
 }
 
 function joinParagraphs(...paragraphs: readonly string[]): string {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Database } from './dbos.ts'
 import type { NoticeTargets } from './noticeTargets.ts'
 import type { Notice } from './noticeTexts.ts'
-import { readRows } from './tables.ts'
+import { readRowsIfTableExists } from './tables.ts'
 
 const FIRST_RETRY_SECONDS = 2
 const LONGEST_RETRY_SECONDS = 1800
@@ -12,9 +12,9 @@ const MAX_TRIES = 57
 const CLAIM_SECONDS = 300
 
 /** Stores a notification for any worker to send. Retries while the database is unreachable. */
-export async function postNotice(database: Database, notice: Notice): Promise<void> {
+export async function enqueueNotice(database: Database, notice: Notice): Promise<void> {
   const insert = 'INSERT INTO runbook.notices (id, content) VALUES ($1, $2) ON CONFLICT DO NOTHING'
-  // Retry forever. If the database fails permanently, `repeatUntilBroken` ends the worker.
+  // Retry forever. If the database fails permanently, the worker notices that elsewhere and exits.
   for (;;) {
     try {
       await database.query(insert, [notice.id, JSON.stringify(notice)])
@@ -32,7 +32,11 @@ export async function sendDueNotices(
   log: (text: string) => void,
 ): Promise<void> {
   if (targets.size === 0) return
-  for (let claimed = await claimNotice(database); claimed; claimed = await claimNotice(database)) {
+  for (
+    let claimed = await claimNextDueNotice(database);
+    claimed;
+    claimed = await claimNextDueNotice(database)
+  ) {
     const { notice, tries, sentTo } = claimed
     const problems: string[] = []
     for (const [name, send] of targets) {
@@ -53,7 +57,7 @@ export async function sendDueNotices(
       log(
         `"${notice.subject}" could not be sent: ${problem}; ${waitSeconds === null ? 'giving up' : `next try in ${waitSeconds} s`}\n`,
       )
-    // Clear the content but keep the row, so that a repeated stage does not post the same notification twice.
+    // Keep the notification's row after delivery, so that a workflow step that is repeated cannot send it twice.
     await database.query(
       `UPDATE runbook.notices SET sent_to = $2, problem = $3, due_at = now() + $4::integer * interval '1 second',
          content = CASE WHEN $4::integer IS NOT NULL THEN content END WHERE id = $1`,
@@ -62,7 +66,7 @@ export async function sendDueNotices(
   }
 }
 
-async function claimNotice(database: Database) {
+async function claimNextDueNotice(database: Database) {
   const { rows } = await database.query(
     `UPDATE runbook.notices SET tries = tries + 1, due_at = now() + interval '${CLAIM_SECONDS} seconds' WHERE id = (
        SELECT id FROM runbook.notices WHERE due_at <= now() ORDER BY created_at LIMIT 1 FOR UPDATE SKIP LOCKED
@@ -78,9 +82,8 @@ async function claimNotice(database: Database) {
   )
 }
 
-/** Returns the distinct reasons for which notices of the last two days have not reached a target. */
 export async function listDeliveryProblems(database: Database): Promise<readonly string[]> {
-  const rows = await readRows(
+  const rows = await readRowsIfTableExists(
     database,
     "SELECT DISTINCT problem FROM runbook.notices WHERE problem IS NOT NULL AND created_at > now() - interval '2 days'",
   )

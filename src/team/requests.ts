@@ -5,13 +5,13 @@ import type { StageResult, ChangeMessage, PlanResult, ChangeRequest } from './ch
 import { countLiveWorkers } from './alive.ts'
 import { createDatabasePool, type Database, databaseUnreachableError, loadDbos } from './dbos.ts'
 import type { ScheduleResult } from './scheduledTask.ts'
-import { DBOS_APPLICATION, getScheduleQueue, workflowNames } from './names.ts'
+import { DBOS_APPLICATION, workflowNames, lastFinishedRunQuery } from './names.ts'
 import { listDeliveryProblems } from './notices.ts'
 import type { Schedule } from './settings.ts'
 import { isMissingTable } from './tables.ts'
 import { readTimetable } from './timetable.ts'
 
-/** The progress of a change. Only one change per cluster runs at a time, so 'planning' can include waiting. */
+/** The stage of a change request. Each cluster processes one change at a time, so 'planning' can include waiting. */
 export type ChangeStage = 'waiting' | 'planning' | 'to approve' | 'applying' | 'over'
 
 export interface TeamChange {
@@ -22,29 +22,24 @@ export interface TeamChange {
   /** The creation time in RFC 3339 format. */
   readonly at: string
   readonly stage: ChangeStage
-  /** The digest of the current plan. */
   readonly digest?: string
   /** All approvals received. Only approvals whose digest matches the current plan are valid. */
   readonly approvals: readonly { readonly by: string; readonly digest: string }[]
-  /** A message that lists the approvals still needed. */
   readonly missing?: string
   /** Number of times the approvals have been checked. */
   readonly counts: number
   readonly steps: number
-  /** The id of the worker that is processing the change. */
   readonly worker?: string
   /** The exit code of runbook, set once the change has ended. */
   readonly code?: number
   readonly endedAt?: string
 }
 
-/** A change request including its long texts, such as plans and output. */
 export interface ChangeDetails extends TeamChange {
-  /** The current saved plan as JSON. */
   readonly plan?: string
   /** All saved plans that the change has had, oldest first. */
   readonly plans: readonly string[]
-  /** The last output of the change. */
+  /** The last lines that runbook printed while planning or applying the change. */
   readonly said: string
 }
 
@@ -53,7 +48,6 @@ export interface ScheduleStatus extends Schedule, Partial<ScheduleResult> {
   readonly endedAt?: string
 }
 
-/** A database client for submitting and inspecting the team's changes. */
 export class TeamClient {
   readonly #client: DBOSClient
   readonly #database: Database
@@ -67,6 +61,7 @@ export class TeamClient {
     const { DBOSClient } = loadDbos()
     const database = createDatabasePool(url)
     await requireTables(database)
+    const ignoreLog = (): void => undefined
     const silent = { info: ignoreLog, debug: ignoreLog, warn: ignoreLog, error: ignoreLog }
     const client = await DBOSClient.create({
       systemDatabaseUrl: url,
@@ -76,7 +71,6 @@ export class TeamClient {
     return new TeamClient(client, database)
   }
 
-  /** Opens a client for the duration of one task. */
   static async use<Result>(url: string, task: (client: TeamClient) => Promise<Result>): Promise<Result> {
     const client = await TeamClient.open(url)
     try {
@@ -101,20 +95,12 @@ export class TeamClient {
     ]
   }
 
-  /** Submits a change and returns its id. */
   async ask(cluster: string, request: ChangeRequest): Promise<string> {
     const stamp = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')
     const id = `${stamp}-${cluster.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-${randomBytes(2).toString('hex')}`
-    await this.#client.enqueue(
-      {
-        workflowName: workflowNames.change,
-        queueName: workflowNames.changes,
-        queuePartitionKey: cluster,
-        workflowID: id,
-        attributes: { cluster },
-      },
-      request,
-    )
+    const queue = { queueName: workflowNames.changes, queuePartitionKey: cluster }
+    const workflow = { workflowName: workflowNames.change, workflowID: id, attributes: { cluster } }
+    await this.#client.enqueue({ ...workflow, ...queue }, request)
     return id
   }
 
@@ -133,55 +119,45 @@ export class TeamClient {
     return Promise.all([...recent, ...older].reverse().map(workflow => this.#change(workflow)))
   }
 
-  /** Returns all schedules with their latest results, sorted by name. */
   async schedules(): Promise<readonly ScheduleStatus[]> {
-    // Older versions keep the schedules in the tables of DBOS.
+    // Fall back to the tables of the DBOS workflow engine, where older versions of runbook stored the schedules.
     const all =
       (await readTimetable(this.#database))?.schedules ??
       (await this.#client.listSchedules({ workflowName: workflowNames.tick })).map(
         ({ context }) => context as Schedule,
       )
-    const found = await Promise.all(
+    const statuses = await Promise.all(
       all.map(async ({ name, at, does, file }) => {
-        const [last] = await this.#client.listWorkflows({
-          queueName: getScheduleQueue(name),
-          status: 'SUCCESS',
-          sortDesc: true,
-          limit: 1,
-          loadOutput: true,
-        })
+        const [lastRun] = await this.#client.listWorkflows(lastFinishedRunQuery(name))
         return {
           ...{ name, at, does, file },
-          ...(last?.output as ScheduleResult | undefined),
-          ...(last?.completedAt !== undefined && { endedAt: new Date(last.completedAt).toISOString() }),
+          ...(lastRun?.output as ScheduleResult | undefined),
+          ...(lastRun?.completedAt !== undefined && { endedAt: new Date(lastRun.completedAt).toISOString() }),
         }
       }),
     )
-    return found.sort((a, b) => (a.name < b.name ? -1 : 1))
+    return statuses.sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
-  /** @throws Quit if there is no change with this id */
   async find(id: string): Promise<ChangeDetails> {
-    const [found] = await this.#client.listWorkflows({
+    const [workflow] = await this.#client.listWorkflows({
       workflowIDs: [id],
       workflowName: workflowNames.change,
     })
-    if (found === undefined)
+    if (workflow === undefined)
       throw new Quit('usage', `no change request has the id '${id}'`, 'runbook team list shows them')
-    return this.#change(found)
+    return this.#change(workflow)
   }
 
-  async #change(found: StoredWorkflow): Promise<ChangeDetails> {
-    const request = found.input?.[0] as ChangeRequest
-    const steps = (await this.#client.listWorkflowSteps(found.workflowID)) ?? []
+  async #change(workflow: StoredWorkflow): Promise<ChangeDetails> {
+    const request = workflow.input?.[0] as ChangeRequest
+    const steps = (await this.#client.listWorkflowSteps(workflow.workflowID)) ?? []
     const plan = lastStepOutput(steps, workflowNames.plan) as PlanResult | undefined
     const missing = lastStepOutput(steps, workflowNames.approvals) as StageResult | null | undefined
-    const end = workflowResult(found)
-    // Ignore approvals that arrived after the last approval check.
-    const counted = steps.slice(
-      0,
-      steps.findLastIndex(({ name }) => name === workflowNames.approvals),
-    )
+    const result = getResultIfFinished(workflow)
+    // List only the approvals that a worker has checked, not those that arrived after its last check.
+    const lastCheckIndex = steps.findLastIndex(({ name }) => name === workflowNames.approvals)
+    const counted = steps.slice(0, lastCheckIndex)
     const approvals = counted.flatMap(({ output }, i) => {
       const message = output as ChangeMessage | null | undefined
       const isLast = !counted
@@ -189,37 +165,38 @@ export class TeamClient {
         .some(later => isSameApproval(later.output as ChangeMessage | null | undefined, message))
       return message?.kind === 'approval' && isLast ? [{ by: message.by, digest: message.digest }] : []
     })
-    const stage = end === undefined ? currentStage(found, steps) : 'over'
+    const stage = result === undefined ? deriveChangeStage(workflow, steps) : 'over'
     return {
-      id: found.workflowID,
-      cluster: found.queuePartitionKey ?? '',
+      id: workflow.workflowID,
+      cluster: workflow.queuePartitionKey ?? '',
       file: request.file,
       by: request.by,
-      at: new Date(found.createdAt).toISOString(),
+      at: new Date(workflow.createdAt).toISOString(),
       stage,
       ...(plan?.digest !== undefined && { digest: plan.digest }),
       approvals,
       counts: steps.filter(({ name }) => name === workflowNames.approvals).length,
       steps: steps.length,
-      ...(end === undefined && found.executorId !== undefined && { worker: found.executorId }),
+      ...(result === undefined && workflow.executorId !== undefined && { worker: workflow.executorId }),
       ...(stage === 'to approve' && missing && { missing: missing.said }),
-      ...(end !== undefined && { code: end.code }),
-      ...(found.completedAt !== undefined && { endedAt: new Date(found.completedAt).toISOString() }),
+      ...(result !== undefined && { code: result.code }),
+      ...(workflow.completedAt !== undefined && { endedAt: new Date(workflow.completedAt).toISOString() }),
       ...(plan?.plan !== undefined && { plan: plan.plan }),
       plans: steps.flatMap(
         ({ name, output }) => (name === workflowNames.plan && (output as PlanResult | null)?.plan) || [],
       ),
-      said: end?.said ?? plan?.said ?? '',
+      said: result?.said ?? plan?.said ?? '',
     }
   }
 }
 
 /** Derives the stage of an unfinished change from its last completed step. */
-function currentStage({ status }: StoredWorkflow, steps: readonly StoredStep[]): ChangeStage {
-  const last = steps.findLast(({ name }) => !name.startsWith('DBOS.'))
-  if (last === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
-  if (last.name === workflowNames.apply) return 'planning'
-  return last.name === workflowNames.approvals && !last.output ? 'applying' : 'to approve'
+function deriveChangeStage({ status }: StoredWorkflow, steps: readonly StoredStep[]): ChangeStage {
+  const lastStep = steps.findLast(({ name }) => !name.startsWith('DBOS.'))
+  if (lastStep === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
+  if (lastStep.name === workflowNames.apply) return 'planning'
+  const isFullyApproved = lastStep.name === workflowNames.approvals && !lastStep.output
+  return isFullyApproved ? 'applying' : 'to approve'
 }
 
 type StoredWorkflow = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
@@ -244,18 +221,13 @@ function isSameApproval(a: ChangeMessage | null | undefined, b: ChangeMessage | 
   return a?.kind === 'approval' && b?.kind === 'approval' && a.by === b.by && a.digest === b.digest
 }
 
-const ignoreLog = (): void => undefined
-
 function lastStepOutput(steps: readonly StoredStep[], name: string): unknown {
   return steps.findLast(step => step.name === name)?.output
 }
 
 /** Returns undefined while the workflow is running. An exception in the worker is reported as a bug in runbook. */
-function workflowResult({ status, output, error }: StoredWorkflow): StageResult | undefined {
+function getResultIfFinished({ status, output, error }: StoredWorkflow): StageResult | undefined {
   if (status === 'SUCCESS') return output as StageResult
   if (status === 'PENDING' || status === 'ENQUEUED' || status === 'DELAYED') return undefined
-  return {
-    code: exits.bug,
-    said: error instanceof Error ? error.message : status,
-  }
+  return { code: exits.bug, said: error instanceof Error ? error.message : status }
 }

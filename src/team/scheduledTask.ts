@@ -6,17 +6,17 @@ import { computeMargins, type Margin } from '../plan/quorum.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { type ChildResult, outputTail, spawnRunbook } from './child.ts'
+import { type ChildResult, formatOutputTail, spawnRunbook } from './child.ts'
 import { renderShortPlan } from './noticeTexts.ts'
 import type { Schedule } from './settings.ts'
 import { runOrResume, toPathArgument, ensureWorkflowFolder } from './stages.ts'
 
 export interface ScheduleResult {
   readonly code: number
-  /** The problems found. Each text stays the same between runs, so that changes can be detected. */
+  /** Problems that the scheduled task found. The texts are stable, so comparing two runs shows whether anything is new. */
   readonly wrong: readonly string[]
   readonly said: string
-  /** The cluster as a drift check found it. Absent if no plan could be made. */
+  /** The cluster's state as seen by a scheduled drift check. Absent if planning failed. */
   readonly cluster?: {
     readonly name: string
     readonly groups: { readonly [name: string]: Margin }
@@ -42,77 +42,77 @@ export async function runScheduledTask(
     return { code: exits[error.exit], wrong: [error.message], said: '' }
   }
   const folder = ensureWorkflowFolder('schedules', id, io.cwd)
-  const result = await runIn(folder)
+  const result = await runTask(does, target, folder, io)
   // Keep the folder of a failed backup, so that an operator can resume the backup.
   if (does !== 'backup' || result.code === exits.ok) rmSync(folder, { recursive: true, force: true })
   return result
+}
 
-  async function runIn(folder: string): Promise<ScheduleResult> {
-    switch (does) {
-      case 'drift': {
-        const path = join(folder, 'plan.json')
-        const ended = await spawnRunbook(['plan', target, '--detailed-exitcode', `--out=${path}`], io.cwd)
-        if (!existsSync(path)) return toScheduleResult(ended, [])
-        const plan = readFileSync(path, 'utf8')
-        return {
-          ...toScheduleResult(ended, ended.code === exits.changes ? listDriftedSteps(plan) : []),
-          cluster: {
-            ...describeCluster(plan),
-            ...(ended.code !== exits.ok && { plan: renderShortPlan(plan) }),
-          },
-        }
+async function runTask(
+  task: Schedule['does'],
+  target: string,
+  folder: string,
+  io: Io,
+): Promise<ScheduleResult> {
+  switch (task) {
+    case 'drift': {
+      const path = join(folder, 'plan.json')
+      const child = await spawnRunbook(['plan', target, '--detailed-exitcode', `--out=${path}`], io.cwd)
+      if (!existsSync(path)) return toScheduleResult(child)
+      const plan = readFileSync(path, 'utf8')
+      return {
+        ...toScheduleResult(child, child.code === exits.changes ? listDriftedSteps(plan) : []),
+        cluster: {
+          ...describeCluster(plan),
+          ...(child.code !== exits.ok && { plan: renderShortPlan(plan) }),
+        },
       }
-      case 'readiness': {
-        const dir = `--drills-dir=${folder}`
-        const ended = await spawnRunbook(['drill', 'run', target, '--mode=readiness', '--yes', dir], io.cwd)
-        const { out } = await spawnRunbook(['drill', 'report', '--format=json', dir], io.cwd)
-        return toScheduleResult(ended, listFailedGuards(out))
-      }
-      case 'drills': {
-        const ended = await spawnRunbook(['drill', 'check', target], io.cwd)
-        return toScheduleResult(
-          ended,
-          [...ended.out.matchAll(/^(\S+): .*OVERDUE$/gm)].map(([, drill = '']) => `${drill} is overdue`),
-        )
-      }
-      case 'backup':
-        return toScheduleResult(
-          await runOrResume(
-            { runsDir: join(folder, 'runs'), file: target, begin: ['backup', 'create', target, '--yes'] },
-            io,
-          ),
-          [],
-        )
+    }
+    case 'readiness': {
+      const dirFlag = `--drills-dir=${folder}`
+      const child = await spawnRunbook(['drill', 'run', target, '--mode=readiness', '--yes', dirFlag], io.cwd)
+      const { out } = await spawnRunbook(['drill', 'report', '--format=json', dirFlag], io.cwd)
+      return toScheduleResult(child, listFailedGuards(out))
+    }
+    case 'drills': {
+      const child = await spawnRunbook(['drill', 'check', target], io.cwd)
+      const overdueLines = [...child.out.matchAll(/^(\S+): .*OVERDUE$/gm)]
+      const problems = overdueLines.map(([, drill = '']) => `${drill} is overdue`)
+      return toScheduleResult(child, problems)
+    }
+    case 'backup': {
+      const begin = ['backup', 'create', target, '--yes']
+      return toScheduleResult(await runOrResume({ runsDir: join(folder, 'runs'), file: target, begin }, io))
     }
   }
 }
 
-function toScheduleResult(ended: ChildResult, wrong: readonly string[]): ScheduleResult {
-  const { code } = ended
-  const isOk = code === exits.ok
+function toScheduleResult(child: ChildResult, problems: readonly string[] = []): ScheduleResult {
+  const { code } = child
+  const isUnexplainedFailure = code !== exits.ok && problems.length === 0
   return {
     code,
-    wrong: isOk || wrong.length > 0 ? wrong : [`exit code ${code}`],
-    said: outputTail(ended),
+    wrong: isUnexplainedFailure ? [`exit code ${code}`] : problems,
+    said: formatOutputTail(child),
   }
 }
 
-function describeCluster(text: string): NonNullable<ScheduleResult['cluster']> {
-  const { plan, facts } = readSavedPlan(text)
+function describeCluster(planJson: string): NonNullable<ScheduleResult['cluster']> {
+  const { plan, facts } = readSavedPlan(planJson)
   return { name: plan.name, groups: computeMargins(plan.quorums, new Map(Object.entries(facts))) }
 }
 
-function listDriftedSteps(text: string): readonly string[] {
-  const { plan, facts } = readSavedPlan(text)
+function listDriftedSteps(planJson: string): readonly string[] {
+  const { plan, facts } = readSavedPlan(planJson)
   const titles = new Map(plan.steps.map(step => [step.id, step.title]))
   return forecastPlan(plan, new Map(Object.entries(facts))).flatMap(({ step, will }) =>
     will === 'hold' ? [] : [`${will === 'run' ? 'would run' : 'may run'}: ${titles.get(step) ?? step}`],
   )
 }
 
-function listFailedGuards(out: string): readonly string[] {
+function listFailedGuards(drillReportJson: string): readonly string[] {
   try {
-    const { guards } = JSON.parse(out) as DrillReport
+    const { guards } = JSON.parse(drillReportJson) as DrillReport
     return guards.flatMap(({ guard, ok }) =>
       ok === true ? [] : [`${guard}: ${ok === null ? 'not told' : 'no'}`],
     )

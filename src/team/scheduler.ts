@@ -1,8 +1,8 @@
 import type { Io } from '../workflow/terminal/io.ts'
 import { findLastDueTime, parseCron } from './cron.ts'
 import type { Database, Dbos } from './dbos.ts'
-import { getScheduleQueue, workflowNames } from './names.ts'
-import { describeScheduleNews, type Notice } from './noticeTexts.ts'
+import { getScheduleQueue, workflowNames, lastFinishedRunQuery } from './names.ts'
+import { buildScheduleNotice, type Notice } from './noticeTexts.ts'
 import { haveProblemsChanged, runScheduledTask, type ScheduleResult } from './scheduledTask.ts'
 import type { Schedule } from './settings.ts'
 import { readTimetable } from './timetable.ts'
@@ -18,23 +18,15 @@ export function createScheduleWorkflow(
   return async (_, schedule) => {
     const id = DBOS.workflowID ?? ''
     const result = await DBOS.runStep(() => runScheduledTask(schedule, id, io), { name: workflowNames.look })
-    const [last] = await DBOS.listWorkflows({
-      queueName: getScheduleQueue(schedule.name),
-      status: 'SUCCESS',
-      sortDesc: true,
-      limit: 1,
-      loadOutput: true,
-    })
+    const [last] = await DBOS.listWorkflows(lastFinishedRunQuery(schedule.name))
     if (!haveProblemsChanged(result, last?.output as ScheduleResult | undefined)) return result
-    await DBOS.runStep(
-      () => {
-        io.err(
-          `${schedule.name}: ${result.wrong.length === 0 ? 'all is well again' : result.wrong.join('; ')}\n`,
-        )
-        return post(describeScheduleNews(id, schedule, result))
-      },
-      { name: workflowNames.tell },
-    )
+    const reportProblems = (): Promise<void> => {
+      io.err(
+        `${schedule.name}: ${result.wrong.length === 0 ? 'all is well again' : result.wrong.join('; ')}\n`,
+      )
+      return post(buildScheduleNotice(id, schedule, result))
+    }
+    await DBOS.runStep(reportProblems, { name: workflowNames.tell })
     return result
   }
 }
@@ -49,7 +41,7 @@ export function createScheduleStarter(
   database: Database,
   workflow: ScheduleWorkflow,
 ): () => Promise<void> {
-  /** For each version of a schedule, the time until which no run is due. */
+  /** Caches each schedule's next due time, keyed by the schedule's JSON so that an edited schedule starts afresh. */
   const idleUntilMs = new Map<string, number>()
   return async () => {
     for (const stored of (await readTimetable(database))?.schedules ?? []) {

@@ -35,14 +35,13 @@ interface Commit {
   readonly atSeconds: number
 }
 
-/** The origin of a worker's settings: a commit, or an uncommitted file in a folder of a machine. */
+/** Where a worker read team.yml from: a Git commit, or an uncommitted file in a local folder. */
 export type SettingsSource =
   | { readonly commit: Commit; readonly isAtLeast: (other: Commit) => boolean }
   | { readonly folder: string }
 
 export interface TeamSettings {
   readonly tell?: TellSettings
-  /** URL of the team's page. */
   readonly link?: string
   readonly metrics?: string
   readonly schedules: readonly Schedule[]
@@ -57,22 +56,31 @@ type SettingsIo = Pick<Io, 'cwd' | 'err' | 'coloured'>
  */
 export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings | undefined {
   const path = join(io.cwd, TEAM_FILE)
-  const local = existsSync(path) ? readText(path, 'docs/team.md shows one') : undefined
+  const localText = existsSync(path) ? readText(path, 'docs/team.md shows one') : undefined
   const hash = findBranchCommit(branch, io.cwd)
-  const committed = hash === undefined ? undefined : readGit(io.cwd, ['show', `${hash}:./${TEAM_FILE}`])
-  if (hash !== undefined && committed !== undefined) {
-    if (typeof local === 'string' && local.replaceAll('\r', '') !== committed.replaceAll('\r', ''))
+  const committedText = hash === undefined ? undefined : readGit(io.cwd, ['show', `${hash}:./${TEAM_FILE}`])
+  if (hash !== undefined && committedText !== undefined) {
+    if (
+      typeof localText === 'string' &&
+      localText.replaceAll('\r', '') !== committedText.replaceAll('\r', '')
+    )
       io.err(
         `your local ${TEAM_FILE} differs from the one on branch ${branch}; runbook uses only the committed version\n`,
       )
-    return { ...parseTeamFile(committed, `${branch}:${TEAM_FILE}`, io), source: describeCommit(hash, io.cwd) }
+    return {
+      ...parseTeamFile(committedText, `${branch}:${TEAM_FILE}`, io),
+      source: buildCommitSource(hash, io.cwd),
+    }
   }
-  if (local === undefined) return undefined
-  if (typeof local !== 'string') throw new Quit('invalid', local.message, local.help)
-  return { ...parseTeamFile(local, TEAM_FILE, io), source: { folder: `${hostname()}:${io.cwd}` } }
+  if (localText === undefined) return undefined
+  if (typeof localText !== 'string') throw new Quit('invalid', localText.message, localText.help)
+  return { ...parseTeamFile(localText, TEAM_FILE, io), source: { folder: `${hostname()}:${io.cwd}` } }
 }
 
-/** Returns undefined outside a Git checkout too, where a worker can still run schedules. */
+/**
+ * Returns undefined if the branch is missing or the folder is not a Git checkout, where a worker can still run
+ * schedules.
+ */
 export function findBranchCommit(branch: string, folder: string): string | undefined {
   try {
     return resolveCommit(folder, branch)
@@ -82,12 +90,11 @@ export function findBranchCommit(branch: string, folder: string): string | undef
   }
 }
 
-function describeCommit(hash: string, folder: string): SettingsSource {
+function buildCommitSource(hash: string, folder: string): SettingsSource {
   const atSeconds = Number(readGit(folder, ['log', '-1', '--no-show-signature', '--format=%ct', hash]))
   return {
     commit: { hash, atSeconds },
-    // Compare commits by git history.
-    // Fall back to commit dates if that fails, as in a shallow clone or after a forced push.
+    // Order commits by Git ancestry, or by date if neither descends from the other (shallow clone, forced push).
     isAtLeast: other =>
       isAncestor(folder, other.hash, hash) ||
       (!isAncestor(folder, hash, other.hash) && atSeconds > other.atSeconds),
@@ -128,14 +135,14 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
   }
 }
 
-function requireValidCron(expression: string, where: string): void {
+function requireValidCron(expression: string, settingName: string): void {
   try {
     parseCron(expression)
   } catch (error) {
     if (error instanceof Quit) throw error
     throw new Quit(
       'invalid',
-      `${where}, '${expression}', is not a valid cron expression: ${(error as Error).message}`,
+      `${settingName}, '${expression}', is not a valid cron expression: ${(error as Error).message}`,
       "as in a crontab: '*/15 * * * *' is every quarter of an hour",
     )
   }

@@ -8,12 +8,10 @@ import { approvalsPath, countApprovals, describeUnapprovedPlan } from '../workfl
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import type { Approval, StageResult, ChangeStages, ChangeRequest } from './change.ts'
-import { type ChildResult, outputTail, spawnRunbook } from './child.ts'
+import { type ChildResult, formatOutputTail, spawnRunbook } from './child.ts'
 
-/** The folder for a worker's files, relative to its working directory. */
 export const TEAM_DIR = '.runbook/team'
 
-/** How long to wait for hosts that another run has locked. */
 const LOCK_WAIT_MS = 3_600_000
 /** How long to wait for this change's own run, which may still be running after its worker died. */
 const OWN_RUN_WAIT_MS = 86_400_000
@@ -22,14 +20,13 @@ const MAX_KILLS = 20
 const RETRY_DELAY_MS = 3000
 
 /**
- * Implements the stages by running runbook as a child process. Progress is recorded in the run's journal and on the
- * hosts, not in the database.
- * @param rulesFrom the Git branch or commit from which approvals.yml is read
+ * Implements the plan, approval and apply stages of a change request by running runbook as a child process. Progress is
+ * recorded in the run's journal and on the hosts, not in the database.
  */
-export function createChangeStages(io: Io, rulesFrom: string): ChangeStages {
+export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
   const folderOf = (id: string): string => ensureWorkflowFolder('changes', id, io.cwd)
   /** Writes the plan and its signatures to the files that `runbook apply` reads. */
-  const write = (id: string, plan: string, received: readonly Approval[]): string => {
+  const writePlanAndApprovals = (id: string, plan: string, received: readonly Approval[]): string => {
     const { digest } = readSavedPlan(plan)
     const path = join(folderOf(id), 'plan.json')
     writeFileSync(path, plan, { mode: 0o600 })
@@ -52,41 +49,36 @@ export function createChangeStages(io: Io, rulesFrom: string): ChangeStages {
       }
       const path = join(folderOf(id), 'planned.json')
       rmSync(path, { force: true })
-      const ended = await spawnRunbook(
+      const result = await spawnRunbook(
         ['plan', file, ...planFlags(request), '--detailed-exitcode', `--out=${path}`],
         io.cwd,
       )
-      const { code } = ended
-      const said = outputTail(ended)
+      const { code } = result
+      const said = formatOutputTail(result)
       if (code !== exits.changes) return { code, said }
       const plan = readFileSync(path, 'utf8')
       return { code, said, plan, digest: readSavedPlan(plan).digest }
     },
     missing(id, request, plan, received) {
-      const path = write(id, plan, received)
-      return Promise.resolve(checkApprovals(request, path, plan, rulesFrom, io))
+      const path = writePlanAndApprovals(id, plan, received)
+      return Promise.resolve(checkApprovals(request, path, plan, rulesBranch, io))
     },
     async apply(id, request, plan, received) {
-      const path = write(id, plan, received)
+      const path = writePlanAndApprovals(id, plan, received)
       const { digest } = readSavedPlan(plan)
-      const ended = await runOrResume(
-        {
-          runsDir: join(folderOf(id), 'runs'),
-          file: toPathArgument(request.file, io.cwd),
-          digest,
-          begin: ['apply', path, '--yes', `--approvals-from=${rulesFrom}`],
-        },
-        io,
-      )
-      return { code: ended.code, said: outputTail({ ...ended, out: dropPlanHeader(ended.out, digest) }) }
+      const runsDir = join(folderOf(id), 'runs')
+      const file = toPathArgument(request.file, io.cwd)
+      const begin = ['apply', path, '--yes', `--approvals-from=${rulesBranch}`]
+      const result = await runOrResume({ runsDir, file, digest, begin }, io)
+      return {
+        code: result.code,
+        said: formatOutputTail({ ...result, out: dropPlanHeader(result.out, digest) }),
+      }
     },
   }
 }
 
-/**
- * Removes the plan that `apply` prints before running.
- * The plan ends by saying that nothing was changed, which would mislead after the run.
- */
+/** Removes the plan from the output of `apply`, because its closing "nothing was changed" would mislead after the run. */
 function dropPlanHeader(out: string, digest: string): string {
   return out.replace(new RegExp(`^(?:.*\\n)*?plan ${digest.slice(0, 12)}, .*\\n`), '')
 }
@@ -104,15 +96,15 @@ function checkApprovals(
   { file, by }: ChangeRequest,
   path: string,
   plan: string,
-  rulesFrom: string,
+  rulesBranch: string,
   io: Io,
 ): StageResult | null {
   try {
-    const rules = readApprovalRules(rulesFrom, file, io)
+    const rules = readApprovalRules(rulesBranch, file, io)
     if (rules === undefined)
       return {
         code: exits.invalid,
-        said: `nobody can approve a plan: ${rulesFrom} has no ${RULES_FILE} beside ${file} (docs/approvals.md shows one)`,
+        said: `nobody can approve a plan: ${rulesBranch} has no ${RULES_FILE} beside ${file} (docs/approvals.md shows one)`,
       }
     const saved = readSavedPlan(plan)
     const { unmet } = countApprovals(rules, path, saved, io, { requesters: [by] })
@@ -130,24 +122,20 @@ function quitToResult(error: unknown): StageResult {
   return { code: exits[error.exit], said: `${error.message}\n` }
 }
 
-/**
- * Returns the file as a relative path argument. Rejects paths outside the worker's folder, because the path comes from
- * the database and is untrusted.
- */
+/** Rejects playbook paths outside the worker's folder, because they come from the database and are untrusted. */
 export function toPathArgument(file: string, cwd: string): string {
   return `./${requirePathInside(file, cwd)}`
 }
 
-/** Returns the path relative to `cwd`. @throws Quit if the path is outside `cwd` */
 export function requirePathInside(file: string, cwd: string): string {
-  const inside = relative(cwd, resolve(cwd, file))
-  if (inside.startsWith('..') || isAbsolute(inside))
+  const relativePath = relative(cwd, resolve(cwd, file))
+  if (relativePath.startsWith('..') || isAbsolute(relativePath))
     throw new Quit(
       'refused',
       `${file} is not in ${cwd}`,
       'a team worker only runs playbooks inside its working folder',
     )
-  return inside
+  return relativePath
 }
 
 function planFlags({ prune, without, only }: ChangeRequest): readonly string[] {
@@ -160,13 +148,11 @@ function planFlags({ prune, without, only }: ChangeRequest): readonly string[] {
 
 /** A runbook command that changes hosts and must be started at most once. */
 interface ResumableCommand {
-  /** A runs folder used only by this command, so any run found there belongs to the command. */
+  /** Folder for run journals. No other command uses it, so any run found there was started by this command. */
   readonly runsDir: string
-  /** The playbook, needed to query the locks on its hosts. */
   readonly file: string
-  /** The digest of the saved plan. Identifies the run in host locks if the run's folder is on another machine. */
+  /** Digest of the saved plan. Host locks record it, which identifies a run that was started on another machine. */
   readonly digest?: string
-  /** The runbook arguments that start the command. */
   readonly begin: readonly string[]
 }
 
@@ -174,36 +160,36 @@ interface ResumableCommand {
  * Starts the command, or resumes its run if an earlier worker already started it. Retries if the child process is
  * killed or the hosts are locked.
  */
-export async function runOrResume(work: ResumableCommand, io: Pick<Io, 'cwd'>): Promise<ChildResult> {
-  const dir = `--runs-dir=${work.runsDir}`
+export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>): Promise<ChildResult> {
+  const dir = `--runs-dir=${command.runsDir}`
   const startMs = performance.now()
   for (let kills = 0; ;) {
-    const run = findNewestRun(work.runsDir)
-    const host = run === undefined ? await findHostLockedByPlan(work, io.cwd) : undefined
+    const run = findNewestRun(command.runsDir)
+    const host = run === undefined ? await findHostLockedByPlan(command, io.cwd) : undefined
     const isBegun = run !== undefined || host !== undefined
-    const args = startOrResumeArgs(work, run, host)
-    const ended = await spawnRunbook([...args, dir], io.cwd)
-    const isAbandoned = args[0] === 'abandon' && ended.code === exits.ok
+    const args = startOrResumeArgs(command, run, host)
+    const result = await spawnRunbook([...args, dir], io.cwd)
+    const isAbandoned = args[0] === 'abandon' && result.code === exits.ok
     const isWaiting =
-      ended.code === exits.locked && performance.now() - startMs < (isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS)
-    if (ended.isKilled) kills += 1
-    // The child process of a dead worker started the run first, so resume that run.
-    if (ended.code === exits.stale && !isBegun && findNewestRun(work.runsDir)?.isBegun === true) continue
-    if (isAbandoned || (ended.isKilled && kills < MAX_KILLS)) continue
+      result.code === exits.locked && performance.now() - startMs < (isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS)
+    if (result.isKilled) kills += 1
+    // A dead worker's child process started the same run just before this one did, so loop again and resume that run.
+    if (result.code === exits.stale && !isBegun && findNewestRun(command.runsDir)?.isBegun === true) continue
+    if (isAbandoned || (result.isKilled && kills < MAX_KILLS)) continue
     // Once the run has started, report a stale plan as a failure: replanning half-done work needs an operator.
-    if (!isWaiting) return isBegun && ended.code === exits.stale ? { ...ended, code: exits.failed } : ended
+    if (!isWaiting) return isBegun && result.code === exits.stale ? { ...result, code: exits.failed } : result
     await sleep(RETRY_DELAY_MS)
   }
 }
 
 function startOrResumeArgs(
-  work: ResumableCommand,
+  command: ResumableCommand,
   run: RunFolder | undefined,
-  host: string | undefined,
+  lockedHost: string | undefined,
 ): readonly string[] {
   // A run that was killed before its first step may still lock hosts. Abandon that run, then start again.
   if (run !== undefined) return run.isBegun ? ['resume', run.id] : ['abandon', run.id, '--yes']
-  return host === undefined ? work.begin : ['resume', `--from-host=${host}`, work.file]
+  return lockedHost === undefined ? command.begin : ['resume', `--from-host=${lockedHost}`, command.file]
 }
 
 interface RunFolder {

@@ -1,7 +1,7 @@
 import { exits } from '../workflow/terminal/exit.ts'
 import type { TeamChange } from './requests.ts'
 
-export function describeStage({ stage, missing, code, digest }: TeamChange): string {
+export function describeStage({ stage, missing: missingApprovals, code, digest }: TeamChange): string {
   const plan = digest === undefined ? '' : ` plan ${digest.slice(0, 12)}`
   switch (stage) {
     case 'waiting':
@@ -9,9 +9,9 @@ export function describeStage({ stage, missing, code, digest }: TeamChange): str
     case 'planning':
       return 'is being planned'
     case 'to approve':
-      return missing === undefined
+      return missingApprovals === undefined
         ? `approvals of${plan} are counted`
-        : missing.trim().replaceAll(/\s*\n\s*/g, '; ')
+        : missingApprovals.trim().replaceAll(/\s*\n\s*/g, '; ')
     case 'applying':
       return `applies${plan}`
     case 'over':
@@ -19,10 +19,7 @@ export function describeStage({ stage, missing, code, digest }: TeamChange): str
   }
 }
 
-/**
- * Lists the names of those who submitted a signature for the current plan.
- * The signatures are not verified here; the worker does that.
- */
+/** Lists who submitted a signature for the change's current plan, without verifying the signatures. */
 export function listSigners({ approvals, digest }: TeamChange): readonly string[] {
   return approvals.filter(approval => approval.digest === digest).map(({ by }) => by)
 }

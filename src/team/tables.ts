@@ -1,6 +1,6 @@
 import type { Database } from './dbos.ts'
 
-/** Creates the tables that team mode has beside those of DBOS. Call only while holding the setup lock. */
+/** Creates runbook's own PostgreSQL tables. The caller must hold the setup lock, so that two workers do not race. */
 export async function createTables(database: Database): Promise<void> {
   await database.query(`
     CREATE SCHEMA IF NOT EXISTS runbook;
@@ -32,11 +32,8 @@ export function isPermanentFailure(error: unknown): boolean {
 
 const getErrorCode = (error: unknown): string => (error as { readonly code?: string }).code ?? ''
 
-/**
- * Reads rows from one of team mode's own tables.
- * Returns no rows if the table is missing because only older versions used the database.
- */
-export async function readRows(database: Database, query: string) {
+/** runbook's own tables are missing in a database that only older versions have used. */
+export async function readRowsIfTableExists(database: Database, query: string) {
   try {
     return (await database.query(query)).rows
   } catch (error) {

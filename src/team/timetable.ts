@@ -1,6 +1,6 @@
 import type { Database, Dbos } from './dbos.ts'
 import { type Schedule, type SettingsSource, TEAM_FILE } from './settings.ts'
-import { readRows } from './tables.ts'
+import { readRowsIfTableExists } from './tables.ts'
 
 /** The schedules shared by all workers, as stored in the database. */
 export interface Timetable {
@@ -10,39 +10,39 @@ export interface Timetable {
 }
 
 export interface StoredSchedule extends Schedule {
-  /** Time at which the schedule took effect. Due times before that are not run. */
+  /** Time at which the schedule took effect. Runs that would have been due earlier are not made up for. */
   readonly sinceMs: number
   /** The machine and folder of the uncommitted team.yml that defined the schedule. */
   readonly folder?: string
 }
 
 export async function readTimetable(database: Database): Promise<Timetable | undefined> {
-  const [row] = await readRows(database, 'SELECT content FROM runbook.timetable')
+  const [row] = await readRowsIfTableExists(database, 'SELECT content FROM runbook.timetable')
   return row === undefined ? undefined : (JSON.parse(String(row['content'])) as Timetable)
 }
 
 /** Creates the shared timetable, importing the schedules that older versions of runbook stored in DBOS. */
 export async function createTimetable(database: Database, { DBOS }: Dbos): Promise<void> {
-  const old = await DBOS.listSchedules()
-  const schedules = old.map(({ context, lastFiredAt }) => ({
+  const legacySchedules = await DBOS.listSchedules()
+  const schedules = legacySchedules.map(({ context, lastFiredAt }) => ({
     ...(context as Schedule),
     sinceMs: lastFiredAt === null ? Date.now() : Date.parse(lastFiredAt),
   }))
   await database.query('INSERT INTO runbook.timetable VALUES (1, $1) ON CONFLICT DO NOTHING', [
     JSON.stringify({ schedules }),
   ])
-  for (const { scheduleName } of old) await DBOS.deleteSchedule(scheduleName)
+  for (const { scheduleName } of legacySchedules) await DBOS.deleteSchedule(scheduleName)
 }
 
-/** Submits this worker's schedules to the shared timetable. Returns messages about what changed, or why nothing did. */
-export async function offerSchedules(
+/** Returns log messages that say which shared schedules were removed, or why this worker's schedules were ignored. */
+export async function mergeSchedulesIntoDatabase(
   database: Database,
-  offered: readonly Schedule[],
+  workerSchedules: readonly Schedule[],
   source: SettingsSource,
 ): Promise<readonly string[]> {
   for (;;) {
     const stored = (await readTimetable(database)) ?? { schedules: [] }
-    const { timetable, remarks } = mergeTimetable(stored, offered, source, Date.now())
+    const { timetable, remarks } = mergeTimetable(stored, workerSchedules, source, Date.now())
     const { rows } = await database.query(
       'UPDATE runbook.timetable SET content = $1 WHERE content = $2 RETURNING id',
       [JSON.stringify(timetable), JSON.stringify(stored)],
@@ -63,35 +63,36 @@ export function mergeTimetable(
   nowMs: number,
 ): { readonly timetable: Timetable; readonly remarks: readonly string[] } {
   if (stored.commit !== undefined && !('commit' in source && source.isAtLeast(stored.commit))) {
-    const isSame = offered.length === stored.schedules.length && offered.every(one => findSame(stored, one))
+    const isSame =
+      offered.length === stored.schedules.length &&
+      offered.every(schedule => findIdenticalSchedule(stored, schedule))
     const advice = 'commit' in source ? 'this checkout is older: update it with git pull' : 'commit it'
     const remark = `the schedules of commit ${stored.commit.hash.slice(0, 12)} stay (${listNames(stored.schedules)}), not those of this ${TEAM_FILE}; ${advice}`
     return { timetable: stored, remarks: isSame ? [] : [remark] }
   }
-  const own = offered.map(schedule => ({
+  const workerSchedules = offered.map(schedule => ({
     ...schedule,
-    sinceMs: findSame(stored, schedule)?.sinceMs ?? nowMs,
+    sinceMs: findIdenticalSchedule(stored, schedule)?.sinceMs ?? nowMs,
     ...('folder' in source && { folder: source.folder }),
   }))
   const others = stored.schedules.filter(({ name }) => !offered.some(schedule => schedule.name === name))
-  const kept = 'folder' in source ? others.filter(({ folder }) => folder !== source.folder) : []
-  const removed = others.filter(schedule => !kept.includes(schedule))
-  return {
-    timetable: { ...('commit' in source && { commit: source.commit }), schedules: [...own, ...kept] },
-    remarks: [
-      ...(removed.length === 0
-        ? []
-        : [`schedules that ${TEAM_FILE} no longer has are ended: ${listNames(removed)}`]),
-      ...(kept.length === 0
-        ? []
-        : [
-            `schedules of other workers stay, although this ${TEAM_FILE} lacks them: ${listNames(kept)}; to end them, commit ${TEAM_FILE}`,
-          ]),
-    ],
-  }
+  const foreignSchedules = 'folder' in source ? others.filter(({ folder }) => folder !== source.folder) : []
+  const removed = others.filter(schedule => !foreignSchedules.includes(schedule))
+  const remarks: string[] = []
+  if (removed.length > 0)
+    remarks.push(`schedules that ${TEAM_FILE} no longer has are ended: ${listNames(removed)}`)
+  if (foreignSchedules.length > 0)
+    remarks.push(
+      `schedules of other workers stay, although this ${TEAM_FILE} lacks them: ${listNames(foreignSchedules)}; to end them, commit ${TEAM_FILE}`,
+    )
+  const schedules = [...workerSchedules, ...foreignSchedules]
+  return { timetable: { ...('commit' in source && { commit: source.commit }), schedules }, remarks }
 }
 
-function findSame({ schedules }: Timetable, { name, at, does, file }: Schedule): StoredSchedule | undefined {
+function findIdenticalSchedule(
+  { schedules }: Timetable,
+  { name, at, does, file }: Schedule,
+): StoredSchedule | undefined {
   return schedules.find(
     other => other.name === name && other.at === at && other.does === does && other.file === file,
   )

@@ -11,14 +11,14 @@ import { stopAllChildren } from './child.ts'
 import { createDatabaseConnection, createDatabasePool, type Database, type Dbos, loadDbos } from './dbos.ts'
 import { writeMetrics } from './metrics.ts'
 import { DBOS_APPLICATION, workflowNames } from './names.ts'
-import { postNotice, sendDueNotices } from './notices.ts'
+import { enqueueNotice, sendDueNotices } from './notices.ts'
 import { type NoticeTargets, openNoticeTargets } from './noticeTargets.ts'
-import { describeChangeEvent, type Notice } from './noticeTexts.ts'
+import { buildChangeNotice, type Notice } from './noticeTexts.ts'
 import { createScheduleStarter, createScheduleWorkflow } from './scheduler.ts'
 import { findBranchCommit, readTeamSettings, TEAM_FILE, type TeamSettings } from './settings.ts'
 import { createChangeStages, TEAM_DIR } from './stages.ts'
 import { createTables, isPermanentFailure } from './tables.ts'
-import { createTimetable, offerSchedules } from './timetable.ts'
+import { createTimetable, mergeSchedulesIntoDatabase } from './timetable.ts'
 
 /** The version of the stored workflow format. Workers ignore workflows of other versions. */
 const WORKFLOW_VERSION = '1'
@@ -29,7 +29,6 @@ const POLL_INTERVAL_MS = 1000
 const CHECKOUT_POLL_INTERVAL_MS = 10_000
 
 interface Configuration {
-  /** The commit of the branch when the settings were read. */
   readonly commit: string | undefined
   readonly settings: TeamSettings | undefined
   readonly targets: NoticeTargets
@@ -41,7 +40,7 @@ interface Configuration {
  */
 export async function runWorker(url: string, branch: string, io: Io): Promise<never> {
   const sdk = loadDbos()
-  requireWorkableFolder(io.cwd)
+  requireUsableWorkerFolder(io.cwd)
   const configuration = await readConfiguration(branch, io)
   if (configuration.commit === undefined && branch !== 'HEAD')
     throw new Quit(
@@ -54,11 +53,13 @@ export async function runWorker(url: string, branch: string, io: Io): Promise<ne
   const stopped = new Promise<void>(resolve => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => resolve())
   })
-  const failure = await Promise.race([stopped, work(sdk, url, branch, configuration, io)]).catch(
-    (error: unknown) =>
-      error instanceof Quit
-        ? error
-        : new Quit('unreachable', `the team worker process has to stop: ${(error as Error).message}`),
+  const failure = await Promise.race([
+    stopped,
+    processChangesAndSchedules(sdk, url, branch, configuration, io),
+  ]).catch((error: unknown) =>
+    error instanceof Quit
+      ? error
+      : new Quit('unreachable', `the team worker process has to stop: ${(error as Error).message}`),
   )
   if (failure)
     io.err(`runbook: ${failure.message}\n${failure.help === undefined ? '' : `  = help: ${failure.help}\n`}`)
@@ -67,23 +68,28 @@ export async function runWorker(url: string, branch: string, io: Io): Promise<ne
   process.exit(failure ? exits[failure.exit] : exits.ok)
 }
 
-/** Rejects when the worker can no longer work. */
-async function work(sdk: Dbos, url: string, branch: string, first: Configuration, io: Io): Promise<never> {
+async function processChangesAndSchedules(
+  sdk: Dbos,
+  url: string,
+  branch: string,
+  initial: Configuration,
+  io: Io,
+): Promise<never> {
   const { DBOS } = sdk
   const workerId = `${hostname()}-${process.pid}-${Date.now().toString(36)}`
   const database = createDatabasePool(url)
-  let current = first
+  let current = initial
   const post = async (notice: Notice): Promise<void> => {
-    if (current.targets.size > 0) await postNotice(database, notice)
+    if (current.targets.size > 0) await enqueueNotice(database, notice)
   }
   const stages = createChangeStages(io, branch)
   DBOS.registerWorkflow(
     createChangeWorkflow(sdk, stages, async event => {
-      if (current.targets.size > 0) await post(describeChangeEvent(event))
+      if (current.targets.size > 0) await post(buildChangeNotice(event))
     }),
     { name: workflowNames.change, maxRecoveryAttempts: MAX_RECOVERY_ATTEMPTS },
   )
-  const tick = DBOS.registerWorkflow(createScheduleWorkflow(sdk, post, io), {
+  const scheduleWorkflow = DBOS.registerWorkflow(createScheduleWorkflow(sdk, post, io), {
     name: workflowNames.tick,
     maxRecoveryAttempts: MAX_RECOVERY_ATTEMPTS,
   })
@@ -96,42 +102,38 @@ async function work(sdk: Dbos, url: string, branch: string, first: Configuration
   })
   const lock = await holdWorkerLock(url, workerId)
   await launchDbos(url, sdk)
-  await publishSchedules(database, first, io)
-  if (first.settings?.metrics !== undefined)
-    void writeMetrics(url, resolve(io.cwd, first.settings.metrics), io)
+  await publishSchedules(database, initial, io)
+  if (initial.settings?.metrics !== undefined)
+    void writeMetrics(url, resolve(io.cwd, initial.settings.metrics), io)
   io.err(`worker ${workerId} is ready; press Ctrl-C to stop it\n`)
   return Promise.race([
     watchWorkers(url, workerId, lock, sdk, io.err),
-    repeatUntilBroken(POLL_INTERVAL_MS, createScheduleStarter(sdk, database, tick)),
-    repeatUntilBroken(POLL_INTERVAL_MS, () => sendDueNotices(database, current.targets, io.err)),
-    repeatUntilBroken(POLL_INTERVAL_MS, () => requireWorkableFolder(io.cwd)),
-    repeatUntilBroken(CHECKOUT_POLL_INTERVAL_MS, async () => {
-      requireWorkableFolder(io.cwd)
-      const updated = await followBranch(branch, current, post, io)
+    repeatUntilFatalError(POLL_INTERVAL_MS, createScheduleStarter(sdk, database, scheduleWorkflow)),
+    repeatUntilFatalError(POLL_INTERVAL_MS, () => sendDueNotices(database, current.targets, io.err)),
+    repeatUntilFatalError(POLL_INTERVAL_MS, () => requireUsableWorkerFolder(io.cwd)),
+    repeatUntilFatalError(CHECKOUT_POLL_INTERVAL_MS, async () => {
+      requireUsableWorkerFolder(io.cwd)
+      const updated = await reloadSettingsOnNewCommit(branch, current, post, io)
       if (updated.settings !== current.settings) await publishSchedules(database, updated, io)
       current = updated
     }),
   ])
 }
 
-/** Repeats a task forever, also while the database is unreachable. @throws errors that a retry cannot fix */
-async function repeatUntilBroken(intervalMs: number, task: () => Promise<void> | void): Promise<never> {
+async function repeatUntilFatalError(intervalMs: number, task: () => Promise<void> | void): Promise<never> {
   for (;;) {
     try {
       await task()
     } catch (error) {
-      // DBOS already logs that the database is unreachable.
+      // Other errors are retried silently, because the DBOS workflow engine already logs an unreachable database.
       if (error instanceof Quit || isPermanentFailure(error)) throw error
     }
     await sleep(intervalMs)
   }
 }
 
-/**
- * Checks at startup that the worker can start runbook and store its runs, since otherwise every change would fail.
- * @throws Quit
- */
-function requireWorkableFolder(cwd: string): void {
+/** Checks that the worker can start runbook and store its runs, since otherwise every change would fail. */
+function requireUsableWorkerFolder(cwd: string): void {
   try {
     accessSync(isSea() ? process.execPath : (process.argv[1] ?? ''))
     accessSync(cwd)
@@ -152,11 +154,8 @@ async function readConfiguration(branch: string, io: Io): Promise<Configuration>
   return { commit, settings, targets: await openNoticeTargets(settings ?? {}, io) }
 }
 
-/**
- * Reloads the settings if the branch has a new commit.
- * Invalid settings are only reported, so that one bad commit does not stop every worker.
- */
-async function followBranch(
+/** Invalid settings are only reported, so that one bad commit to team.yml does not stop every worker. */
+async function reloadSettingsOnNewCommit(
   branch: string,
   current: Configuration,
   post: (notice: Notice) => Promise<void>,
@@ -177,7 +176,7 @@ async function followBranch(
 
 async function publishSchedules(database: Database, { settings }: Configuration, io: Io): Promise<void> {
   if (settings === undefined) return
-  for (const remark of await offerSchedules(database, settings.schedules, settings.source))
+  for (const remark of await mergeSchedulesIntoDatabase(database, settings.schedules, settings.source))
     io.err(`${remark}\n`)
 }
 
@@ -186,7 +185,8 @@ async function launchDbos(url: string, sdk: Dbos): Promise<void> {
   const connection = createDatabaseConnection(url)
   await connection.connect()
   try {
-    // Poll instead of blocking on the lock, because creating an index waits for all queries, including blocked queries.
+    // Poll for the lock: a blocked query would deadlock with the holder, whose index creation waits for all open
+    // queries.
     while (!(await trySetupLock(connection))) await sleep(200)
     await createTables(connection)
     await sdk.DBOS.launch()

@@ -12,7 +12,6 @@ import { isMajorityLost } from '../../plan/quorum.ts'
 import type { ChangeDetails, ScheduleStatus, TeamClient } from '../requests.ts'
 import { describeStage, listSigners } from '../statusTexts.ts'
 
-/** The content of the team's page, as plain text. */
 export interface TeamPage {
   readonly at: string
   readonly warnings: readonly string[]
@@ -29,7 +28,6 @@ export interface Entry {
   readonly state: string
   readonly tone: 'good' | 'warn' | 'bad' | 'plain'
   readonly facts: readonly (readonly [label: string, value: string])[]
-  /** Preformatted texts, such as the plan. */
   readonly texts: readonly { readonly title: string; readonly text: string; readonly isOpen?: boolean }[]
 }
 
@@ -50,7 +48,7 @@ export async function readTeamPage(
   const [changes, schedules, warnings] = await Promise.all([
     client.list(MAX_CHANGES),
     client.schedules(),
-    client.warnings().then(found => [...found]),
+    client.warnings().then(list => [...list]),
   ])
   const open = changes.filter(({ stage }) => stage !== 'over')
   const ended = changes
@@ -69,11 +67,7 @@ export async function readTeamPage(
         ifEmpty: 'No cluster is watched: team.yml has no drift schedule.',
         entries: clusters,
       },
-      {
-        title: 'Open changes',
-        ifEmpty: 'No change waits.',
-        entries: open.map(describeChange),
-      },
+      { title: 'Open changes', ifEmpty: 'No change waits.', entries: open.map(describeChange) },
       { title: 'Runs', ifEmpty: 'Nothing has run yet.', entries: runs },
       { title: 'Drills', ifEmpty: 'No drill was carried out here yet.', entries: drills },
       { title: 'Schedules', ifEmpty: 'There are no schedules.', entries: schedules.map(describeSchedule) },
@@ -81,15 +75,10 @@ export async function readTeamPage(
   }
 }
 
-function describeCluster({
-  name,
-  file,
-  code,
-  cluster,
-  endedAt,
-  said = '',
-  wrong = [],
-}: ScheduleStatus): Entry {
+function describeCluster(driftCheck: ScheduleStatus): Entry {
+  const { name, file, code, cluster, endedAt, said = '', wrong = [] } = driftCheck
+  const details =
+    cluster?.plan === undefined ? { title: 'Output', text: said } : { title: 'Plan', text: cluster.plan }
   const groups = Object.entries(cluster?.groups ?? {})
   const isDegraded = groups.some(([, { up, members }]) => up < members)
   const [state, tone] = ((): readonly [string, Entry['tone']] => {
@@ -114,14 +103,7 @@ function describeCluster({
           [group, `${formatMembersUp(margin)} up, ${describeSpareMembers(margin)}`] as const,
       ),
     ],
-    texts:
-      code === exits.ok
-        ? []
-        : [
-            cluster?.plan === undefined
-              ? { title: 'Output', text: said }
-              : { title: 'Plan', text: cluster.plan },
-          ],
+    texts: code === exits.ok ? [] : [details],
   }
 }
 
@@ -201,6 +183,7 @@ function describeDrills(drillsDir: string, warn: (text: string) => void): readon
     .reverse()
     .map(saved => {
       const report = buildSavedDrillReport(saved)
+      const phaseLines = report.phases.map(({ outcome, title }) => `${outcome}: ${title}`)
       const isJudged = report.outcome !== 'not ended' && report.passed !== null
       return {
         anchor: `drill-${report.id}`,
@@ -212,26 +195,17 @@ function describeDrills(drillsDir: string, warn: (text: string) => void): readon
           ['Mode', report.mode],
           ['Started', `${formatTime(report.startedAt)} by ${report.by}`],
         ],
-        texts: [
-          {
-            title: 'Plan',
-            text: report.phases.map(({ outcome, title }) => `${outcome}: ${title}`).join('\n'),
-          },
-        ],
+        texts: [{ title: 'Plan', text: phaseLines.join('\n') }],
       }
     })
 }
 
 function describeSchedule({ name, at, does, file, wrong, said = '', endedAt }: ScheduleStatus): Entry {
+  const result = wrong?.length ? `${wrong.length} to look at` : 'all is well'
   return {
     anchor: `schedule-${name}`,
     title: name,
-    state:
-      wrong === undefined
-        ? 'did not run yet'
-        : wrong.length === 0
-          ? 'all is well'
-          : `${wrong.length} to look at`,
+    state: wrong === undefined ? 'did not run yet' : result,
     tone: wrong === undefined ? 'plain' : wrong.length === 0 ? 'good' : 'warn',
     facts: [
       ['Task', `${does} of ${file}`],

@@ -53,17 +53,17 @@ ${parts.join('\n')}
 }
 
 function renderEntry({ anchor, title, state, tone, facts, texts }: Entry): string {
-  const terms = facts
+  const definitionItems = facts
     .filter(([, value]) => value !== '')
     .map(([label, value]) => `<dt>${escapeText(label)}</dt><dd>${escapeText(value)}</dd>`)
-  const blocks = texts
+  const detailsElements = texts
     .filter(({ text }) => text.trim() !== '')
     .map(
       block =>
         `<details${block.isOpen === true ? ' open' : ''}><summary>${escapeText(block.title)}</summary><pre>${escapeText(block.text.trimEnd())}</pre></details>`,
     )
   return `<article id="${escapeText(anchor)}" class="${tone}"><div class="head"><h3>${escapeText(title)}</h3><p class="state">${escapeText(state)}</p></div>
-<dl>${terms.join('')}</dl>${blocks.join('')}</article>`
+<dl>${definitionItems.join('')}</dl>${detailsElements.join('')}</article>`
 }
 
 const toAnchor = (title: string): string => title.toLowerCase().replaceAll(' ', '-')

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import { CONTENT_POLICY } from './html.ts'
 
-/** Requests within this time share one reading of the database. */
+/** How long the rendered status page is cached, to limit database queries. */
 const CACHE_MS = 5000
 
 /**
@@ -17,7 +17,7 @@ export async function servePage(
   render: () => Promise<string>,
   log: (text: string) => void,
 ): Promise<Server> {
-  // Other names are refused, because a web site could point its own name at this address (DNS rebinding).
+  // Accept only these Host headers, because a web site could point its own domain at 127.0.0.1 (DNS rebinding).
   const hostNames = ['127.0.0.1', 'localhost', publicUrl === undefined ? undefined : toHostName(publicUrl)]
   let cached: { readonly page: Promise<string>; readonly untilMs: number } | undefined
   const server = createServer((request, response) => {
