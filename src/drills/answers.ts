@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { localUserName } from '../hosts/login/localUser.ts'
+import { isObject } from '../plan/check.ts'
 import type { AnswerType, Drill, Phase } from '../plan/drill.ts'
 import { decodeText } from '../plan/encoding.ts'
 import type { Json } from '../plan/step.ts'
@@ -14,7 +15,6 @@ import type { Io } from '../workflow/terminal/io.ts'
 /** Prepared answers by phase id, written in the answers file as `ID: { by: alice, answer: …, after: 5m }`. */
 export type Answers = ReadonlyMap<string, Answer>
 
-/** @throws Quit if the file is unreadable or malformed */
 export function readAnswers(file: string | undefined, io: Io): Answers {
   if (file === undefined) return new Map()
   const invalidFile = (problem: string): Quit =>
@@ -27,10 +27,10 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
   }
   const parsed = parseForeignYaml(text)
   if ('message' in parsed) throw invalidFile(`line ${parsed.line}: ${parsed.message}`)
-  const given = parsed.root?.value
-  if (!isObject(given)) throw invalidFile('expected a map from phase ids to answers')
+  const prepared = parsed.root?.value as Json | undefined
+  if (!isObject(prepared)) throw invalidFile('expected a map from phase ids to answers')
   return new Map(
-    Object.entries(given).map(([id, entry]) => {
+    Object.entries(prepared).map(([id, entry]) => {
       if (!isObject(entry)) throw invalidFile(`the answer to '${id}' must be a map`)
       const { by, answer = true, after, ...others } = entry
       const [unknown] = Object.keys(others)
@@ -38,14 +38,8 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
       if (typeof by !== 'string' || by === '') throw invalidFile(`'${id}' does not say who answers ('by')`)
       if (after !== undefined && (typeof after !== 'string' || !/^(\d+[smhd])+$/.test(after)))
         throw invalidFile(`'after' of '${id}' must be a duration like 90s or 5m`)
-      return [
-        id,
-        {
-          by,
-          answer: answer as Json,
-          ...(after !== undefined && { afterSeconds: parseDurationSeconds(after) }),
-        },
-      ]
+      const delay = after !== undefined && { afterSeconds: parseDurationSeconds(after) }
+      return [id, { by, answer, ...delay }]
     }),
   )
 }
@@ -86,16 +80,16 @@ export function buildPlaceholderAnswers(drill: Drill): Answers {
  * @throws Quit 'unanswered' if an answer is missing and the terminal is not interactive
  */
 export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: readonly string[] = []): void {
-  const wanted = [
+  const requiredIds = [
     ...drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).map(phase => phase.id),
     ...extra,
   ]
-  const missing = wanted.filter(id => !answers.has(id))
+  const missing = requiredIds.filter(id => !answers.has(id))
   for (const phase of drill.phases) {
-    const given = answers.get(phase.id)
-    const problem = given === undefined ? undefined : findAnswerTypeMismatch(phase, given.answer)
+    const prepared = answers.get(phase.id)
+    const problem = prepared === undefined ? undefined : findAnswerTypeMismatch(phase, prepared.answer)
     if (problem !== undefined) throw new Quit('invalid', `the answer to '${phase.id}' ${problem}`)
-    const refusal = given === undefined ? undefined : checkExcludedPerson(drill, given.by)
+    const refusal = prepared === undefined ? undefined : checkExcludedPerson(drill, prepared.by)
     if (refusal !== undefined) throw new Quit('refused', refusal)
   }
   if (missing.length === 0 || io.interactive) return
@@ -106,11 +100,10 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
   )
 }
 
-/** Returns the prepared answer for a phase, or else prompts at the terminal. */
 export async function getAnswer(phase: Phase, drill: Drill, answers: Answers, io: Io): Promise<Answer> {
-  const given = answers.get(phase.id)
+  const prepared = answers.get(phase.id)
   const isSimulated = drill.mode === 'rehearse'
-  if (given !== undefined) return isSimulated ? given : { by: given.by, answer: given.answer }
+  if (prepared !== undefined) return isSimulated ? prepared : { by: prepared.by, answer: prepared.answer }
   if (!io.interactive)
     throw new Unanswered(`the phase ${phase.id} needs an answer, but the terminal is not interactive`)
   const prompt =
@@ -164,15 +157,11 @@ function checkExcludedPerson({ excluded: excludedPeople }: Drill, by: string): s
 
 function findAnswerTypeMismatch(phase: Phase, answer: Json): string | undefined {
   if (phase.kind !== 'manual') return undefined
-  const given = isObject(answer) ? answer : {}
+  const fields = isObject(answer) ? answer : {}
   for (const [name, type] of Object.entries(phase.expect)) {
-    const value = given[name]
-    const fits = type === 'integer' ? Number.isInteger(value) : typeof value === type
-    if (!fits) return `should have '${name}' as ${type}`
+    const value = fields[name]
+    const hasExpectedType = type === 'integer' ? Number.isInteger(value) : typeof value === type
+    if (!hasExpectedType) return `should have '${name}' as ${type}`
   }
   return undefined
-}
-
-function isObject(value: unknown): value is { readonly [key: string]: unknown } {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

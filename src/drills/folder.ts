@@ -20,7 +20,6 @@ export interface DrillRecord {
   readonly commit?: string
   /** Input values passed to the playbook, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
-  /** Used to draw the cluster diagram in the report. */
   readonly hosts: Plan['hosts']
 }
 
@@ -43,16 +42,16 @@ export function createDrillFolder(
   nowMs: number,
 ): DrillFolder {
   const id = createIdFolder(drillsDir, record.drill.name, nowMs)
-  createJsonFile(join(drillsDir, id, 'drill.json'), {
-    format: 'runbook.drill-run/1',
-    id,
-    tool: packageVersion(),
-    ...record,
-  })
+  const json = JSON.stringify(
+    { format: 'runbook.drill-run/1', id, tool: packageVersion(), ...record },
+    null,
+    1,
+  )
+  writeFileSync(join(drillsDir, id, 'drill.json'), `${json}\n`, { mode: 0o600, flag: 'wx', flush: true })
   return locateDrillFolder(drillsDir, id)
 }
 
-/** Returns the ids, oldest first. @throws Quit if the folder cannot be read */
+/** Returns the ids of the recorded drills, oldest first. @throws Quit if the folder cannot be read */
 export function listDrillIds(drillsDir: string): readonly string[] {
   if (!existsSync(drillsDir)) return []
   try {
@@ -67,20 +66,20 @@ export function listDrillIds(drillsDir: string): readonly string[] {
 /** Reads the drill with this id, or the newest drill. @throws Quit if it is missing or unreadable */
 export function readSavedDrill(drillsDir: string, id: string | undefined): SavedDrill {
   const ids = listDrillIds(drillsDir)
-  const chosen = id ?? ids.at(-1)
-  if (chosen === undefined)
+  const drillId = id ?? ids.at(-1)
+  if (drillId === undefined)
     throw new Quit(
       'usage',
       `no drill has been recorded in ${drillsDir}`,
       'start one with: runbook drill run FILE',
     )
-  if (!ids.includes(chosen))
+  if (!ids.includes(drillId))
     throw new Quit(
       'usage',
-      `there is no drill '${chosen}' in ${drillsDir}`,
+      `there is no drill '${drillId}' in ${drillsDir}`,
       ids.length === 0 ? undefined : `drills, the newest first: ${ids.slice(-5).reverse().join(', ')}`,
     )
-  const location = locateDrillFolder(drillsDir, chosen)
+  const location = locateDrillFolder(drillsDir, drillId)
   try {
     const record = JSON.parse(readFileSync(join(location.folder, 'drill.json'), 'utf8')) as DrillRecord
     // oxlint-disable-next-line typescript/no-unnecessary-condition -- the value was read from a file and is not validated
@@ -90,7 +89,7 @@ export function readSavedDrill(drillsDir: string, id: string | undefined): Saved
   } catch (error) {
     throw new Quit(
       'refused',
-      `the drill ${chosen} cannot be read: ${(error as Error).message}`,
+      `the drill ${drillId} cannot be read: ${(error as Error).message}`,
       'runbook drill stop FILE undoes what it may have left broken, and needs no journal',
     )
   }
@@ -116,12 +115,9 @@ export function readPhasePlan({ folder }: DrillFolder, phase: string): Plan | un
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Plan) : undefined
 }
 
-/** Saves a phase's plan next to the journal, replacing any earlier plan of that phase. */
 export function savePhasePlan({ folder }: DrillFolder, phase: string, plan: Plan): void {
-  writeFileSync(join(folder, `${phase}.plan.json`), `${JSON.stringify(plan, null, 1)}\n`, {
-    mode: 0o600,
-    flush: true,
-  })
+  const json = JSON.stringify(plan, null, 1)
+  writeFileSync(join(folder, `${phase}.plan.json`), `${json}\n`, { mode: 0o600, flush: true })
 }
 
 export function removeUnstartedDrill({ folder, journal }: DrillFolder): void {
@@ -131,8 +127,4 @@ export function removeUnstartedDrill({ folder, journal }: DrillFolder): void {
 function locateDrillFolder(drillsDir: string, id: string): DrillFolder {
   const folder = resolve(drillsDir, id)
   return { id, folder, journal: join(folder, 'journal.jsonl') }
-}
-
-function createJsonFile(path: string, content: object): void {
-  writeFileSync(path, `${JSON.stringify(content, null, 1)}\n`, { mode: 0o600, flag: 'wx', flush: true })
 }

@@ -1,6 +1,6 @@
 import { usedHosts } from '../catalog/usedHosts.ts'
 import { products } from '../catalog/index.ts'
-import { Quit } from '../workflow/terminal/exit.ts'
+import { exits, Quit } from '../workflow/terminal/exit.ts'
 import { lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { readHosts } from '../workflow/reach/readHosts.ts'
@@ -9,7 +9,6 @@ import { compilePlan } from '../catalog/compile.ts'
 import { recipes } from '../catalog/recover/index.ts'
 import { fenceSessions } from '../run/lease.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
-import { exits } from '../workflow/terminal/exit.ts'
 import { indexFactDefinitions } from '../workflow/reach/connect.ts'
 import { type DrillSegment, runDrillSegment } from './runSegment.ts'
 import { usesBackups } from './load.ts'
@@ -18,8 +17,7 @@ import { usesBackups } from './load.ts'
 const HEARTBEAT_MS = 20_000
 
 /**
- * Runs a drill on real hosts and locks them for its duration. A host that a fault makes unreachable stays locked
- * through its lease.
+ * Runs a drill on real hosts, which stay locked for its whole duration, even while a fault makes one unreachable.
  * @throws Quit if a host is locked by another run, or is unreachable at the start
  */
 export async function runDrillWithLocks(
@@ -31,9 +29,13 @@ export async function runDrillWithLocks(
   io: Io,
 ): Promise<DrillOutcome> {
   const { playbook, drill } = job.of
-  const stores = usesBackups(drill) ? playbook.topology.backup : undefined
-  const { world: base, sessions, seen } = await readHosts(playbook, products, 'change', io, undefined, stores)
-  // Recovery recipes may need facts that a normal apply does not.
+  const backupSpec = usesBackups(drill) ? playbook.topology.backup : undefined
+  const {
+    world: base,
+    sessions,
+    seen,
+  } = await readHosts(playbook, products, 'change', io, undefined, backupSpec)
+  // Also load the fact definitions of the recovery procedures, which query things that a normal `apply` does not.
   const world = {
     ...base,
     facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]),
@@ -48,7 +50,7 @@ export async function runDrillWithLocks(
       )
     const plan = compilePlan(playbook.topology, playbook.digest, products, seen.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
-    const held = await lockHosts(scope, plan, sessions, {
+    const lock = await lockHosts(scope, plan, sessions, {
       run: job.id,
       drill: true,
       continues: [job.id],
@@ -57,7 +59,7 @@ export async function runDrillWithLocks(
     })
     const lockLost = new AbortController()
     const heartbeat = setInterval(() => {
-      held.lease.beat().then(
+      lock.lease.beat().then(
         host => {
           if (host === undefined) return
           io.err(`the drill stops, because another run has taken over the lock on host ${host}\n`)
@@ -72,9 +74,9 @@ export async function runDrillWithLocks(
       job.onHeld()
       const signal = AbortSignal.any([job.signal, lockLost.signal])
       const outcome = await runDrillSegment(
-        { ...job, signal, continued: held.lease.continued },
+        { ...job, signal, continued: lock.lease.continued },
         world,
-        fenceSessions(sessions, held.lease),
+        fenceSessions(sessions, lock.lease),
       )
       code = outcome === 'done' ? exits.ok : exits.failed
       return outcome
@@ -84,7 +86,7 @@ export async function runDrillWithLocks(
     } finally {
       clearInterval(heartbeat)
       const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
-      await unlockHosts(held, 'released', `drill ${drill.name}: ${result}`, io)
+      await unlockHosts(lock, 'released', `drill ${drill.name}: ${result}`, io)
     }
   } finally {
     await sessions.closeAll()

@@ -11,7 +11,6 @@ import type { Io } from '../workflow/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../workflow/reach/load.ts'
 import { requireBackupSpec } from '../workflow/backups.ts'
 
-/** A validated drill, together with the playbook of the cluster that it tests. */
 export interface ValidDrill {
   /** The path as given on the command line. */
   readonly file: string
@@ -21,10 +20,9 @@ export interface ValidDrill {
   readonly playbook: ValidPlaybook
 }
 
-/** Recipe names that `recover` and `failback` phases may use. */
+/** Names of the recovery procedures that the `recover` and `failback` phases of a drill may run. */
 export const recipeNames: readonly string[] = ['apply', 'undo', ...recipes.map(({ name }) => name)]
 
-/** True if the drill creates or restores a backup. */
 export function usesBackups({ phases }: Drill): boolean {
   return phases.some(
     phase =>
@@ -42,10 +40,10 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   const parsed = loadDrill(path)
   const printAndCheck = (diagnostics: typeof parsed.diagnostics): void => {
     if (diagnostics.length === 0) return
-    const named = diagnostics.map(diagnostic => ({ ...diagnostic, file }))
-    io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
-    if (hasErrors(named))
-      throw new Quit('invalid', `${file}: ${formatDiagnosticCounts(named)}; nothing was done`)
+    const fileDiagnostics = diagnostics.map(diagnostic => ({ ...diagnostic, file }))
+    io.err(`${renderDiagnostics(fileDiagnostics, io.coloured.err)}\n`)
+    if (hasErrors(fileDiagnostics))
+      throw new Quit('invalid', `${file}: ${formatDiagnosticCounts(fileDiagnostics)}; nothing was done`)
   }
   if (parsed.file === undefined || hasErrors(parsed.diagnostics)) {
     printAndCheck(parsed.diagnostics)
@@ -57,7 +55,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   const { drill, findings } = resolveDrill(parsed.file, validPlaybook.topology, recipeNames)
   printAndCheck([...parsed.diagnostics, ...parsed.place(findings)])
   if (usesBackups(drill)) requireBackupSpec(validPlaybook)
-  if (mode !== undefined && !drillModes.some(known => known === mode))
+  if (mode !== undefined && !drillModes.some(validMode => validMode === mode))
     throw new Quit('usage', `'${mode}' is not a drill mode`, `one of ${drillModes.join(', ')}`)
   return {
     file,

@@ -8,20 +8,19 @@ import type { Io } from '../workflow/terminal/io.ts'
 import { readAllDrills, type SavedDrill } from './folder.ts'
 import { buildSavedDrillReport } from './reports.ts'
 
-/** Returns the days since the named drill last completed in one of the given modes, or undefined if it never did. */
 export function countDaysSinceLastCompletedDrill(
   name: string,
   reports: readonly DrillReport[],
   modes: readonly string[],
   nowMs: number,
 ): number | undefined {
-  const last = reports.findLast(
+  const lastCompleted = reports.findLast(
     report => report.name === name && report.outcome === 'done' && modes.includes(report.mode),
   )
-  return last === undefined ? undefined : (nowMs - Date.parse(last.endedAt)) / 86_400_000
+  return lastCompleted === undefined ? undefined : (nowMs - Date.parse(lastCompleted.endedAt)) / 86_400_000
 }
 
-/** Filters by host address, because other clusters may keep drills of the same name in the same folder. */
+/** Selects a cluster's drills by host address, because other clusters may store drills of the same name in this folder. */
 export function buildReportsOfDrillsOnHosts(
   hosts: Plan['hosts'],
   drills: readonly SavedDrill[],
@@ -59,14 +58,8 @@ export function findOverdueDrills(
     .flatMap(({ name, path, everyDays }) => {
       const days = countDaysSinceLastCompletedDrill(name, reports, ['isolated', 'live'], io.clock.now())
       if (days !== undefined && days <= everyDays) return []
-      return [
-        {
-          drill: name,
-          file: relative(io.cwd, path),
-          everyDays,
-          ...(days !== undefined && { days: Math.floor(days) }),
-        },
-      ]
+      const file = relative(io.cwd, path)
+      return [{ drill: name, file, everyDays, ...(days !== undefined && { days: Math.floor(days) }) }]
     })
     .sort((a, b) => (b.days ?? Infinity) - b.everyDays - ((a.days ?? Infinity) - a.everyDays) || 0)
 }

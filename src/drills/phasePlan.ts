@@ -6,10 +6,9 @@ import type { Product } from '../catalog/product.ts'
 import { findRecipeByName } from '../catalog/recover/index.ts'
 import type { Drill, Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
-import type { HostName, Plan, Step } from '../plan/step.ts'
+import type { Plan, Step } from '../plan/step.ts'
 import type { PhasePlan } from './engine/context.ts'
-import { FAULTS_FACT, getObservedFaults } from './engine/watch.ts'
-import { readFactsFromHosts } from '../run/observe.ts'
+import { listActiveFaults, readHostFaults } from './engine/watch.ts'
 import { monotonicMs, type Sessions, type World } from '../run/world.ts'
 import { excludeHosts } from '../workflow/reach/excludeHosts.ts'
 import type { ValidPlaybook } from '../workflow/reach/load.ts'
@@ -20,11 +19,7 @@ import {
   verifySetForRestore,
 } from '../workflow/backups.ts'
 import { type Survey, surveyHosts } from '../workflow/reach/survey.ts'
-
-/** Returns the products that a recovery recipe plans with. For `apply`, returns all products. */
-export function getRecipeProducts(recipe: string, lost: readonly HostName[]) {
-  return findRecipeByName(recipe)?.products(lost) ?? products
-}
+import type { ActiveFault } from './engine/state.ts'
 
 function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
   return {
@@ -40,7 +35,7 @@ function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, step
 
 export function buildUndoFaultsPlan(
   playbook: ValidPlaybook,
-  faults: readonly { readonly fault: string; readonly host: HostName }[],
+  faults: readonly ActiveFault[],
   undoneBy: string,
 ): Plan {
   const steps = faults.map(({ fault, host }) => buildUndoStep(host, fault, undoneBy))
@@ -71,37 +66,23 @@ export async function buildPhasePlan(
     }))
     return { plan, observed: { facts: new Map(), refs: listPlanQueries(plan) }, faults }
   }
-  if (phase.kind === 'backup')
-    return surveyAndPlan(
-      playbook,
-      phase,
-      'the backup',
-      createBackupProducts(playbook, drillId),
-      [],
-      world,
-      sessions,
-    )
+  const planWith = (subject: string, involved: readonly Product[], ignoredCode?: string) =>
+    surveyAndPlan(playbook, phase, subject, involved, world, sessions, ignoredCode)
+  if (phase.kind === 'backup') return planWith('the backup', createBackupProducts(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
   const planRecovery = async (involved: readonly Product[], ignoredCode?: string): Promise<PhasePlan> => {
-    const planned = await surveyAndPlan(
-      playbook,
-      phase,
-      `the recipe ${recipe}`,
-      involved,
-      lost,
-      world,
-      sessions,
-      ignoredCode,
-    )
-    const faults = await queryActiveFaults(listAbandonedHosts(planned.plan, topology), world, sessions)
+    const planned = await planWith(`the recipe ${recipe}`, involved, ignoredCode)
+    const abandonedHosts = listAbandonedHosts(planned.plan, topology)
+    const { facts } = await readHostFaults(abandonedHosts, world, sessions)
+    const faults = listActiveFaults(facts, abandonedHosts)
     return { ...planned, plan: keepAbandonedHostsOff(planned.plan, topology, faults) }
   }
-  const of = getRecipeProducts(recipe, lost)
-  if (findRecipeByName(recipe)?.restores !== true) return planRecovery(of)
+  const recipeProducts = findRecipeByName(recipe)?.products(lost) ?? products
+  if (findRecipeByName(recipe)?.restores !== true) return planRecovery(recipeProducts)
   // Like `runbook recover`, confirm that the data is lost before reading the whole backup.
-  await planRecovery(of, 'RB0866')
+  await planRecovery(recipeProducts, 'RB0866')
   const spec = requireBackupSpec(playbook)
   const store = world.openStore?.(spec.store, sessions)
   if (store === undefined) throw new Error('no backup store is available')
@@ -111,42 +92,25 @@ export async function buildPhasePlan(
   )
 }
 
-async function queryActiveFaults(
-  hosts: readonly HostName[],
-  world: World,
-  sessions: Sessions,
-): Promise<readonly { readonly fault: string; readonly host: HostName }[]> {
-  const refs = hosts.map(host => ({ fact: FAULTS_FACT, host }))
-  const { facts } = await readFactsFromHosts(refs, world, sessions)
-  return hosts.flatMap(host =>
-    Object.entries(getObservedFaults(facts, host) ?? {}).flatMap(([fault, { state }]) =>
-      state === 'undone' ? [] : [{ fault, host }],
-    ),
-  )
-}
-
 /**
- * Findings that can appear for a few seconds after a failure, while hosts still report stale state. For example, a
+ * Error codes that can appear for a few seconds after a failure, while hosts still report stale state. For example, a
  * swarm still lists its old leader, or a wiped node still looks alive.
  */
 const staleStateCodes = ['RB0862', 'RB0828']
 const STALE_STATE_TIMEOUT_MS = 120_000
 const RETRY_INTERVAL_MS = 5_000
 
-/**
- * @param ignoredCode a finding that does not block the plan
- * @throws Error if a host is unreachable or a rule reports an error
- */
+/** Reads the hosts and plans a drill phase. @throws Error if a host is unreachable or a safety rule refuses the plan */
 async function surveyAndPlan(
   { topology, digest }: ValidPlaybook,
   phase: Phase,
   subject: string,
   involved: readonly Product[],
-  lost: readonly HostName[],
   world: World,
   sessions: Sessions,
   ignoredCode?: string,
 ): Promise<PhasePlan> {
+  const lost = phase.kind === 'recover' || phase.kind === 'failback' ? phase.hosts : []
   const runSurvey = async (): Promise<Survey> =>
     excludeHosts(await surveyHosts(topology, digest, involved, world, sessions, lost), lost)
   const isSettled = ({ findings }: Survey): boolean =>

@@ -11,7 +11,6 @@ import type { Event } from '../run/event.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { type DrillFolder, listDrillIds, readSavedDrill, type SavedDrill } from './folder.ts'
 
-/** The file name and renderer of each report format. */
 const reportFormats = {
   json: [
     'report.json',
@@ -22,9 +21,7 @@ const reportFormats = {
   junit: ['report.xml', withVisibleCharacters(renderDrillJunit)],
   csv: ['report.csv', withVisibleCharacters(renderDrillCsv)],
   chaostoolkit: ['chaostoolkit.json', withVisibleCharacters(renderChaosToolkitJournal)],
-} as const satisfies {
-  readonly [format: string]: readonly [string, (report: DrillReport, events: readonly Event[]) => string]
-}
+} as const satisfies { readonly [format: string]: readonly [fileName: string, render: ReportRenderer] }
 export type ReportFormat = keyof typeof reportFormats
 
 type ReportRenderer = (report: DrillReport, events: readonly Event[]) => string
@@ -35,26 +32,26 @@ function withVisibleCharacters(render: ReportRenderer): ReportRenderer {
 }
 
 /** Builds the report of a saved drill, with a reference to the previous run of the same drill. */
-export function buildSavedDrillReport({ at, record, past }: SavedDrill): DrillReport {
+export function buildSavedDrillReport({ at: location, record, past: journal }: SavedDrill): DrillReport {
   const journalSha256 = createHash('sha256')
-    .update(readFileSync(at.journal).subarray(0, past.bytes))
+    .update(readFileSync(location.journal).subarray(0, journal.bytes))
     .digest('hex')
-  const earlierIds = listDrillIds(dirname(at.folder)).filter(
-    id => id < at.id && id.includes(record.drill.name),
+  const earlierIds = listDrillIds(dirname(location.folder)).filter(
+    id => id < location.id && id.includes(record.drill.name),
   )
-  const { note } = past
+  const { note } = journal
   return buildDrillReport(
     { ...record, journal: journalSha256, ...(note !== undefined && { note }) },
-    past.events,
+    journal.events,
     earlierIds.at(-1),
   )
 }
 
 export function renderSavedDrill(saved: SavedDrill, format: ReportFormat): string {
-  return reportFormats[format][1](buildSavedDrillReport(saved), saved.past.events)
+  const [, render] = reportFormats[format]
+  return render(buildSavedDrillReport(saved), saved.past.events)
 }
 
-/** Writes the report in every format into the drill's folder. */
 export function writeReports(
   { folder, id }: DrillFolder,
   io: Pick<Io, 'outPaint'>,

@@ -7,7 +7,7 @@ import { listPlanQueries } from '../plan/refs.ts'
 import type { HostName, Plan, Quorum } from '../plan/step.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { runDrill } from './engine/runDrill.ts'
-import type { DrillContext, PhasePlan } from './engine/context.ts'
+import type { PhasePlan } from './engine/context.ts'
 import type { Event } from '../run/event.ts'
 import { createRedact } from '../run/redact.ts'
 import { openSessions, type Sessions, type World } from '../run/world.ts'
@@ -45,7 +45,6 @@ const WATCH_SECONDS = { pretended: 15, real: 10 } as const
 const MAX_SLEEP_MS = { pretended: 3_600_000, real: 1_000 } as const
 const MAX_PARALLEL_STEPS = 10
 
-/** Runs a drill over sessions that the caller has already opened. */
 export async function runDrillSegment(
   job: DrillSegment,
   world: World,
@@ -57,7 +56,7 @@ export async function runDrillSegment(
   const canaries = buildCanaries(playbook.topology, drill.canaries.from)
   if (canaries === undefined)
     throw new Quit('invalid', `cluster ${playbook.topology.name} has no registry for the drill to test`)
-  const stage: DrillContext = {
+  return runDrill({
     id,
     drill,
     identity,
@@ -72,46 +71,35 @@ export async function runDrillSegment(
     ...(job.continued && { continued: job.continued }),
     width: MAX_PARALLEL_STEPS,
     watchSeconds: WATCH_SECONDS[time],
-    napMs: MAX_SLEEP_MS[time],
+    maxSleepMs: MAX_SLEEP_MS[time],
     planOf: async (phase: Phase, run: string): Promise<PhasePlan> => {
       const savedPlan = kept(phase.id)
       const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === run)
-      const planned = await (hasStarted && savedPlan !== undefined
-        ? rebuildPhasePlanForResume(savedPlan, phase, of, id, world, sessions)
-        : buildPhasePlan(playbook, drill, id, phase, world, sessions))
+      const buildPlan = () => buildPhasePlan(playbook, drill, id, phase, world, sessions)
+      // A drill phase that has already started continues with its saved plan, even if the hosts have changed since.
+      const planned =
+        hasStarted && savedPlan !== undefined
+          ? {
+              plan: savedPlan,
+              observed: { facts: new Map(), refs: listPlanQueries(savedPlan) },
+              faults: phase.kind === 'fault' ? (await buildPlan()).faults : [],
+            }
+          : await buildPlan()
       keep(phase.id, planned)
       return planned
     },
     undoPlan: (faults, by) => buildUndoFaultsPlan(playbook, faults, by),
     answer: phase => getAnswer(phase, drill, job.answers, io),
     isBusinessHours: () => (drill.mode === 'rehearse' ? null : isBusinessHours(new Date(io.clock.now()))),
-  }
-  return runDrill(stage)
+  })
 }
 
 /** Lists the quorums with the members that the playbook declares, regardless of current membership. */
 function listWatchedQuorums({ topology, digest }: ValidPlaybook): readonly Quorum[] {
-  return [
-    ...compilePlan(topology, digest, products, new Map()).quorums,
-    ...products.flatMap(product => (product.wanted(topology) ? (product.alike?.(topology) ?? []) : [])),
-  ]
-}
-
-/** A phase that has already started continues with its saved plan, even if the hosts have changed since. */
-async function rebuildPhasePlanForResume(
-  plan: Plan,
-  phase: Phase,
-  { playbook, drill }: ValidDrill,
-  drillId: string,
-  world: World,
-  sessions: Sessions,
-): Promise<PhasePlan> {
-  const observed = { facts: new Map(), refs: listPlanQueries(plan) }
-  const faults =
-    phase.kind === 'fault'
-      ? (await buildPhasePlan(playbook, drill, drillId, phase, world, sessions)).faults
-      : []
-  return { plan, observed, faults }
+  const { quorums } = compilePlan(topology, digest, products, new Map())
+  const installedProducts = products.filter(product => product.wanted(topology))
+  const replicaGroups = installedProducts.flatMap(product => product.alike?.(topology) ?? [])
+  return [...quorums, ...replicaGroups]
 }
 
 function isBusinessHours(now: Date): boolean {
@@ -130,9 +118,9 @@ export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): W
 }
 
 /** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
-export async function rehearseDrill(job: DrillSegment): Promise<DrillOutcome> {
-  const { playbook } = job.of
+export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome> {
+  const { playbook } = segment.of
   const { estate } = await createSimulatedHosts(playbook, playbook)
   const world = createSimulatedWorld(playbook, estate)
-  return runDrillSegment(job, world, openSessions(world.hosts, world.connect), 'pretended')
+  return runDrillSegment(segment, world, openSessions(world.hosts, world.connect), 'pretended')
 }

@@ -25,8 +25,7 @@ export function signReport(drill: DrillFolder, key: string, io: Io): number {
   return exits.ok
 }
 
-/** @param allowed path of an allowed-signers file for `ssh-keygen -Y verify` */
-export function verifyReport(drill: DrillFolder, allowed: string, io: Io): number {
+export function verifyReport(drill: DrillFolder, allowedSignersFile: string, io: Io): number {
   const [manifest, signaturePath] = [join(drill.folder, MANIFEST), join(drill.folder, `${MANIFEST}.sig`)]
   if (!existsSync(manifest) || !existsSync(signaturePath))
     throw new Quit(
@@ -35,12 +34,12 @@ export function verifyReport(drill: DrillFolder, allowed: string, io: Io): numbe
       `runbook drill report ${drill.id} --sign --key KEY`,
     )
   const text = readFileSync(manifest, 'utf8')
-  const list = resolve(io.cwd, allowed)
-  const principals = runSshKeygen(['-Y', 'find-principals', '-f', list, '-s', signaturePath], '')
+  const signersPath = resolve(io.cwd, allowedSignersFile)
+  const principals = runSshKeygen(['-Y', 'find-principals', '-f', signersPath, '-s', signaturePath], '')
   const [name] = principals.stdout.trim().split('\n')
   if (!principals.ok || name === undefined || name === '')
-    throw new Quit('refused', `nobody in ${allowed} has signed ${drill.id}`)
-  const verifyArgs = ['-Y', 'verify', '-f', list, '-I', name, '-n', NAMESPACE, '-s', signaturePath]
+    throw new Quit('refused', `nobody in ${allowedSignersFile} has signed ${drill.id}`)
+  const verifyArgs = ['-Y', 'verify', '-f', signersPath, '-I', name, '-n', NAMESPACE, '-s', signaturePath]
   if (!runSshKeygen(verifyArgs, text).ok)
     throw new Quit(
       'refused',
@@ -60,14 +59,10 @@ export function verifyReport(drill: DrillFolder, allowed: string, io: Io): numbe
 }
 
 function buildChecksumManifest({ folder }: DrillFolder): string {
-  return readdirSync(folder)
-    .filter(name => !name.startsWith(MANIFEST))
-    .sort()
-    .map(
-      name =>
-        `${createHash('sha256')
-          .update(readFileSync(join(folder, name)))
-          .digest('hex')}  ${name}\n`,
-    )
-    .join('')
+  const fileNames = readdirSync(folder).filter(name => !name.startsWith(MANIFEST))
+  const lines = fileNames.sort().map(name => {
+    const content = readFileSync(join(folder, name))
+    return `${createHash('sha256').update(content).digest('hex')}  ${name}\n`
+  })
+  return lines.join('')
 }

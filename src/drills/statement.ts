@@ -10,10 +10,7 @@ const STATEMENT = 'https://in-toto.io/Statement/v1'
 const PREDICATE = 'https://in-toto.io/attestation/test-result/v0.1'
 const PAYLOAD_TYPE = 'application/vnd.in-toto+json'
 
-/**
- * Describes a drill as an in-toto test result with one test per objective. An unknown result is a warning, never a
- * pass.
- */
+/** Builds an in-toto attestation with one test result per drill objective. An unknown result is a warning, never a pass. */
 export function buildInTotoStatement(report: DrillReport, json: string): object {
   const objectivesWith = (met: boolean | null): readonly string[] =>
     report.objectives.filter(result => result.met === met).map(result => result.objective)
@@ -22,10 +19,7 @@ export function buildInTotoStatement(report: DrillReport, json: string): object 
   return {
     _type: STATEMENT,
     subject: [
-      {
-        name: `${report.id}/report.json`,
-        digest: { sha256: createHash('sha256').update(json).digest('hex') },
-      },
+      { name: `${report.id}/report.json`, digest: { sha256: sha256(json) } },
       { name: `${report.id}/journal.jsonl`, digest: { sha256: report.journal } },
     ],
     predicateType: PREDICATE,
@@ -46,7 +40,6 @@ export function buildInTotoStatement(report: DrillReport, json: string): object 
   }
 }
 
-/** @throws Quit if `keyFile` is not a readable private key in PEM format */
 export function signDsseEnvelope(statement: object, keyFile: string): string {
   const key = readPrivateKey(keyFile)
   const body = Buffer.from(JSON.stringify(statement))
@@ -56,18 +49,13 @@ export function signDsseEnvelope(statement: object, keyFile: string): string {
   ])
   const isEdwards = key.asymmetricKeyType === 'ed25519' || key.asymmetricKeyType === 'ed448'
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' })
-  const envelope = {
-    payload: body.toString('base64'),
-    payloadType: PAYLOAD_TYPE,
-    signatures: [
-      {
-        keyid: createHash('sha256').update(publicKey).digest('hex'),
-        sig: sign(isEdwards ? null : 'sha256', signed, key).toString('base64'),
-      },
-    ],
-  }
+  const sig = sign(isEdwards ? null : 'sha256', signed, key).toString('base64')
+  const signatures = [{ keyid: sha256(publicKey), sig }]
+  const envelope = { payload: body.toString('base64'), payloadType: PAYLOAD_TYPE, signatures }
   return `${JSON.stringify(envelope, null, 1)}\n`
 }
+
+const sha256 = (data: string | Buffer): string => createHash('sha256').update(data).digest('hex')
 
 function readPrivateKey(file: string): KeyObject {
   try {

@@ -5,27 +5,15 @@ import { getAnswer } from './answers.ts'
 import type { DrillSegment } from './runSegment.ts'
 
 /** Runs a drill as a discussion: each phase is a question whose answer is recorded. No host is contacted. */
-export async function runTabletopDrill({
-  of,
-  id,
-  answers,
-  emit,
-  signal,
-  io,
-}: DrillSegment): Promise<DrillOutcome> {
-  const { drill, identity } = of
+export async function runTabletopDrill(segment: DrillSegment): Promise<DrillOutcome> {
+  const { id, answers, emit, signal, io } = segment
+  const { drill, identity } = segment.of
   const record = (event: DrillEvent): void => {
     emit({ at: new Date(io.clock.now()).toISOString(), ...event })
   }
-  record({
-    kind: 'drill-started',
-    drill: id,
-    name: drill.name,
-    mode: 'tabletop',
-    ...identity,
-    by: localUserName(),
-    resumed: false,
-  })
+  const { name } = drill
+  const by = localUserName()
+  record({ kind: 'drill-started', drill: id, name, mode: 'tabletop', ...identity, by, resumed: false })
   for (const phase of drill.phases) {
     record({ kind: 'phase-started', phase: phase.id, title: phase.title })
     try {

@@ -1,10 +1,4 @@
-import {
-  type Canaries,
-  type CanaryLine,
-  type CanarySeen,
-  type Drill,
-  type Service,
-} from '../../plan/drill.ts'
+import type { Canaries, CanaryLine, CanarySeen, Drill, Service } from '../../plan/drill.ts'
 import { Fenced } from '../../hosts/agent/lease.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { bindCommand } from '../../run/bind.ts'
@@ -12,7 +6,7 @@ import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { DrillState } from './state.ts'
 import type { Sessions, World } from '../../run/world.ts'
 
-/** Dependencies of the canaries, the test clients that push and pull during a drill. */
+/** What the canaries need. Canaries are test clients that push to and pull from the registry throughout a drill. */
 export interface CanaryContext {
   readonly id: string
   readonly drill: Drill
@@ -20,7 +14,7 @@ export interface CanaryContext {
   readonly world: World
   readonly sessions: Sessions
   readonly record: (event: DrillEvent) => void
-  readonly napMs: number
+  readonly maxSleepMs: number
 }
 
 export interface RunningCanaries {
@@ -56,18 +50,17 @@ export async function runCanaryOnce(
   }
 }
 
-/** Starts one request loop per service. Errors, such as a failed journal write, go to `fail`. */
+/** Starts one loop of test requests per registry service (push, pull, metadata). Unexpected errors are passed to `fail`. */
 export function startCanaries(
   context: CanaryContext,
   before: DrillState,
   fail: (error: unknown) => void,
 ): RunningCanaries {
-  const { id, drill, canaries, world, record, napMs } = context
+  const { id, drill, canaries, world, record, maxSleepMs } = context
   const { clock } = world
   let stopped = false
   const isStopped = (): boolean => stopped
   let digest = before.written.find(write => write.service === 'push')?.digest
-  const toIso = (ms: number): string => new Date(ms).toISOString()
   const loop = async (service: Service, everySeconds: number): Promise<void> => {
     let seq = before.next[service]
     let nextMs = clock.now()
@@ -76,23 +69,16 @@ export function startCanaries(
       const tag = `drill-${id}-${seq}`.toLowerCase()
       const isPull = service === 'pull'
       if (!isPull || digest !== undefined) {
-        const line = isPull
-          ? canaries.pull(digest ?? '')
-          : service === 'push'
-            ? canaries.push(tag)
-            : canaries.metadata(tag)
-        const result = await runCanaryOnce(
-          line,
-          context,
-          isPull ? undefined : `${id}.canary-${service}.${seq}`,
-        )
+        const line = isPull ? canaries.pull(digest ?? '') : canaries[service](tag)
+        const writeJob = isPull ? undefined : `${id}.canary-${service}.${seq}`
+        const result = await runCanaryOnce(line, context, writeJob)
         if (isStopped()) return
         if (service === 'push' && result?.ok === true) digest ??= result.digest
         record({
           kind: 'canary',
           service,
           seq,
-          startedAt: toIso(startedMs),
+          startedAt: new Date(startedMs).toISOString(),
           ok: result?.ok ?? null,
           ...(!isPull && { tag }),
           ...(result?.digest !== undefined && { digest: result.digest }),
@@ -104,7 +90,8 @@ export function startCanaries(
       // If a request took longer than the interval, start the next one immediately.
       nextMs = Math.max(nextMs + everySeconds * 1000, clock.now())
       // Sleep in short slices so that a stop request takes effect quickly.
-      while (!isStopped() && clock.now() < nextMs) await clock.sleep(Math.min(nextMs - clock.now(), napMs))
+      while (!isStopped() && clock.now() < nextMs)
+        await clock.sleep(Math.min(nextMs - clock.now(), maxSleepMs))
     }
   }
   const { everySeconds } = drill.canaries

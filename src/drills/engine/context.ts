@@ -2,7 +2,7 @@ import type { Canaries, Drill, DrillIdentity, Phase } from '../../plan/drill.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json, Plan, Quorum, StepId } from '../../plan/step.ts'
 import type { DrillEvent, PhaseOutcome } from '../../run/drillEvent.ts'
-import type { computeDrillState } from './state.ts'
+import type { ActiveFault, DrillState } from './state.ts'
 import type { GroupCounts, DrillMonitor } from './watch.ts'
 import type { Event } from '../../run/event.ts'
 import { monotonicMs, type Sessions, type World } from '../../run/world.ts'
@@ -10,7 +10,6 @@ import { monotonicMs, type Sessions, type World } from '../../run/world.ts'
 export interface PhasePlan {
   readonly plan: Plan
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
-  /** Steps that inject a fault, each with the fault's id. */
   readonly faults: readonly { readonly step: StepId; readonly fault: string; readonly host: HostName }[]
 }
 
@@ -26,7 +25,6 @@ export class Unanswered extends Error {
   override readonly name = 'Unanswered'
 }
 
-/** The dependencies that the caller provides to run a drill. */
 export interface DrillContext {
   readonly id: string
   readonly drill: Drill
@@ -41,27 +39,23 @@ export interface DrillContext {
   /** Stops the drill immediately. Active faults are left to `drill stop` and the undo timers. */
   readonly signal: AbortSignal
   readonly width: number
-  /** Hosts that still have a record of every job that this drill started on them. Passed on to `execute`. */
+  /** Hosts that no other run has locked in the meantime, so their records of this drill's commands are complete. */
   readonly continued?: ReadonlySet<HostName>
   /**
    * Builds the plan of a drill phase.
    * @throws Error if no plan can be made, for example if the recovery does not fit the state of the hosts
    */
   readonly planOf: (phase: Phase, run: string) => Promise<PhasePlan>
-  readonly undoPlan: (
-    faults: readonly { readonly fault: string; readonly host: HostName }[],
-    by: string,
-  ) => Plan
+  readonly undoPlan: (faults: readonly ActiveFault[], by: string) => Plan
   /** @throws Unanswered */
   readonly answer: (phase: Phase) => Promise<Answer>
   readonly isBusinessHours: () => boolean | null
-  /** Interval between checks of quorums and faults. */
   readonly watchSeconds: number
-  /** Maximum length of one uninterruptible sleep. Short when running in real time. */
-  readonly napMs: number
+  /** Longest sleep between two checks for a stop request. Short on real hosts, long in a simulation. */
+  readonly maxSleepMs: number
 }
 
-/** Thrown when a phase fails or is stopped. */
+/** Thrown when a drill phase fails or is stopped. */
 export class PhaseEnd extends Error {
   readonly outcome: Exclude<PhaseOutcome, 'done'>
   constructor(outcome: Exclude<PhaseOutcome, 'done'>, message: string) {
@@ -71,25 +65,25 @@ export class PhaseEnd extends Error {
 }
 
 export interface PhaseContext {
-  readonly stage: DrillContext
+  readonly setup: DrillContext
   readonly events: readonly Event[]
   readonly record: (event: DrillEvent) => void
   readonly emit: (event: Event) => void
-  readonly state: () => ReturnType<typeof computeDrillState>
+  readonly state: () => DrillState
   readonly signal: AbortSignal
-  readonly watch: DrillMonitor
+  readonly monitor: DrillMonitor
 }
 
 const POLL_MS = 1_000
 
-/** Returns false on timeout. @throws PhaseEnd if the drill is stopped while waiting */
+/** Waits until the condition holds, and returns false on timeout. @throws PhaseEnd if the drill is stopped meanwhile */
 export async function pollUntil(
   condition: () => boolean,
-  seconds: number,
+  timeoutSeconds: number,
   world: World,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const endMs = monotonicMs(world.clock) + seconds * 1000
+  const endMs = monotonicMs(world.clock) + timeoutSeconds * 1000
   for (;;) {
     if (condition()) return true
     if (monotonicMs(world.clock) >= endMs) return false
@@ -112,7 +106,7 @@ export async function sleepUnlessStopped(
   }
 }
 
-/** Formats member counts, as in 'db 2/3, raft 3/3'. */
+/** Formats how many members of each quorum are up, as in 'db 2/3, raft 3/3'. */
 export function formatGroupCounts(groups: GroupCounts): string {
   return Object.entries(groups)
     .map(([name, { up, members }]) => `${name} ${up}/${members}`)

@@ -1,5 +1,4 @@
 import type { Drill, Service } from '../../plan/drill.ts'
-import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 
 /** Downtime of one service (pull, push or metadata) during a drill. */
@@ -7,14 +6,14 @@ export interface ServiceMetrics {
   readonly service: Service
   readonly tries: number
   readonly failed: number
-  /** Number of attempts with an unknown result. They count as neither success nor failure. */
+  /** Number of test requests with an unknown result, which count as neither success nor failure. */
   readonly unknown: number
   /** Time of the first failed request after the fault. `backAt` is the time of the first success after the recovery. */
   readonly firstFailedAt?: string
   readonly backAt?: string
   /**
-   * Recovery time, from the fault to `backAt`. 0 if the service never failed. Null if it never recovered, or if a gap
-   * between attempts could have hidden an outage.
+   * Seconds from the fault until the service worked again; 0 if it never failed. Null if it never recovered, or if a
+   * gap between test requests could have hidden an outage.
    */
   readonly rtoSeconds: number | null
   /** Total length of all outages, including repeated ones (flapping). */
@@ -24,15 +23,14 @@ export interface ServiceMetrics {
 /** Data that the registry acknowledged to the test clients but later lost. */
 export interface DataLossMetrics {
   readonly of: 'images' | 'metadata'
-  /** Number of writes before the fault. `after` counts the later writes. */
+  /** Number of test writes before the fault was injected. `after` counts the writes after it. */
   readonly before: number
   readonly after: number
   readonly lost: readonly string[]
   readonly unknown: number
   /**
-   * Recovery point (RPO): the time span of writes lost before the fault, counted from the last write before the
-   * first lost one.
-   * 0 if nothing written before the fault was lost. Null if unknown.
+   * Recovery point (RPO): seconds from the last write before any data loss until the fault; 0 if nothing was lost.
+   * Null if unknown.
    */
   readonly rpoSeconds: number | null
   /** True if even the oldest write is missing, so `rpoSeconds` is only a lower bound. */
@@ -52,10 +50,7 @@ export interface DrillMetrics {
   /** Time from the fault until it was detected. Like the other durations, null if either event did not happen. */
   readonly detectionSeconds: number | null
   readonly decisionSeconds: number | null
-  /**
-   * Time from the start of the recovery until the last service was back.
-   * Null if all services were back before the recovery started.
-   */
+  /** Seconds from the start of the recovery until the last service was back. Null if all were back before it started. */
   readonly workSeconds: number | null
   /** Time from the last service being back until every quorum has all its members again. */
   readonly withoutSpareSeconds: number | null
@@ -64,34 +59,30 @@ export interface DrillMetrics {
   readonly short?: true
 }
 
-type Timestamped<T> = T & { readonly at: string }
-const parseTimeMs = (at: string): number => Date.parse(at)
-
-/** Uses only the events, so a running drill and its saved journal give the same result. */
+/** Computes recovery times and data loss from the events alone, so a running drill and its saved journal agree. */
 export function computeDrillMetrics(events: readonly Event[], drill: Drill): DrillMetrics {
   const phases = new Map(drill.phases.map(phase => [phase.id, phase.kind]))
-  const begun = (kind: string): Timestamped<DrillEvent> | undefined =>
-    events.find(
-      (event): event is Timestamped<Extract<DrillEvent, { kind: 'phase-started' }>> =>
-        event.kind === 'phase-started' && phases.get(event.phase) === kind,
-    )
   const faultAt = findFaultStartTime(events, phases)
-  const lastStruckAt = events.findLast(event => event.kind === 'fault' && event.state === 'on')?.at
+  const lastFaultAt = events.findLast(event => event.kind === 'fault' && event.state === 'on')?.at
   const detectedAt = events.find(event => event.kind === 'detected')?.at
   const declaredAt = events.find(event => event.kind === 'declared')?.at
-  const recoveryAt = begun('recover')?.at
+  const recoveryAt = events.find(
+    event => event.kind === 'phase-started' && phases.get(event.phase) === 'recover',
+  )?.at
   const failbackAt = events.findLast(
     event =>
       event.kind === 'phase-ended' && phases.get(event.phase) === 'failback' && event.outcome === 'done',
   )?.at
   const services = (['pull', 'push', 'metadata'] as const).flatMap(service => {
     const tries = listAttempts(events, service)
-    return tries.length === 0 ? [] : [computeServiceMetrics(service, tries, faultAt, lastStruckAt, drill)]
+    return tries.length === 0 ? [] : [computeServiceMetrics(service, tries, faultAt, lastFaultAt, drill)]
   })
   const { fullAt, short } = faultAt === undefined ? {} : findRedundancyRestoredTime(events, faultAt)
-  const backs = services.flatMap(metrics => metrics.backAt ?? [])
-  const lastBack =
-    backs.length === 0 ? undefined : backs.reduce((a, b) => (parseTimeMs(a) > parseTimeMs(b) ? a : b))
+  const recoveryTimes = services.flatMap(metrics => metrics.backAt ?? [])
+  const lastRecoveredAt =
+    recoveryTimes.length === 0
+      ? undefined
+      : recoveryTimes.reduce((a, b) => (Date.parse(a) > Date.parse(b) ? a : b))
   const hasBroken = services.some(metrics => metrics.firstFailedAt !== undefined)
   return {
     ...(faultAt !== undefined && { faultAt }),
@@ -107,25 +98,22 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
     ].filter(loss => loss.before + loss.after > 0),
     detectionSeconds: secondsBetween(faultAt, detectedAt),
     decisionSeconds: secondsBetween(detectedAt, declaredAt),
-    workSeconds: secondsBetweenIfOrdered(recoveryAt, hasBroken ? lastBack : fullAt),
-    withoutSpareSeconds: secondsBetweenIfOrdered(hasBroken ? lastBack : faultAt, fullAt),
+    workSeconds: secondsBetweenIfOrdered(recoveryAt, hasBroken ? lastRecoveredAt : fullAt),
+    withoutSpareSeconds: secondsBetweenIfOrdered(hasBroken ? lastRecoveredAt : faultAt, fullAt),
     redundancySeconds: secondsBetween(faultAt, fullAt),
     ...(short && { short }),
   }
 }
 
-/**
- * Returns the time at which the first fault command was recorded.
- * Commands are recorded before they are sent, so the fault cannot be earlier.
- */
+/** Dates the fault by the journal entry of its first command, which is written just before the command is sent. */
 function findFaultStartTime(
   events: readonly Event[],
   kindByPhase: ReadonlyMap<string, string>,
 ): string | undefined {
-  let inFault = false
+  let isInFaultPhase = false
   for (const event of events) {
-    if (event.kind === 'phase-started') inFault = kindByPhase.get(event.phase) === 'fault'
-    if (inFault && event.kind === 'op-started') return event.at
+    if (event.kind === 'phase-started') isInFaultPhase = kindByPhase.get(event.phase) === 'fault'
+    if (isInFaultPhase && event.kind === 'op-started') return event.at
   }
   return undefined
 }
@@ -144,7 +132,7 @@ function computeServiceMetrics(
   service: Service,
   attempts: readonly CanaryAttempt[],
   faultAt: string | undefined,
-  lastStruckAt: string | undefined,
+  lastFaultAt: string | undefined,
   { canaries: { goodRun, everySeconds } }: Drill,
 ): ServiceMetrics {
   const counts = {
@@ -153,47 +141,52 @@ function computeServiceMetrics(
     failed: attempts.filter(attempt => attempt.ok === false).length,
     unknown: attempts.filter(attempt => attempt.ok === null).length,
   }
-  const known = attempts.filter(attempt => attempt.ok !== null)
-  const after =
-    faultAt === undefined ? [] : known.filter(attempt => parseTimeMs(attempt.at) >= parseTimeMs(faultAt))
-  const first = after.findIndex(attempt => attempt.ok === false)
-  const failed = after[first]
+  const conclusive = attempts.filter(attempt => attempt.ok !== null)
+  const afterFault =
+    faultAt === undefined ? [] : conclusive.filter(attempt => Date.parse(attempt.at) >= Date.parse(faultAt))
+  const firstFailureIndex = afterFault.findIndex(attempt => attempt.ok === false)
+  const failed = afterFault[firstFailureIndex]
   if (faultAt === undefined || failed === undefined) {
     const maxGapMs = (everySeconds[service] ?? 0) * 1000 * goodRun
     const wasObserved =
-      faultAt !== undefined && after.length > 0 && findLongestUnobservedGapMs(attempts, faultAt) <= maxGapMs
+      faultAt !== undefined &&
+      afterFault.length > 0 &&
+      findLongestUnobservedGapMs(attempts, faultAt) <= maxGapMs
     return { ...counts, rtoSeconds: wasObserved ? 0 : null, outageSeconds: 0 }
   }
   // Successes between two faults do not count as recovery if the later fault broke the service again.
-  const isLater = ({ at }: CanaryAttempt): boolean =>
-    lastStruckAt !== undefined && parseTimeMs(at) > parseTimeMs(lastStruckAt)
-  const brokeAgain = after.some(attempt => isLater(attempt) && attempt.ok === false)
-  // Push and metadata requests are infrequent, so a single success counts as recovered (see watch.ts).
+  const isAfterLastFault = ({ at }: CanaryAttempt): boolean =>
+    lastFaultAt !== undefined && Date.parse(at) > Date.parse(lastFaultAt)
+  const brokeAgain = afterFault.some(attempt => isAfterLastFault(attempt) && attempt.ok === false)
+  // Pulls must succeed several times in a row. Push and metadata requests are rare, so one success counts as recovered.
   const minSuccesses = service === 'pull' ? goodRun : 1
-  const isRun = (attempts: readonly CanaryAttempt[]): boolean =>
+  const isSuccessStreak = (attempts: readonly CanaryAttempt[]): boolean =>
     attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
-  const back = after.findIndex(
-    (attempt, i) => i > first && (!brokeAgain || isLater(attempt)) && isRun(after.slice(i, i + goodRun)),
+  const recoveryIndex = afterFault.findIndex(
+    (attempt, i) =>
+      i > firstFailureIndex &&
+      (!brokeAgain || isAfterLastFault(attempt)) &&
+      isSuccessStreak(afterFault.slice(i, i + goodRun)),
   )
-  const backAt = after[back]?.at
+  const backAt = afterFault[recoveryIndex]?.at
   return {
     ...counts,
     firstFailedAt: failed.at,
     ...(backAt !== undefined && { backAt }),
     rtoSeconds: backAt === undefined ? null : secondsBetween(faultAt, backAt),
-    outageSeconds: sumOutageSeconds(after),
+    outageSeconds: sumOutageSeconds(afterFault),
   }
 }
 
 /** Returns the longest period after the fault without a conclusive attempt, for example while the client host was down. */
 function findLongestUnobservedGapMs(attempts: readonly CanaryAttempt[], faultAt: string): number {
-  let observedUntilMs = parseTimeMs(faultAt)
-  let longest = 0
-  for (const { startedAt, at, ok } of attempts) {
-    longest = Math.max(longest, parseTimeMs(ok === null ? at : startedAt) - observedUntilMs)
-    if (ok !== null) observedUntilMs = Math.max(observedUntilMs, parseTimeMs(at))
+  let observedUntilMs = Date.parse(faultAt)
+  let longestGapMs = 0
+  for (const { startedAt, at: endedAt, ok } of attempts) {
+    longestGapMs = Math.max(longestGapMs, Date.parse(ok === null ? endedAt : startedAt) - observedUntilMs)
+    if (ok !== null) observedUntilMs = Math.max(observedUntilMs, Date.parse(endedAt))
   }
-  return longest
+  return longestGapMs
 }
 
 /** Each outage lasts from the start of its first failed attempt to the end of the next successful one. */
@@ -203,19 +196,19 @@ function sumOutageSeconds(attempts: readonly CanaryAttempt[]): number {
   for (const attempt of attempts) {
     if (attempt.ok === false) outageStart ??= attempt.startedAt
     else if (outageStart !== undefined) {
-      totalMs += parseTimeMs(attempt.at) - parseTimeMs(outageStart)
+      totalMs += Date.parse(attempt.at) - Date.parse(outageStart)
       outageStart = undefined
     }
   }
   const last = attempts.at(-1)
   if (outageStart !== undefined && last !== undefined)
-    totalMs += parseTimeMs(last.at) - parseTimeMs(outageStart)
+    totalMs += Date.parse(last.at) - Date.parse(outageStart)
   return totalMs / 1000
 }
 
 /**
- * Finds the time at which all quorums regained their size from before the fault.
- * The result has `short` if they never did, and is empty if they never lost a member.
+ * Finds when all quorums had regained their size from before the fault.
+ * Returns `short` if they never did, and an empty object if no member was lost.
  */
 function findRedundancyRestoredTime(
   events: readonly Event[],
@@ -223,13 +216,13 @@ function findRedundancyRestoredTime(
 ): { readonly fullAt?: string; readonly short?: true } {
   const snapshots = events.flatMap(event => (event.kind === 'quorums' ? [event] : []))
   const baseline =
-    snapshots.findLast(snapshot => parseTimeMs(snapshot.at) < parseTimeMs(faultAt)) ?? snapshots[0]
+    snapshots.findLast(snapshot => Date.parse(snapshot.at) < Date.parse(faultAt)) ?? snapshots[0]
   if (!baseline) return {}
   const areAllMembersUp = (snapshot: (typeof snapshots)[number]): boolean =>
     Object.entries(baseline.groups).every(
       ([name, { members }]) => (snapshot.groups[name]?.up ?? 0) >= members,
     )
-  const snapshotsAfterFault = snapshots.filter(snapshot => parseTimeMs(snapshot.at) >= parseTimeMs(faultAt))
+  const snapshotsAfterFault = snapshots.filter(snapshot => Date.parse(snapshot.at) >= Date.parse(faultAt))
   const lastDegradedIndex = snapshotsAfterFault.findLastIndex(snapshot => !areAllMembersUp(snapshot))
   if (lastDegradedIndex === -1) return {}
   const restored = snapshotsAfterFault[lastDegradedIndex + 1]
@@ -253,24 +246,24 @@ function computeDataLoss(
       : [],
   )
   const before =
-    faultAt === undefined ? written : written.filter(write => parseTimeMs(write.at) <= parseTimeMs(faultAt))
+    faultAt === undefined ? written : written.filter(write => Date.parse(write.at) <= Date.parse(faultAt))
   const isPresent = (tag: string): boolean | null => isPresentByTag.get(tag) ?? null
   const lost = written.filter(write => isPresent(write.tag) === false).map(write => write.tag)
   const unknown = written.filter(write => isPresent(write.tag) === null).length
   const counts = { of, before: before.length, after: written.length - before.length, lost, unknown }
   if (faultAt === undefined || before.length === 0) return { ...counts, rpoSeconds: null }
-  const firstBad = before.findIndex(write => isPresent(write.tag) !== true)
-  if (firstBad === -1) return { ...counts, rpoSeconds: 0 }
-  if (before.slice(firstBad).every(write => isPresent(write.tag) === null))
+  const firstMissingIndex = before.findIndex(write => isPresent(write.tag) !== true)
+  if (firstMissingIndex === -1) return { ...counts, rpoSeconds: 0 }
+  if (before.slice(firstMissingIndex).every(write => isPresent(write.tag) === null))
     return { ...counts, rpoSeconds: null }
-  const newest = before[firstBad - 1]
-  return newest === undefined
+  const lastSurvivingWrite = before[firstMissingIndex - 1]
+  return lastSurvivingWrite === undefined
     ? { ...counts, rpoSeconds: secondsBetween(before[0]?.at, faultAt), atLeast: true }
-    : { ...counts, rpoSeconds: secondsBetween(newest.at, faultAt) }
+    : { ...counts, rpoSeconds: secondsBetween(lastSurvivingWrite.at, faultAt) }
 }
 
 function secondsBetween(from: string | undefined, to: string | undefined): number | null {
-  return from === undefined || to === undefined ? null : (parseTimeMs(to) - parseTimeMs(from)) / 1000
+  return from === undefined || to === undefined ? null : (Date.parse(to) - Date.parse(from)) / 1000
 }
 
 function secondsBetweenIfOrdered(from: string | undefined, to: string | undefined): number | null {
@@ -302,20 +295,29 @@ export function evaluateObjectives(figures: DrillMetrics, { objectives }: Drill)
   })
   return [
     ...Object.entries(rtoSeconds).map(([service, target]) => {
-      const metrics = figures.services.find(entry => entry.service === service)
-      return verdict(
-        `RTO ${service}`,
-        target,
-        metrics?.rtoSeconds ?? null,
-        metrics?.firstFailedAt !== undefined,
+      const hasFailed = figures.services.some(
+        entry => entry.service === service && entry.firstFailedAt !== undefined,
       )
+      return verdict(`RTO ${service}`, target, getRtoSeconds(figures, service), hasFailed)
     }),
     ...(redundancySeconds === undefined
       ? []
       : [verdict('RTO redundancy', redundancySeconds, figures.redundancySeconds, figures.short)]),
     ...Object.entries(rpoSeconds).map(([of, target]) =>
-      verdict(`RPO ${of}`, target, figures.losses.find(entry => entry.of === of)?.rpoSeconds ?? null),
+      verdict(`RPO ${of}`, target, getRpoSeconds(figures, of)),
     ),
     ...(detectSeconds === undefined ? [] : [verdict('detection', detectSeconds, figures.detectionSeconds)]),
   ]
+}
+
+export function getRtoSeconds({ services }: DrillMetrics, service: string): number | null {
+  return services.find(metrics => metrics.service === service)?.rtoSeconds ?? null
+}
+
+export function getRpoSeconds({ losses }: DrillMetrics, dataKind: string): number | null {
+  return losses.find(loss => loss.of === dataKind)?.rpoSeconds ?? null
+}
+
+export function countLostWrites({ losses }: DrillMetrics): number {
+  return losses.reduce((sum, loss) => sum + loss.lost.length, 0)
 }

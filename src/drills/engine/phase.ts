@@ -12,17 +12,18 @@ import {
   type PhasePlan,
   pollUntil,
 } from './context.ts'
-import { FAULTS_FACT, getObservedFaults } from './watch.ts'
+import { getObservedFaults, readHostFaults } from './watch.ts'
 import { execute } from '../../run/execute.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { monotonicMs } from '../../run/world.ts'
+import { isObject } from '../../plan/check.ts'
 
 const SOAK_POLL_MS = 1_000
 
-/** @throws PhaseEnd if the phase fails or is stopped; Unanswered if a question gets no answer */
+/** Runs one drill phase. @throws PhaseEnd if it fails or is stopped, Unanswered if a prompt gets no answer */
 export async function runPhase(phase: Phase, context: PhaseContext): Promise<void> {
-  const { stage, record, watch, signal, state } = context
-  const { world } = stage
+  const { setup, record, monitor, signal, state } = context
+  const { world } = setup
   switch (phase.kind) {
     case 'backup':
     case 'fault':
@@ -33,21 +34,15 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
         record({ kind: 'detected', by, detail: formatAnswer(answer) })
         return
       }
-      const wasDetected = await pollUntil(
-        () => watch.trouble() !== undefined,
-        phase.timeoutSeconds,
-        world,
-        signal,
-      )
+      const hasProblem = (): boolean => monitor.firstProblem() !== undefined
+      const wasDetected = await pollUntil(hasProblem, phase.timeoutSeconds, world, signal)
       if (!wasDetected) throw new PhaseEnd('failed', `nothing was noticed within ${phase.timeoutSeconds} s`)
-      record({ kind: 'detected', by: 'monitor', detail: watch.trouble() ?? '' })
+      record({ kind: 'detected', by: 'monitor', detail: monitor.firstProblem() ?? '' })
       return
     }
     case 'declare': {
       const { by, answer } = await waitForAnswer(phase, context)
-      const isDeclined =
-        answer === false ||
-        (typeof answer === 'object' && answer !== null && (answer as { ok?: Json }).ok === false)
+      const isDeclined = answer === false || (isObject(answer) && answer['ok'] === false)
       if (isDeclined) throw new PhaseEnd('stopped', `${by} said no`)
       record({ kind: 'declared', by, detail: formatAnswer(answer) })
       return
@@ -59,22 +54,16 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
       return executePhasePlan(phase, context)
     case 'verify': {
       const isHealthy = (): boolean =>
-        watch.servicesAreGood() &&
-        (phase.groups === 'full' ? watch.groupsAreFull() : watch.groupsHaveMajority())
-      await watch.look()
+        monitor.servicesAreGood() &&
+        (phase.groups === 'full' ? monitor.groupsAreFull() : monitor.groupsHaveMajority())
+      await monitor.refresh()
       const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, world, signal)
-      if (!becameHealthy)
-        throw new PhaseEnd(
-          'failed',
-          `not well after ${phase.withinSeconds} s: ${formatGroupCounts(watch.groups())}`,
-        )
+      const unhealthyError = (problem: string) =>
+        new PhaseEnd('failed', `${problem}: ${formatGroupCounts(monitor.groups())}`)
+      if (!becameHealthy) throw unhealthyError(`not well after ${phase.withinSeconds} s`)
       const endMs = monotonicMs(world.clock) + phase.soakSeconds * 1000
       while (monotonicMs(world.clock) < endMs) {
-        if (!isHealthy())
-          throw new PhaseEnd(
-            'failed',
-            `it was well, and is not any more: ${formatGroupCounts(watch.groups())}`,
-          )
+        if (!isHealthy()) throw unhealthyError('it was well, and is not any more')
         await sleepUnlessStopped(SOAK_POLL_MS, world, signal)
       }
       return
@@ -87,24 +76,19 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
   }
 }
 
-async function waitForAnswer(phase: Phase, { stage, signal }: PhaseContext): Promise<Answer> {
-  const answer = await stage.answer(phase)
-  await sleepUnlessStopped((answer.afterSeconds ?? 0) * 1000, stage.world, signal, stage.napMs)
+async function waitForAnswer(phase: Phase, { setup, signal }: PhaseContext): Promise<Answer> {
+  const answer = await setup.answer(phase)
+  await sleepUnlessStopped((answer.afterSeconds ?? 0) * 1000, setup.world, signal, setup.maxSleepMs)
   return answer
 }
 
-function formatAnswer(answer: Json): string {
-  return typeof answer === 'string' ? answer : JSON.stringify(answer)
-}
-
-/** Builds or reloads the plan of a phase and executes it. @throws PhaseEnd if that fails */
 async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<void> {
-  const { stage, events, record, emit, signal, state } = context
-  const { world, sessions } = stage
-  const run = `${stage.id}.${phase.id}`
+  const { setup, events, record, emit, signal, state } = context
+  const { world, sessions } = setup
+  const run = `${setup.id}.${phase.id}`
   let planned: PhasePlan
   try {
-    planned = await stage.planOf(phase, run)
+    planned = await setup.planOf(phase, run)
   } catch (error) {
     if (signal.aborted || !(error instanceof Error)) throw error
     throw new PhaseEnd('failed', error.message)
@@ -124,12 +108,12 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
     if (injected && !events.some(other => other.kind === 'fault' && other.fault === injected.fault))
       record({ kind: 'fault', fault: injected.fault, host: injected.host, state: 'on', by: 'drill' })
   }
-  const ended = await execute(plan, world, {
+  const runState = await execute(plan, world, {
     runId: run,
     past,
     observed: planned.observed,
-    width: stage.width,
-    ...(stage.continued && { continued: stage.continued }),
+    width: setup.width,
+    ...(setup.continued && { continued: setup.continued }),
     signal,
     sessions,
     emit: event => {
@@ -140,27 +124,29 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
         record({ kind: 'fault', fault: injected.fault, host: injected.host, state: 'on', by: 'drill' })
     },
   })
-  if (ended.outcome === 'done') return
+  if (runState.outcome === 'done') return
   await recordPossiblyActiveFaults(
-    planned.faults.filter(({ step }) => ['failed', 'in-doubt'].includes(ended.steps.get(step)?.state ?? '')),
+    planned.faults.filter(({ step }) =>
+      ['failed', 'in-doubt'].includes(runState.steps.get(step)?.state ?? ''),
+    ),
     context,
   )
-  const [step, failed] = [...ended.steps].find(([, stepState]) => stepState.failure) ?? []
+  const [step, failed] = [...runState.steps].find(([, stepState]) => stepState.failure) ?? []
   const reason = failed?.failure === undefined ? '' : `: ${step ?? ''}: ${failed.failure.why}`
   throw new PhaseEnd(
-    ended.outcome === 'failed' ? 'failed' : 'stopped',
-    `the run ${ended.outcome ?? 'stopped'}${reason}`,
+    runState.outcome === 'failed' ? 'failed' : 'stopped',
+    `the run ${runState.outcome ?? 'stopped'}${reason}`,
   )
 }
 
-/** Records faults whose injection step failed or has an unknown result as active, unless the host reports otherwise. */
+/** If injecting a fault failed or has an unknown result, records the fault as active unless its host says otherwise. */
 async function recordPossiblyActiveFaults(
   faults: PhasePlan['faults'],
-  { stage, record }: PhaseContext,
+  { setup, record }: PhaseContext,
 ): Promise<void> {
   if (faults.length === 0) return
-  const queries = faults.map(({ host }) => ({ fact: FAULTS_FACT, host }))
-  const { facts } = await readFactsFromHosts(queries, stage.world, stage.sessions)
+  const hosts = faults.map(({ host }) => host)
+  const { facts } = await readHostFaults(hosts, setup.world, setup.sessions)
   for (const { fault, host } of faults) {
     const hostFaults = getObservedFaults(facts, host)
     if (hostFaults === undefined || ['on', 'armed'].includes(hostFaults[fault]?.state ?? ''))
@@ -176,28 +162,30 @@ async function runUndoPhase(
 ): Promise<void> {
   const isSelected = (host: HostName): boolean => hosts.length === 0 || hosts.includes(host)
   await undoActiveFaults(context, phaseName, isSelected)
-  const remaining = context.state().faults.filter(active => isSelected(active.host))
-  if (remaining.length > 0)
-    throw new PhaseEnd(
-      'failed',
-      `not undone: ${remaining.map(active => `${active.fault} on ${active.host}`).join(', ')}`,
-    )
+  const remainingFaults = context.state().faults.filter(active => isSelected(active.host))
+  const faultList = remainingFaults.map(({ fault, host }) => `${fault} on ${host}`).join(', ')
+  if (remainingFaults.length > 0) throw new PhaseEnd('failed', `not undone: ${faultList}`)
 }
 
-/** Faults on unreachable hosts are left to the undo timers on those hosts. */
+/** Undoes the faults that the drill injected. On an unreachable host, a local timer undoes them later. */
 export async function undoActiveFaults(
-  { stage, state, record, emit, signal }: PhaseContext,
+  { setup, state, record, emit, signal }: PhaseContext,
   name: string,
   isSelected: (host: HostName) => boolean = () => true,
 ): Promise<void> {
-  const { world, sessions } = stage
+  const { world, sessions } = setup
   const faults = state().faults.filter(active => isSelected(active.host))
-  const plan = stage.undoPlan(faults, 'drill')
+  const plan = setup.undoPlan(faults, 'drill')
   const refs = listPlanQueries(plan)
   const { facts } = await readFactsFromHosts(refs, world, sessions)
-  const run = `${stage.id}.undo-${name}.${world.clock.now()}`
+  const run = `${setup.id}.undo-${name}.${world.clock.now()}`
   await execute(plan, world, {
-    ...{ runId: run, observed: { facts, refs }, width: stage.width, signal, sessions, emit },
+    runId: run,
+    observed: { facts, refs },
+    width: setup.width,
+    signal,
+    sessions,
+    emit,
   })
   const { facts: after } = await readFactsFromHosts(refs, world, sessions)
   for (const { fault, host } of faults) {
@@ -206,3 +194,5 @@ export async function undoActiveFaults(
       record({ kind: 'fault', fault, host, state: 'undone', by: 'drill', ...(status.off && { off: true }) })
   }
 }
+
+const formatAnswer = (answer: Json): string => (typeof answer === 'string' ? answer : JSON.stringify(answer))

@@ -7,21 +7,19 @@ import type { DrillMonitor } from './watch.ts'
 /** Records the events of a running drill, and ends the drill early on an abort or an unexpected error. */
 export class DrillRecorder {
   readonly events: Event[]
-  /** The rule that aborted the drill, if any. */
   abortReason: string | undefined
   /** The first unexpected error, such as a journal that cannot be written. Nothing is recorded after it. */
   fatal: { readonly error: unknown } | undefined
-  /** Receives every drill event once it is set. */
   monitor: DrillMonitor | undefined
   isInjectingFault = false
   /** True after `drill stop` has undone a fault. No further faults may be injected then. */
   #isCalledOff = false
   readonly #ending = new AbortController()
-  readonly #stage: DrillContext
+  readonly #setup: DrillContext
 
-  constructor(stage: DrillContext) {
-    this.#stage = stage
-    this.events = [...stage.past]
+  constructor(setup: DrillContext) {
+    this.#setup = setup
+    this.events = [...setup.past]
   }
 
   /** Fires when the drill is aborted or has failed unexpectedly. */
@@ -33,15 +31,15 @@ export class DrillRecorder {
 
   readonly emit = (event: Event): void => {
     this.events.push(event)
-    this.#stage.emit(event)
+    this.#setup.emit(event)
   }
 
   readonly record = (event: DrillEvent): void => {
     if (this.fatal) return
-    const { clock, redact } = this.#stage.world
+    const { clock, redact } = this.#setup.world
     try {
       this.emit(redact.event({ at: new Date(clock.now()).toISOString(), ...event }))
-      this.monitor?.note(event, clock.now())
+      this.monitor?.trackEvent(event, clock.now())
       if (event.kind === 'fault' && event.by === 'stop') this.#isCalledOff = true
       if (this.#isCalledOff && this.isInjectingFault) this.abort('`drill stop` was called')
     } catch (error) {

@@ -1,5 +1,4 @@
 import type { Drill, Phase } from '../../plan/drill.ts'
-import type { Json } from '../../plan/step.ts'
 import { type DrillOutcome, isDrillEvent } from '../../run/drillEvent.ts'
 import { type CanaryContext, type RunningCanaries, startCanaries, runCanaryOnce } from './canaries.ts'
 import { verifyCanaryWrites } from './verifyWrites.ts'
@@ -16,24 +15,33 @@ import { DrillRecorder } from './recorder.ts'
 import { computeDrillState, filterEventsOfRun } from './state.ts'
 import { createDrillMonitor, formatAbortRule } from './watch.ts'
 import type { Event } from '../../run/event.ts'
+import { isObject } from '../../plan/check.ts'
 
 /**
  * Runs a drill from its first unfinished phase, while test clients and health checks run in the background. If an abort
  * rule triggers or the time limit passes, the drill undoes its faults and ends.
  * @throws any error that `emit` throws
  */
-export async function runDrill(stage: DrillContext): Promise<DrillOutcome> {
-  const { drill, id, world, sessions, identity, past, by } = stage
-  const recorder = new DrillRecorder(stage)
+export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
+  const { drill, id, world, sessions, identity, past, by } = setup
+  const recorder = new DrillRecorder(setup)
   const { events, record, emit, state, fail } = recorder
   const before = state()
   const resumed = past.length > 0
   record({ kind: 'drill-started', drill: id, name: drill.name, mode: drill.mode, ...identity, by, resumed })
-  const watch = attachMonitor(stage, recorder)
+  const monitor = attachMonitor(setup, recorder)
   const startedMs = before.startedAt === undefined ? world.clock.now() : Date.parse(before.startedAt)
-  const signal = AbortSignal.any([stage.signal, recorder.signal])
-  const context: PhaseContext = { stage, events, record, emit, state, signal, watch }
-  const canaryContext = { id, drill, canaries: stage.canaries, world, sessions, record, napMs: stage.napMs }
+  const signal = AbortSignal.any([setup.signal, recorder.signal])
+  const context: PhaseContext = { setup, events, record, emit, state, signal, monitor }
+  const canaryContext = {
+    id,
+    drill,
+    canaries: setup.canaries,
+    world,
+    sessions,
+    record,
+    maxSleepMs: setup.maxSleepMs,
+  }
   const backgroundChecks: Promise<void>[] = []
   let isOver = false
   let canaries: RunningCanaries | undefined
@@ -42,29 +50,29 @@ export async function runDrill(stage: DrillContext): Promise<DrillOutcome> {
     await prepareCanariesWithRetry(canaryContext, before.next.pull)
     canaries = startCanaries(canaryContext, before, fail)
     backgroundChecks.push(enforceAbortRules(context, recorder, startedMs, () => isOver).catch(fail))
-    if (before.done.size === 0 && !hasStartedFault(stage)) await checkPreconditions(context)
+    if (before.done.size === 0 && !hasStartedFault(setup)) await checkPreconditions(context)
     for (const phase of drill.mode === 'readiness' ? [] : drill.phases) {
       if (state().done.has(phase.id)) continue
       await runRecordedPhase(phase, context, recorder)
       // Check the cluster in the background, because waiting for dead hosts would delay the recovery.
-      backgroundChecks.push(watch.look().then(() => undefined, fail))
+      backgroundChecks.push(monitor.refresh().then(() => undefined, fail))
       if (phase.checkpoint !== undefined)
         record({ kind: 'checkpoint', phase: phase.id, name: phase.checkpoint })
     }
     if (state().faults.length > 0) await undoActiveFaults(context, 'end')
-    await watch.look()
+    await monitor.refresh()
     // Stop the test clients first, so that the list of writes to verify is complete.
     await canaries.stop()
     await verifyCanaryWrites(canaryContext, state())
   } catch (error) {
-    if (!isPhaseEnd(error)) throw error
+    if (!isPhaseEndError(error)) throw error
     const { abortReason } = recorder
     ending =
       abortReason === undefined
         ? { outcome: getPhaseOutcome(error), detail: error.message }
         : { outcome: 'aborted', detail: abortReason }
-    if (abortReason !== undefined && !stage.signal.aborted)
-      await undoActiveFaults({ ...context, signal: stage.signal }, 'abort')
+    if (abortReason !== undefined && !setup.signal.aborted)
+      await undoActiveFaults({ ...context, signal: setup.signal }, 'abort')
   } finally {
     isOver = true
     await canaries?.stop()
@@ -75,7 +83,7 @@ export async function runDrill(stage: DrillContext): Promise<DrillOutcome> {
   return ending.outcome
 }
 
-const isPhaseEnd = (error: unknown): error is PhaseEnd | Unanswered =>
+const isPhaseEndError = (error: unknown): error is PhaseEnd | Unanswered =>
   error instanceof PhaseEnd || error instanceof Unanswered
 
 const getPhaseOutcome = (error: PhaseEnd | Unanswered) =>
@@ -89,39 +97,40 @@ function attachMonitor({ drill, quorums, world, sessions, past }: DrillContext, 
     ...(groupsBefore && { before: groupsBefore }),
   })
   // When resuming, replay earlier events so that the monitor knows about faults and failures so far.
-  for (const event of past) if (isDrillEvent(event)) monitor.note(event, Date.parse(event.at))
+  for (const event of past) if (isDrillEvent(event)) monitor.trackEvent(event, Date.parse(event.at))
   recorder.monitor = monitor
   return monitor
 }
 
 /** Polls the cluster until the drill is over, and aborts it when an abort rule triggers or the time limit passes. */
 async function enforceAbortRules(
-  { stage, watch }: PhaseContext,
+  { setup, monitor }: PhaseContext,
   recorder: DrillRecorder,
   startedMs: number,
   isOver: () => boolean,
 ): Promise<void> {
-  const { clock } = stage.world
-  const { maxDurationSeconds } = stage.drill
+  const { clock } = setup.world
+  const { maxDurationSeconds } = setup.drill
   while (!isOver()) {
-    await watch.look()
-    const rule = watch.broken(clock.now())
-    if (rule) recorder.abort(formatAbortRule(rule), watch.trouble() ?? '')
+    await monitor.refresh()
+    const rule = monitor.findTriggeredAbortRule(clock.now())
+    if (rule) recorder.abort(formatAbortRule(rule), monitor.firstProblem() ?? '')
     if (clock.now() - startedMs > maxDurationSeconds * 1000)
       recorder.abort(`it takes longer than ${maxDurationSeconds} s`)
-    const nextMs = clock.now() + stage.watchSeconds * 1000
-    while (!isOver() && clock.now() < nextMs) await clock.sleep(Math.min(nextMs - clock.now(), stage.napMs))
+    const nextMs = clock.now() + setup.watchSeconds * 1000
+    while (!isOver() && clock.now() < nextMs)
+      await clock.sleep(Math.min(nextMs - clock.now(), setup.maxSleepMs))
   }
 }
 
 async function runRecordedPhase(phase: Phase, context: PhaseContext, recorder: DrillRecorder): Promise<void> {
   recorder.isInjectingFault = phase.kind === 'fault'
-  if (recorder.isInjectingFault) await context.watch.look()
+  if (recorder.isInjectingFault) await context.monitor.refresh()
   recorder.record({ kind: 'phase-started', phase: phase.id, title: phase.title })
   try {
     await runPhase(phase, context)
   } catch (error) {
-    if (!isPhaseEnd(error)) throw error
+    if (!isPhaseEndError(error)) throw error
     const outcome = getPhaseOutcome(error)
     recorder.record({ kind: 'phase-ended', phase: phase.id, outcome, detail: error.message })
     if (outcome === 'failed' && wasFaultUndoneTooEarly(phase, recorder.events))
@@ -138,10 +147,7 @@ async function prepareCanariesWithRetry(context: CanaryContext, sequence: number
   }
 }
 
-/**
- * True if a fault command was already sent.
- * A resumed drill then skips its preconditions, which the fault itself may break.
- */
+/** True if a resumed drill has already injected a fault. Its preconditions are then skipped, since the fault breaks them. */
 function hasStartedFault({ id, drill, past }: DrillContext): boolean {
   return drill.phases.some(
     phase =>
@@ -150,40 +156,39 @@ function hasStartedFault({ id, drill, past }: DrillContext): boolean {
   )
 }
 
-/**
- * True if a phase failed because `drill stop` or a timer had already undone the injected fault.
- * Retrying would fail the same way.
- */
+/** True if `drill stop` or a timer undid the injected fault before the recovery, so that retrying the phase is pointless. */
 function wasFaultUndoneTooEarly({ id, kind }: Phase, events: readonly Event[]): boolean {
-  const isPlanned = events.some(event => event.kind === 'planned' && event.phase === id)
+  const hasRecoveryPlan = events.some(event => event.kind === 'planned' && event.phase === id)
   return (
-    (kind === 'detect' || (kind === 'recover' && !isPlanned)) &&
+    (kind === 'detect' || (kind === 'recover' && !hasRecoveryPlan)) &&
     computeDrillState(events).faults.length === 0 &&
     events.some(event => event.kind === 'fault' && event.state === 'undone' && event.by !== 'drill')
   )
 }
 
-/** @throws PhaseEnd if a condition under `guards.require` does not hold */
-async function checkPreconditions({ stage, record, watch, signal }: PhaseContext): Promise<void> {
-  const { drill, world } = stage
-  await watch.look()
+type GuardResult = readonly [ok: boolean | null, detail: string]
+
+/** Checks the drill's preconditions (`guards.require` in the drill file). @throws PhaseEnd if one does not hold */
+async function checkPreconditions({ setup, record, monitor, signal }: PhaseContext): Promise<void> {
+  const { drill, world } = setup
+  await monitor.refresh()
   let isGood: boolean | undefined
   const servicesAreGood = async (): Promise<boolean> =>
-    (isGood ??= await pollUntil(() => watch.servicesAreGood(), 120, world, signal))
-  const checkGuard = async (guard: Drill['require'][number]): Promise<readonly [boolean | null, string]> => {
+    (isGood ??= await pollUntil(() => monitor.servicesAreGood(), 120, world, signal))
+  const checkGuard = async (guard: Drill['require'][number]): Promise<GuardResult> => {
     switch (guard) {
       case 'canaries-good':
         return (await servicesAreGood())
           ? [true, 'every service could be used']
           : [false, 'a service fails before anything is broken']
       case 'quorums-full': {
-        const areAllUp = Object.values(watch.groups()).every(group => group.up === group.members)
-        return [watch.groupsAreFull() && areAllUp, formatGroupCounts(watch.groups())]
+        const areAllUp = Object.values(monitor.groups()).every(group => group.up === group.members)
+        return [monitor.groupsAreFull() && areAllUp, formatGroupCounts(monitor.groups())]
       }
       case 'business-hours':
-        return [stage.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
+        return [setup.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
       default:
-        return (await confirmOnCallInformed(stage)) ?? [null, 'not asked in this mode']
+        return confirmOnCallInformed(setup)
     }
   }
   for (const guard of drill.require) {
@@ -195,18 +200,14 @@ async function checkPreconditions({ stage, record, watch, signal }: PhaseContext
   await servicesAreGood()
 }
 
-async function confirmOnCallInformed({
-  drill,
-  answer,
-}: DrillContext): Promise<readonly [boolean, string] | undefined> {
-  if (drill.mode === 'rehearse' || drill.mode === 'readiness') return undefined
-  const { by, answer: reply } = await answer({
+async function confirmOnCallInformed({ drill, answer: askOperator }: DrillContext): Promise<GuardResult> {
+  if (drill.mode === 'rehearse' || drill.mode === 'readiness') return [null, 'not asked in this mode']
+  const { by: operator, answer: reply } = await askOperator({
     id: 'on-call',
     title: 'Confirm that the on-call engineer knows about the drill',
     kind: 'manual',
     prompt: 'Does the on-call engineer know that this drill begins?',
     expect: { ok: 'boolean' },
   })
-  const isYes = typeof reply === 'object' && reply !== null && (reply as { ok?: Json }).ok === true
-  return [isYes, `said by ${by}`]
+  return [isObject(reply) && reply['ok'] === true, `said by ${operator}`]
 }

@@ -3,7 +3,7 @@ import type { HostName } from '../../plan/step.ts'
 import { isDrillEvent } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 
-/** A test write that the registry acknowledged. */
+/** An image or metadata record that a drill's test client wrote, and that the registry acknowledged. */
 export interface CanaryWrite {
   readonly service: Service
   readonly tag: string
@@ -11,18 +11,21 @@ export interface CanaryWrite {
   readonly at: string
 }
 
+export interface ActiveFault {
+  readonly fault: string
+  readonly host: HostName
+}
+
 /** Progress of a drill, derived from its events. Used to resume the drill. */
 export interface DrillState {
-  /** Ids of the phases that completed successfully. */
   readonly done: ReadonlySet<string>
-  /** Faults that are active according to the events. */
-  readonly faults: readonly { readonly fault: string; readonly host: HostName }[]
-  /** Hosts that a recovery abandoned and no later step has rejoined. They stay off even after their faults are undone. */
+  readonly faults: readonly ActiveFault[]
+  /** Hosts that a recovery dropped from the cluster and that have not rejoined. Undoing a fault does not restart them. */
   readonly off: readonly HostName[]
   /** Next sequence number for each test client. */
   readonly next: { readonly [service in Service]: number }
   readonly written: readonly CanaryWrite[]
-  /** Writes that were already verified after the recovery, as 'SERVICE TAG'. */
+  /** Test writes that were already checked for data loss after the recovery, as 'SERVICE TAG'. */
   readonly found: ReadonlySet<string>
   readonly startedAt?: string
   readonly ended?: string
@@ -81,7 +84,7 @@ export function computeDrillState(events: readonly Event[]): DrillState {
   }
 }
 
-/** Returns the step events from this run's `run-started` up to the start of the next run. */
+/** A drill's journal holds one run per phase. Returns the events from the given run's start up to the next run's start. */
 export function filterEventsOfRun(events: readonly Event[], run: string): readonly Event[] {
   let currentRun = ''
   return events.filter(event => {

@@ -3,7 +3,7 @@ import type { DrillState } from './state.ts'
 
 const MAX_PARALLEL_CHECKS = 4
 
-/** Checks whether each write that the registry acknowledged still exists. Skips writes that were already checked. */
+/** Checks which of the drill's test writes still exist in the registry, skipping those that were already checked. */
 export async function verifyCanaryWrites(
   context: CanaryContext,
   { written, found }: DrillState,

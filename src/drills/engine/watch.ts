@@ -6,6 +6,7 @@ import type { HostName, Quorum } from '../../plan/step.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
+import type { ActiveFault } from './state.ts'
 
 export interface GroupCounts {
   readonly [name: string]: { readonly up: number; readonly members: number }
@@ -14,18 +15,16 @@ export interface GroupCounts {
 /** Tracks the health of services and quorums during a drill, and how long each problem has lasted. */
 export interface DrillMonitor {
   /** Queries the hosts for quorum members and faults. Keeps the previous counts if no host answers. */
-  readonly look: () => Promise<GroupCounts>
+  readonly refresh: () => Promise<GroupCounts>
   readonly groups: () => GroupCounts
-  /** Updates the tracked state from an event about a test request, a fault or a quorum. */
-  readonly note: (event: DrillEvent, nowMs: number) => void
+  readonly trackEvent: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
   readonly servicesAreGood: () => boolean
   readonly groupsAreFull: () => boolean
   readonly groupsHaveMajority: () => boolean
   /** Returns an abort rule whose condition has held for its full duration, if any. */
-  readonly broken: (nowMs: number) => AbortRule | undefined
-  /** Describes the first problem observed since a fault was injected, if any. */
-  readonly trouble: () => string | undefined
+  readonly findTriggeredAbortRule: (nowMs: number) => AbortRule | undefined
+  readonly firstProblem: () => string | undefined
 }
 
 export interface MonitorContext {
@@ -34,23 +33,34 @@ export interface MonitorContext {
   readonly world: World
   readonly sessions: Sessions
   readonly record: (event: DrillEvent) => void
-  /** Returns the active faults and their hosts. */
-  readonly faults: () => readonly { readonly fault: string; readonly host: HostName }[]
+  readonly faults: () => readonly ActiveFault[]
   /** Member counts from before the first fault. Set when resuming a drill. */
   readonly before?: GroupCounts
 }
 
-export const FAULTS_FACT = 'drill.faults'
+const FAULTS_FACT = 'drill.faults'
 
-/** Returns a host's faults by id, or undefined if the host could not be queried. */
-export function getObservedFaults(
-  facts: Facts,
-  host: HostName,
-):
-  | { readonly [id: string]: { readonly state: string; readonly by?: string; readonly off?: true } }
-  | undefined {
+type FaultStatusById = {
+  readonly [id: string]: { readonly state: string; readonly by?: string; readonly off?: true }
+}
+
+export function readHostFaults(hosts: readonly HostName[], world: World, sessions: Sessions) {
+  const queries = hosts.map(host => ({ fact: FAULTS_FACT, host }))
+  return readFactsFromHosts(queries, world, sessions)
+}
+
+/** Returns the status of each fault that drills injected on a host, or undefined if the host could not be queried. */
+export function getObservedFaults(facts: Facts, host: HostName): FaultStatusById | undefined {
   const observed = facts.get(factKey({ fact: FAULTS_FACT, host }))
-  return observed === undefined ? undefined : ((observed ?? {}) as ReturnType<typeof getObservedFaults>)
+  return observed === undefined ? undefined : ((observed ?? {}) as FaultStatusById)
+}
+
+export function listActiveFaults(facts: Facts, hosts: readonly HostName[]): readonly ActiveFault[] {
+  return hosts.flatMap(host =>
+    Object.entries(getObservedFaults(facts, host) ?? {}).flatMap(([fault, { state }]) =>
+      state === 'undone' ? [] : [{ fault, host }],
+    ),
+  )
 }
 
 export function createDrillMonitor(context: MonitorContext): DrillMonitor {
@@ -58,73 +68,74 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
   const refs = uniqueQueries(
     quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])),
   )
-  let known: GroupCounts = {}
+  let currentCounts: GroupCounts = {}
   let baseline = context.before
   const services = createServiceTracker(drill.canaries)
   const violatedSinceMs = new Map<AbortRule, number>()
   let isFaultInjected = false
-  let trouble: string | undefined
-  const isBroken = (rule: AbortRule): boolean => {
+  let firstProblem: string | undefined
+  const isViolated = (rule: AbortRule): boolean => {
     if (rule.canary !== undefined) return services.isFailing(rule.canary)
-    const group = known[rule.quorum ?? '']
+    const group = currentCounts[rule.quorum ?? '']
     return group !== undefined && group.up < (rule.below ?? 1)
   }
   return {
-    async look() {
+    async refresh() {
       const activeFaults = faults()
       const faultyHosts = [...new Set(activeFaults.map(active => active.host))]
       const faultQueries = faultyHosts.map(host => ({ fact: FAULTS_FACT, host }))
       const { facts } = await readFactsFromHosts([...refs, ...faultQueries], world, sessions)
-      // If no host answered, the counts are unknown rather than zero.
+      // If no host answered, the number of live quorum members is unknown rather than zero, so keep the previous
+      // counts.
       if (refs.some(ref => facts.has(factKey(ref)))) {
-        known = countGroups(quorums, facts)
-        baseline ??= known
-        record({ kind: 'quorums', groups: known })
+        currentCounts = countGroups(quorums, facts)
+        baseline ??= currentCounts
+        record({ kind: 'quorums', groups: currentCounts })
       }
-      for (const active of activeFaults) recordIfUndone(active, facts, record)
-      return known
+      for (const active of activeFaults) recordFaultIfUndone(active, facts, record)
+      return currentCounts
     },
-    groups: () => known,
-    note(event, nowMs) {
+    groups: () => currentCounts,
+    trackEvent(event, nowMs) {
       if (event.kind === 'fault' && event.state === 'on') {
         isFaultInjected = true
         services.forgetSuccesses()
       }
       if (event.kind === 'canary') {
-        services.note(event.service, event.ok)
+        services.trackResult(event.service, event.ok)
         if (event.ok === false && isFaultInjected)
-          trouble ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
+          firstProblem ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
       }
       if (event.kind === 'quorums' && isFaultInjected)
         for (const [name, { up, members }] of Object.entries(event.groups)) {
-          // A completely lost group reports zero members, so also compare with its original size.
+          // A quorum whose hosts are all down reports zero members, so also compare with its size before the drill.
           const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
-          if (up < wanted) trouble ??= `${name}: ${up} of ${wanted} are up`
+          if (up < wanted) firstProblem ??= `${name}: ${up} of ${wanted} are up`
         }
       for (const rule of drill.abortWhen) {
-        if (!isBroken(rule)) violatedSinceMs.delete(rule)
+        if (!isViolated(rule)) violatedSinceMs.delete(rule)
         else if (!violatedSinceMs.has(rule)) violatedSinceMs.set(rule, nowMs)
       }
     },
     servicesAreGood: services.areGood,
     groupsAreFull: () => {
-      // Compare each group with its size before the drill, so that a shrunken group does not count as complete.
-      // Empty groups are ignored.
-      const all = Object.entries(baseline ?? {})
+      // Compare each quorum with its size before the drill, so that one that lost members does not count as complete.
+      const groups = Object.entries(baseline ?? {})
       return (
-        all.length > 0 && all.every(([name, { members }]) => members > 0 && (known[name]?.up ?? 0) >= members)
+        groups.length > 0 &&
+        groups.every(([name, { members }]) => members > 0 && (currentCounts[name]?.up ?? 0) >= members)
       )
     },
     groupsHaveMajority: () => {
-      const all = Object.values(known)
-      return all.length > 0 && all.every(({ up, members }) => up > members / 2)
+      const groups = Object.values(currentCounts)
+      return groups.length > 0 && groups.every(({ up, members }) => up > members / 2)
     },
-    broken: nowMs =>
+    findTriggeredAbortRule: nowMs =>
       drill.abortWhen.find(rule => {
         const from = violatedSinceMs.get(rule)
         return isFaultInjected && from !== undefined && nowMs - from >= rule.forSeconds * 1000
       }),
-    trouble: () => trouble,
+    firstProblem: () => firstProblem,
   }
 }
 
@@ -133,8 +144,8 @@ function countGroups(quorums: readonly Quorum[], facts: Facts): GroupCounts {
   return Object.fromEntries(margins.map(([name, { up, members }]) => [name, { up, members }]))
 }
 
-function recordIfUndone(
-  { fault, host }: { readonly fault: string; readonly host: HostName },
+function recordFaultIfUndone(
+  { fault, host }: ActiveFault,
   facts: Facts,
   record: MonitorContext['record'],
 ): void {
@@ -153,10 +164,10 @@ function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
   const inconclusiveStreaks = new Map<Service, number>()
   const failing = new Set<Service>()
   return {
-    note(service: Service, ok: boolean | null): void {
+    trackResult(service: Service, ok: boolean | null): void {
       const inconclusive = ok === null ? (inconclusiveStreaks.get(service) ?? 0) + 1 : 0
       inconclusiveStreaks.set(service, inconclusive)
-      // After too many inconclusive attempts, earlier successes no longer count.
+      // After several test requests in a row with an unknown result, the service no longer counts as working.
       if (inconclusive >= goodRun) successStreaks.delete(service)
       if (ok === null) return
       successStreaks.set(service, ok ? (successStreaks.get(service) ?? 0) + 1 : 0)

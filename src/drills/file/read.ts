@@ -44,7 +44,7 @@ export function loadDrill(path: string): ParsedDrill {
 }
 
 export function readDrill(source: string, path: string): ParsedDrill {
-  const at = { file: path, source, lines: findLineStarts(source) }
+  const sourceFile = { file: path, source, lines: findLineStarts(source) }
   const { root, problems } = parseYaml(source)
   const isValid = root !== undefined && validate(root.value)
   const shape =
@@ -53,13 +53,13 @@ export function readDrill(source: string, path: string): ParsedDrill {
       : describeSchemaErrors(validate.errors ?? [], root, source, drillSchema)
   const diagnostics = sortDiagnostics(
     [...problems, ...shape.problems].map(problem =>
-      createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
+      createDiagnostic(sourceFile, problem.range, { ...problem, severity: getSeverity(problem.code) }),
     ),
   )
   const place = (findings: readonly Finding[]) =>
     sortDiagnostics(
       findings.map(finding =>
-        createDiagnostic(at, findSourceRange(root ?? emptyDocument, finding.path), finding),
+        createDiagnostic(sourceFile, findSourceRange(root ?? emptyDocument, finding.path), finding),
       ),
     )
   if (root === undefined || !shape.isTyped) return { path, diagnostics, place }

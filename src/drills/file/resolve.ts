@@ -131,11 +131,11 @@ function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, rep
     key: string,
     noun: string,
     name: string | undefined,
-    known: string[],
+    validNames: string[],
   ) => {
-    if (name === undefined || known.includes(name)) return
+    if (name === undefined || validNames.includes(name)) return
     const message = `'${name}' is not a ${noun} of ${topology.name}`
-    report(code, [...path, key], message, suggestName(name, known, `${noun}s`))
+    report(code, [...path, key], message, suggestName(name, validNames, `${noun}s`))
   }
   const hosts = Object.keys(topology.hosts)
   const sites = [...new Set(Object.values(topology.hosts).flatMap(host => host.site ?? []))]
@@ -145,20 +145,21 @@ function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, rep
   reportIfUnknown('RB0952', 'site', 'site', selector.site, sites)
 }
 
-function selectHosts({ host, hosts = [], role, site, last }: Hosts, topology: Topology): readonly HostName[] {
-  const named = host === undefined ? hosts : [host, ...hosts]
+function selectHosts(
+  { host, hosts = [], role, site, last: lastCount }: Hosts,
+  topology: Topology,
+): readonly HostName[] {
+  const namedHosts = host === undefined ? hosts : [host, ...hosts]
   const matching = Object.keys(topology.hosts).filter(
     name =>
-      (named.length === 0 || named.includes(name)) &&
+      (namedHosts.length === 0 || namedHosts.includes(name)) &&
       (role === undefined || topology.roles[role]?.includes(name) === true) &&
       (site === undefined || topology.hosts[name]?.site === site),
   )
-  return last === undefined ? matching : matching.slice(-last)
+  return lastCount === undefined ? matching : matching.slice(-lastCount)
 }
 
-function parseDurations(texts: { readonly [name: string]: string | undefined }): {
-  readonly [name: string]: number
-} {
+function parseDurations(texts: Partial<Record<string, string>>): Record<string, number> {
   return Object.fromEntries(
     Object.entries(texts).flatMap(([name, text]) =>
       text === undefined ? [] : [[name, parseDurationSeconds(text)]],
@@ -166,7 +167,10 @@ function parseDurations(texts: { readonly [name: string]: string | undefined }):
   )
 }
 
-/** Prefers a worker that the drill does not break, then any Docker or registry host, because those have curl. */
+/**
+ * Picks the host for the drill's test clients: preferably an unaffected worker, else a Docker or registry host (they
+ * have curl).
+ */
 function chooseUnaffectedCanaryHost(
   { ucp, docker, registry, hosts }: Topology,
   phases: readonly Phase[],
@@ -189,14 +193,14 @@ function resolvePhases(
   recipes: readonly string[],
   report: ReportError,
 ): readonly Phase[] {
-  const used = new Map<string, number>()
+  const countsByName = new Map<string, number>()
   return file.phases.map((entry, i): Phase => {
     const kind = Object.keys(entry)[0] as keyof PhaseFile
     const settings = entry[kind] ?? {}
     const name = settings.id ?? kind
-    const times = (used.get(name) ?? 0) + 1
-    used.set(name, times)
-    if (times > 1 && settings.id !== undefined)
+    const occurrence = (countsByName.get(name) ?? 0) + 1
+    countsByName.set(name, occurrence)
+    if (occurrence > 1 && settings.id !== undefined)
       report(
         'RB0954',
         ['phases', i, kind, 'id'],
@@ -204,7 +208,7 @@ function resolvePhases(
         'give one of them another name',
       )
     const common = {
-      id: times === 1 ? name : `${name}-${times}`,
+      id: occurrence === 1 ? name : `${name}-${occurrence}`,
       title: settings.title ?? defaultPhaseTitles[kind],
       ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
       ...(settings.planned !== undefined && { plannedSeconds: parseDurationSeconds(settings.planned) }),
@@ -221,14 +225,12 @@ function resolvePhase(
   recipes: readonly string[],
   report: ReportError,
 ): Phase {
-  if (entry.fault)
-    return {
-      ...common,
-      kind: 'fault',
-      faults: entry.fault.faults.map((fault, j) =>
-        resolveFault(fault, [...path, 'faults', j], hostsOf, report),
-      ),
-    }
+  if (entry.fault) {
+    const faults = entry.fault.faults.map((fault, i) =>
+      resolveFault(fault, [...path, 'faults', i], hostsOf, report),
+    )
+    return { ...common, kind: 'fault', faults }
+  }
   if (entry.backup) return { ...common, kind: 'backup' }
   if (entry.detect)
     return {
@@ -292,8 +294,7 @@ const defaultPhaseTitles: { readonly [kind in keyof PhaseFile]-?: string } = {
 }
 
 function resolveFault(fault: Fault, path: Path, hostsOf: SelectHosts, report: ReportError): FaultSpec {
-  const needsPeers = fault.do === 'partition' && fault.from === undefined
-  if (needsPeers)
+  if (fault.do === 'partition' && fault.from === undefined)
     report(
       'RB0959',
       path,

@@ -10,27 +10,25 @@ export function renderChaosToolkitJournal(report: DrillReport, events: readonly 
   const readOnlyProvider = { type: 'process', path: 'runbook', arguments: ['drill', 'report', report.id] }
   const activity = (type: 'probe' | 'action', name: string) => ({ type, name, provider: readOnlyProvider })
   const probePhases = new Set<ReportPhase['kind']>(['detect', 'verify'])
-  const ofPhase = ({ id, kind, title }: ReportPhase) =>
+  const phaseActivity = ({ id, kind, title }: ReportPhase) =>
     activity(probePhases.has(kind) ? 'probe' : 'action', `${id}: ${title}`)
-  const ofFault = ({ fault, host }: DrillReport['faults'][number]) =>
+  const undoActivity = ({ fault, host }: DrillReport['faults'][number]) =>
     activity('action', `undo ${fault} on ${host}`)
-  const ofService = (service: Service) => ({ ...activity('probe', service), tolerance: true })
+  const serviceProbe = (service: Service) => ({ ...activity('probe', service), tolerance: true })
   const tries = events.flatMap(event => (event.kind === 'canary' && event.ok !== null ? [event] : []))
   const services = [...new Set(tries.map(attempt => attempt.service))]
-  /** Builds the steady state from each service's last conclusive attempt. */
+  /** Builds Chaos Toolkit's "steady state" from the last test request to each service that had a definite result. */
   const buildSteadyState = (attempts: typeof tries) => {
     const probes = services.flatMap(service => {
       const last = attempts.findLast(attempt => attempt.service === service)
       if (last === undefined) return []
-      return [
-        {
-          activity: ofService(service),
-          status: last.ok === true ? 'succeeded' : 'failed',
-          ...buildTimeSpan(last.startedAt, last.at),
-          tolerance_met: last.ok === true,
-          output: last.detail ?? null,
-        },
-      ]
+      return {
+        activity: serviceProbe(service),
+        status: last.ok === true ? 'succeeded' : 'failed',
+        ...buildTimeSpan(last.startedAt, last.at),
+        tolerance_met: last.ok === true,
+        output: last.detail ?? null,
+      }
     })
     return probes.length === 0
       ? undefined
@@ -48,10 +46,10 @@ export function renderChaosToolkitJournal(report: DrillReport, events: readonly 
       description: `Drill ${report.name} (${report.mode}) of runbook, as it was carried out: a record, not to be run again from here.`,
       tags: report.controls,
       ...(services.length > 0 && {
-        'steady-state-hypothesis': { title: 'Clients are served', probes: services.map(ofService) },
+        'steady-state-hypothesis': { title: 'Clients are served', probes: services.map(serviceProbe) },
       }),
-      method: report.phases.map(ofPhase),
-      rollbacks: report.faults.map(ofFault),
+      method: report.phases.map(phaseActivity),
+      rollbacks: report.faults.map(undoActivity),
     },
     status: chaosStatuses[report.outcome],
     deviated: report.passed === false,
@@ -66,7 +64,7 @@ export function renderChaosToolkitJournal(report: DrillReport, events: readonly 
           : new Date(Date.parse(startedAt) + seconds * 1000).toISOString()
       const status = outcome === 'done' ? 'succeeded' : 'failed'
       return {
-        activity: ofPhase(phase),
+        activity: phaseActivity(phase),
         status,
         ...buildTimeSpan(startedAt, endedAt),
         output: detail ?? null,
@@ -75,7 +73,12 @@ export function renderChaosToolkitJournal(report: DrillReport, events: readonly 
     rollbacks: report.faults.flatMap(fault => {
       const { undone, by = null } = fault
       if (undone === undefined) return []
-      return { activity: ofFault(fault), status: 'succeeded', ...buildTimeSpan(undone, undone), output: by }
+      return {
+        activity: undoActivity(fault),
+        status: 'succeeded',
+        ...buildTimeSpan(undone, undone),
+        output: by,
+      }
     }),
   }
   return `${JSON.stringify(journal, null, 1)}\n`

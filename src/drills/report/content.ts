@@ -32,9 +32,7 @@ export function describeDrillResult(report: DrillReport): string {
 }
 
 /** Lists the drill's milestones, labelled T0 to T7, and skips any that did not happen. */
-export function listMilestones({
-  figures,
-}: DrillReport): readonly { readonly name: string; readonly what: string; readonly at: string }[] {
+export function listMilestones({ figures }: DrillReport) {
   const firstFailed = figures.services.flatMap(service => service.firstFailedAt ?? []).sort()[0]
   const lastBack = figures.services
     .flatMap(service => service.backAt ?? [])
@@ -54,7 +52,6 @@ export function listMilestones({
   ).flatMap(([name, what, at]) => (at === undefined ? [] : [{ name, what, at }]))
 }
 
-/** Returns one table row per measurement: name, value and explanation. */
 export function buildMetricRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
   return [
     ...figures.services.map(service => {
@@ -81,18 +78,25 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
   ]
 }
 
-/** Returns table rows for the drill file's optional `analysis` and `suppliers` fields. */
-export function buildAnalysisAndSupplierRows({
-  analysis,
-  suppliers = [],
-}: DrillReport): readonly (readonly [string, string])[] {
+export function buildProvenanceRows({ excluded, owner, analysis, suppliers = [], file }: DrillReport): Rows {
   return [
-    ...(analysis === undefined ? [] : [['analysis', analysis] as const]),
-    ...(suppliers.length === 0 ? [] : [['suppliers', suppliers.join(', ')] as const]),
+    ...(excluded.length === 0 ? [] : [['might not help', excluded.join(', ')]]),
+    ...(owner === undefined ? [] : [['owner', owner]]),
+    ...(analysis === undefined ? [] : [['analysis', analysis]]),
+    ...(suppliers.length === 0 ? [] : [['suppliers', suppliers.join(', ')]]),
+    ['drill file', `sha256 ${file}`],
   ]
 }
 
-type Table = readonly [head: readonly string[], rows: readonly (readonly string[])[]]
+type Rows = readonly (readonly string[])[]
+type Table = readonly [head: readonly string[], rows: Rows]
+
+export const CONTROLS_DISCLAIMER =
+  'A report supports evidence; whether a control is met is for its auditor to say.'
+
+export function buildControlTable({ controls }: DrillReport): Table {
+  return [['control', ''], controls.map(control => [control, 'supports evidence for'])]
+}
 
 export function buildShortcomingTable(shortcomings: readonly Shortcoming[]): Table {
   return [['what', 'owner', 'due'], shortcomings.map(({ what, owner, due }) => [what, owner, due])]
@@ -106,12 +110,8 @@ export function formatAnswer(answer: Json | undefined): string | undefined {
 }
 
 export function buildPhaseCells({ id, title, plannedSeconds, seconds }: ReportPhase): readonly string[] {
-  return [
-    id,
-    title,
-    plannedSeconds === undefined ? '' : formatDuration(plannedSeconds),
-    formatElapsed(seconds),
-  ]
+  const planned = plannedSeconds === undefined ? '' : formatDuration(plannedSeconds)
+  return [id, title, planned, formatElapsed(seconds)]
 }
 
 export function buildStepTable({ phases }: DrillReport): Table {
@@ -122,13 +122,7 @@ export function buildStepTable({ phases }: DrillReport): Table {
 }
 
 export function buildFaultTable({ faults }: DrillReport, unknownLabel: string): Table {
-  const rows = faults.map(({ fault, host, on, undone = unknownLabel, by = '' }) => [
-    fault,
-    host,
-    on,
-    undone,
-    by,
-  ])
+  const rows = faults.map(row => [row.fault, row.host, row.on, row.undone ?? unknownLabel, row.by ?? ''])
   return [['fault', 'host', 'on', 'undone', 'by'], rows]
 }
 
@@ -138,10 +132,7 @@ export function buildGroupTable({ groups: { before, after } }: DrillReport): Tab
 }
 
 export function buildGuardTable({ guards }: DrillReport, failedLabel: string): Table {
-  const rows = guards.map(({ guard, ok, detail }) => [
-    guard,
-    ok === null ? 'not told' : ok ? 'ok' : failedLabel,
-    detail,
-  ])
+  const formatResult = (ok: boolean | null): string => (ok === null ? 'not told' : ok ? 'ok' : failedLabel)
+  const rows = guards.map(({ guard, ok, detail }) => [guard, formatResult(ok), detail])
   return [['guard', '', ''], rows]
 }

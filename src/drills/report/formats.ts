@@ -1,22 +1,20 @@
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { DrillReport } from './report.ts'
 import { buildMetricRows, formatObjectiveStatus, describeDrillResult, formatSeconds } from './content.ts'
-import { escapeMarkup } from '../../views/markup.ts'
 import type { Paint } from '../../views/layout.ts'
+import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
+import { escapeMarkup } from '../../views/markup.ts'
 
-export function renderDrillSummary(given: DrillReport, paint: Paint): string {
-  const report = escapeStringsDeep(given)
+export function renderDrillSummary(unescapedReport: DrillReport, paint: Paint): string {
+  const report = escapeStringsDeep(unescapedReport)
   const labelWidth = Math.max(...report.objectives.map(result => result.objective.length), 14)
   const objectives = report.objectives.map(result => {
     const line = `  ${result.objective.padEnd(labelWidth)}  ${formatObjectiveStatus(result.met).padEnd(8)}  ${formatSeconds(result.seconds)} of ${formatSeconds(result.targetSeconds)}`
-    return result.met === true
-      ? paint.green(line)
-      : result.met === false
-        ? paint.red(line)
-        : paint.yellow(line)
+    if (result.met === null) return paint.yellow(line)
+    return result.met ? paint.green(line) : paint.red(line)
   })
   const figures = buildMetricRows(report).map(
-    ([name, value, words]) => `  ${name.padEnd(labelWidth)}  ${value.padEnd(14)}  ${words}`,
+    ([name, value, explanation]) => `  ${name.padEnd(labelWidth)}  ${value.padEnd(14)}  ${explanation}`,
   )
   const findings = report.findings.map(finding => `  - ${finding}`)
   return [
@@ -49,12 +47,8 @@ export function renderDrillJunit(report: DrillReport): string {
     })),
   ]
   const body = cases.map(({ name, seconds, failure, skipped }) => {
-    const inner =
-      failure !== undefined
-        ? `<failure message="${escapeXml(failure)}"/>`
-        : skipped !== undefined
-          ? `<skipped message="${escapeXml(skipped)}"/>`
-          : ''
+    const skippedTag = skipped === undefined ? '' : `<skipped message="${escapeXml(skipped)}"/>`
+    const inner = failure === undefined ? skippedTag : `<failure message="${escapeXml(failure)}"/>`
     return `  <testcase classname="${escapeXml(report.name)}" name="${escapeXml(name)}" time="${seconds}">${inner}</testcase>`
   })
   const failures = cases.filter(testCase => testCase.failure !== undefined).length
@@ -66,49 +60,33 @@ ${body.join('\n')}
 `
 }
 
-const csvColumns = [
-  ...['id', 'name', 'mode', 'outcome', 'passed', 'started', 'ended', 'by'],
-  ...['rto_pull_s', 'rto_push_s', 'rto_metadata_s', 'redundancy_s', 'rpo_images_s', 'rpo_metadata_s'],
-  ...['lost', 'detection_s', 'decision_s', 'work_s', 'file_sha256', 'journal_sha256'],
-] as const
-
 /** Renders a header line and one data line. Unknown values are left empty. */
 export function renderDrillCsv(report: DrillReport): string {
-  const { figures } = report
-  const rto = (service: string): number | null =>
-    figures.services.find(entry => entry.service === service)?.rtoSeconds ?? null
-  const rpo = (of: string): number | null => figures.losses.find(entry => entry.of === of)?.rpoSeconds ?? null
-  const values = [
-    ...[
-      report.id,
-      report.name,
-      report.mode,
-      report.outcome,
-      report.passed,
-      report.startedAt,
-      report.endedAt,
-      report.by,
-    ],
-    ...[rto('pull'), rto('push'), rto('metadata'), figures.redundancySeconds, rpo('images'), rpo('metadata')],
-    ...[
-      figures.losses.reduce((sum, entry) => sum + entry.lost.length, 0),
-      figures.detectionSeconds,
-      figures.decisionSeconds,
-    ],
-    ...[figures.workSeconds, report.file, report.journal],
-  ]
-  return `${csvColumns.join(',')}\n${values.map(formatCsvCell).join(',')}\n`
+  const { id, name, mode, outcome, passed, startedAt, endedAt, by, figures } = report
+  const columns = {
+    ...{ id, name, mode, outcome, passed, started: startedAt, ended: endedAt, by },
+    rto_pull_s: getRtoSeconds(figures, 'pull'),
+    rto_push_s: getRtoSeconds(figures, 'push'),
+    rto_metadata_s: getRtoSeconds(figures, 'metadata'),
+    redundancy_s: figures.redundancySeconds,
+    rpo_images_s: getRpoSeconds(figures, 'images'),
+    rpo_metadata_s: getRpoSeconds(figures, 'metadata'),
+    lost: countLostWrites(figures),
+    detection_s: figures.detectionSeconds,
+    decision_s: figures.decisionSeconds,
+    work_s: figures.workSeconds,
+    file_sha256: report.file,
+    journal_sha256: report.journal,
+  }
+  return `${Object.keys(columns).join(',')}\n${Object.values(columns).map(formatCsvCell).join(',')}\n`
 }
 
-/**
- * Prefixes text that starts with =, +, -, @ or a tab with an apostrophe, so that spreadsheets do not run it as a
- * formula.
- */
+/** Puts an apostrophe before text that starts with =, +, -, @ or a tab, which spreadsheets would run as a formula. */
 function formatCsvCell(value: string | number | boolean | null): string {
   if (value === null) return ''
   const text = String(value)
-  const safe = typeof value === 'string' && /^[=+\-@\t]/.test(text) ? `'${text}` : text
-  return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
+  const formulaSafeText = typeof value === 'string' && /^[=+\-@\t]/.test(text) ? `'${text}` : text
+  return /[",\r\n]/.test(formulaSafeText) ? `"${formulaSafeText.replaceAll('"', '""')}"` : formulaSafeText
 }
 
 function escapeXml(text: string): string {

@@ -12,17 +12,18 @@ import {
   formatAnswer,
   formatObjectiveStatus,
   listMilestones,
-  buildAnalysisAndSupplierRows,
   describeDrillResult,
   buildShortcomingTable,
   formatSeconds,
+  buildControlTable,
+  buildProvenanceRows,
+  CONTROLS_DISCLAIMER,
 } from './content.ts'
 import { escapeMarkup, renderHtmlTable } from '../../views/markup.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 /** Renders a self-contained HTML page without scripts or external resources, styled for light, dark and print. */
 export function renderDrillHtml(report: DrillReport, events: readonly Event[]): string {
-  const verdict = report.passed === true ? 'good' : report.passed === false ? 'bad' : 'warn'
   const parts = [
     renderSection('Objectives, set beforehand', renderObjectives(report)),
     renderSection('What happened when', `${renderTimelineChart(report)}${renderMilestoneTable(report)}`),
@@ -60,7 +61,7 @@ export function renderDrillHtml(report: DrillReport, events: readonly Event[]): 
 <body>
 <header>
 <h1>${escapeMarkup(report.title)}</h1>
-<p class="result ${verdict}">${escapeMarkup(describeDrillResult(report))}</p>
+<p class="result ${toCssClass(report.passed)}">${escapeMarkup(describeDrillResult(report))}</p>
 <p>${escapeMarkup(`${modeDescriptions[report.mode]}. ${report.startedAt.slice(0, 19).replace('T', ' ')} UTC, ${formatDuration((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000)}, by ${report.by}`)}</p>
 </header>
 ${parts.filter(part => part !== '').join('\n')}
@@ -84,29 +85,23 @@ svg .line{fill:none;stroke:var(--move);stroke-width:2}svg .line.bad{stroke:var(-
 @media print{:root{color-scheme:light;--ink:#000;--dim:#444;--page:#fff;--panel:#f4f6f8;--line:#999;--bad:#b42318;--warn:#8f5000;--good:#176b3a;--move:#2f6fb0;--badbox:#fde4e1}
 body{max-width:none;padding:0;font-size:10.5pt;-webkit-print-color-adjust:exact;print-color-adjust:exact}svg,tr{break-inside:avoid}h2{break-after:avoid}.scroll{overflow:visible}@page{margin:14mm}}`
 
+const toCssClass = (passed: boolean | null): string => (passed === null ? 'warn' : passed ? 'good' : 'bad')
+
 function renderObjectives(report: DrillReport): string {
   if (report.objectives.length === 0) return '<p>The drill names none.</p>'
-  const rows = report.objectives.map(({ objective, targetSeconds, seconds, met }) => {
-    const kind = met === true ? 'good' : met === false ? 'bad' : 'warn'
-    return [
-      escapeMarkup(objective),
-      formatDuration(targetSeconds),
-      escapeMarkup(formatSeconds(seconds)),
-      `<strong class="${kind}">${formatObjectiveStatus(met)}</strong>`,
-    ]
-  })
+  const rows = report.objectives.map(({ objective, targetSeconds, seconds, met }) => [
+    escapeMarkup(objective),
+    formatDuration(targetSeconds),
+    escapeMarkup(formatSeconds(seconds)),
+    `<strong class="${toCssClass(met)}">${formatObjectiveStatus(met)}</strong>`,
+  ])
   return renderTable(['objective', 'allowed', 'measured', ''], rows)
 }
 
 function renderMilestoneTable(report: DrillReport): string {
-  return renderTextTable(
-    ['', 'what', 'when (UTC)'],
-    listMilestones(report).map(milestone => [
-      milestone.name,
-      milestone.what,
-      milestone.at.replace('T', ' ').replace('Z', ''),
-    ]),
-  )
+  const formatTime = (isoTime: string): string => isoTime.replace('T', ' ').replace('Z', '')
+  const rows = listMilestones(report).map(({ name, what, at }) => [name, what, formatTime(at)])
+  return renderTextTable(['', 'what', 'when (UTC)'], rows)
 }
 
 function renderPhaseTable(report: DrillReport): string {
@@ -129,10 +124,7 @@ function renderQuorumAndGuardTables(report: DrillReport): string {
 
 function renderComplianceControls(report: DrillReport): string {
   if (report.controls.length === 0) return ''
-  return `${renderTextTable(
-    ['control', ''],
-    report.controls.map(control => [control, 'supports evidence for']),
-  )}<p class="dim">A report supports evidence; whether a control is met is for its auditor to say.</p>`
+  return `${renderTextTable(...buildControlTable(report))}<p class="dim">${CONTROLS_DISCLAIMER}</p>`
 }
 
 function renderProvenance(report: DrillReport): string {
@@ -141,10 +133,7 @@ function renderProvenance(report: DrillReport): string {
     [
       ['drill', `${report.name}, ${report.id}`],
       ...Object.entries(report.roles),
-      ...(report.excluded.length > 0 ? [['might not help', report.excluded.join(', ')]] : []),
-      ...(report.owner === undefined ? [] : [['owner', report.owner]]),
-      ...buildAnalysisAndSupplierRows(report),
-      ['drill file', `sha256 ${report.file}`],
+      ...buildProvenanceRows(report),
       ['playbook', `sha256 ${report.playbook}`],
       ['journal', `sha256 ${report.journal}`],
       ...(report.commit === undefined ? [] : [['commit', report.commit]]),
@@ -165,18 +154,13 @@ function renderSection(title: string, body: string): string {
 }
 
 function renderTextTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return renderTable(
-    head,
-    rows.map(row => row.map(escapeMarkup)),
-  )
+  const escapedRows = rows.map(row => row.map(escapeMarkup))
+  return renderTable(head, escapedRows)
 }
 
-/** The cells of `rows` must already be escaped. */
-function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return renderHtmlTable(
-    head.map(escapeMarkup),
-    rows.map(row => row.map(keepDurationOnOneLine)),
-  )
+function renderTable(head: readonly string[], escapedRows: readonly (readonly string[])[]): string {
+  const rows = escapedRows.map(row => row.map(keepDurationOnOneLine))
+  return renderHtmlTable(head.map(escapeMarkup), rows)
 }
 
 function keepDurationOnOneLine(cell: string): string {

@@ -6,79 +6,70 @@ import { pluralize, formatDuration } from '../../views/layout.ts'
 
 /** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
 export function createDrillLogger(write: (text: string) => void): (event: Event) => void {
-  const broken = new Set<string>()
-  const good = new Set<string>()
-  let groups = ''
-  let phaseAt = ''
-  const line = (event: Event, text: string): void => write(`${event.at.slice(11, 19)} ${text}\n`)
+  const failingServices = new Set<string>()
+  const workingServices = new Set<string>()
+  let loggedCounts = ''
+  let phaseStartedAt = ''
   return event => {
+    const log = (text: string): void => write(`${event.at.slice(11, 19)} ${text}\n`)
     switch (event.kind) {
       case 'drill-started':
-        return line(event, `drill ${event.drill} ${event.resumed ? 'goes on' : 'begins'} (${event.mode})`)
+        return log(`drill ${event.drill} ${event.resumed ? 'goes on' : 'begins'} (${event.mode})`)
       case 'guard':
-        return line(
-          event,
+        return log(
           `guard ${event.guard}: ${event.ok === null ? 'not told' : event.ok ? 'ok' : 'NO'} (${event.detail})`,
         )
       case 'phase-started':
-        phaseAt = event.at
-        return line(event, `== ${event.phase}: ${event.title}`)
+        phaseStartedAt = event.at
+        return log(`== ${event.phase}: ${event.title}`)
       case 'phase-ended':
-        return line(
-          event,
-          `== ${event.phase} ${event.outcome} (${formatDuration((Date.parse(event.at) - Date.parse(phaseAt)) / 1000)})${event.detail === undefined ? '' : `: ${event.detail}`}`,
+        return log(
+          `== ${event.phase} ${event.outcome} (${formatDuration((Date.parse(event.at) - Date.parse(phaseStartedAt)) / 1000)})${event.detail === undefined ? '' : `: ${event.detail}`}`,
         )
       case 'checkpoint':
-        return line(event, `-- checkpoint: ${event.name}`)
+        return log(`-- checkpoint: ${event.name}`)
       case 'planned':
-        return line(event, `   ${pluralize(event.steps.length, 'step')}`)
+        return log(`   ${pluralize(event.steps.length, 'step')}`)
       case 'step-done':
-        return event.how === 'already' ? undefined : line(event, `   done ${event.step}`)
+        return event.how === 'already' ? undefined : log(`   done ${event.step}`)
       case 'step-failed':
-        line(event, `   FAILED ${event.step}: ${describeFailure(event.failure)}`)
-        for (const detail of [
-          ...listFailureDetails(event.failure),
-          ...getFailureOutputTail(event.failure).map(output => `| ${sanitizeOutput(output)}`),
-        ])
-          line(event, `     ${detail}`)
+        log(`   FAILED ${event.step}: ${describeFailure(event.failure)}`)
+        for (const detail of listFailureDetails(event.failure)) log(`     ${detail}`)
+        for (const output of getFailureOutputTail(event.failure)) log(`     | ${sanitizeOutput(output)}`)
         return
       case 'fault':
-        return line(
-          event,
+        return log(
           `   fault ${event.fault} on ${event.host}: ${event.state}${event.state === 'undone' ? ` by ${event.by}` : ''}${event.off ? ', and what it took away stays off: a recovery went on without it' : ''}`,
         )
       case 'canary': {
         if (event.ok === null) return
-        if (!event.ok && !broken.has(event.service)) {
-          broken.add(event.service)
-          return line(event, `   ${event.service} fails: ${event.detail ?? ''}`)
+        if (!event.ok && !failingServices.has(event.service)) {
+          failingServices.add(event.service)
+          return log(`   ${event.service} fails: ${event.detail ?? ''}`)
         }
-        if (event.ok && broken.delete(event.service)) return line(event, `   ${event.service} works again`)
-        if (event.ok && !good.has(event.service)) {
-          good.add(event.service)
-          return line(event, `   ${event.service} works`)
+        if (event.ok && failingServices.delete(event.service)) return log(`   ${event.service} works again`)
+        if (event.ok && !workingServices.has(event.service)) {
+          workingServices.add(event.service)
+          return log(`   ${event.service} works`)
         }
         return
       }
       case 'quorums': {
         const counts = formatGroupCounts(event.groups)
-        if (counts === groups) return
-        groups = counts
-        return line(event, `   ${counts}`)
+        if (counts === loggedCounts) return
+        loggedCounts = counts
+        return log(`   ${counts}`)
       }
       case 'detected':
-        return line(event, `   noticed by ${event.by}: ${event.detail}`)
+        return log(`   noticed by ${event.by}: ${event.detail}`)
       case 'declared':
-        return line(event, `   declared by ${event.by}`)
+        return log(`   declared by ${event.by}`)
       case 'manual':
-        return line(event, `   ${event.phase} by ${event.by}: ${JSON.stringify(event.answer)}`)
+        return log(`   ${event.phase} by ${event.by}: ${JSON.stringify(event.answer)}`)
       case 'aborted':
-        return line(event, `ENDED EARLY: ${event.rule} ${event.detail}`)
+        return log(`ENDED EARLY: ${event.rule} ${event.detail}`)
       case 'drill-ended':
-        return line(
-          event,
-          `drill ended: ${event.outcome}${event.detail === undefined ? '' : ` (${event.detail})`}`,
-        )
+        return log(`drill ended: ${event.outcome}${event.detail === undefined ? '' : ` (${event.detail})`}`)
       default:
         return
     }

@@ -10,10 +10,12 @@ import {
   formatAnswer,
   formatObjectiveStatus,
   listMilestones,
-  buildAnalysisAndSupplierRows,
   describeDrillResult,
   buildShortcomingTable,
   formatSeconds,
+  buildControlTable,
+  buildProvenanceRows,
+  CONTROLS_DISCLAIMER,
 } from './content.ts'
 import { renderMarkdownTable } from '../../views/markup.ts'
 import { formatDuration } from '../../views/layout.ts'
@@ -23,7 +25,7 @@ export function renderDrillMarkdown(report: DrillReport): string {
     seconds.reduce<number>((a, b) => a + (b ?? 0), 0)
   const planned = sum(report.phases.map(phase => phase.plannedSeconds))
   const steps = report.phases.flatMap(phase => phase.steps)
-  const count = (state: string): number => steps.filter(step => step.state === state).length
+  const countSteps = (state: string): number => steps.filter(step => step.state === state).length
   const parts = [
     `# ${escapeReportText(report.title)}`,
     `**${escapeReportText(describeDrillResult(report))}** (${modeDescriptions[report.mode]})`,
@@ -57,7 +59,7 @@ export function renderDrillMarkdown(report: DrillReport): string {
         phase.checkpoint ?? '',
       ]),
     ),
-    `## Steps: ${count('executed')} executed, ${count('held already')} held already, ${count('failed')} failed, ${count('not executed')} not executed`,
+    `## Steps: ${countSteps('executed')} executed, ${countSteps('held already')} held already, ${countSteps('failed')} failed, ${countSteps('not executed')} not executed`,
     renderTextTable(...buildStepTable(report)),
     '## Faults',
     report.faults.length === 0 ? 'None.' : renderTextTable(...buildFaultTable(report, 'NOT KNOWN')),
@@ -68,23 +70,14 @@ export function renderDrillMarkdown(report: DrillReport): string {
     report.findings.length === 0
       ? 'None.'
       : report.findings.map(finding => `- ${escapeReportText(finding)}`).join('\n'),
-    ...(report.shortcomings === undefined
-      ? []
-      : [
-          '## Shortcomings of earlier drills',
-          renderTextTable(...buildShortcomingTable(report.shortcomings)),
-        ]),
-    ...(report.controls.length === 0
-      ? []
-      : [
-          '## Controls',
-          renderTextTable(
-            ['control', ''],
-            report.controls.map(control => [control, 'supports evidence for']),
-          ),
-          'A report supports evidence; whether a control is met is for its auditor to say.',
-        ]),
   ]
+  if (report.shortcomings !== undefined)
+    parts.push(
+      '## Shortcomings of earlier drills',
+      renderTextTable(...buildShortcomingTable(report.shortcomings)),
+    )
+  if (report.controls.length > 0)
+    parts.push('## Controls', renderTextTable(...buildControlTable(report)), CONTROLS_DISCLAIMER)
   return `${parts.join('\n\n')}\n`
 }
 
@@ -95,10 +88,7 @@ function renderProvenance(report: DrillReport): string {
     ['drill', `${report.name}, ${report.id}`],
     ['when', `${report.startedAt} to ${report.endedAt}`],
     ['by', [report.by, ...roles].join(', ')],
-    ...(report.excluded.length > 0 ? [['might not help', report.excluded.join(', ')]] : []),
-    ...(report.owner === undefined ? [] : [['owner', report.owner]]),
-    ...buildAnalysisAndSupplierRows(report),
-    ['drill file', `sha256 ${report.file}`],
+    ...buildProvenanceRows(report),
     ['playbook', `sha256 ${report.playbook}${commit}`],
     ['journal', `sha256 ${report.journal}`],
     ['tool', `runbook ${report.tool}`],

@@ -13,7 +13,6 @@ export interface DrillPlanReport {
   readonly name: string
   readonly title: string
   readonly mode: Drill['mode']
-  /** Number of phases in the drill. */
   readonly actions: number
   readonly checkpoints: number
   readonly plannedSeconds: number
@@ -36,14 +35,12 @@ export interface DrillPlanReport {
       readonly [name: string]: { readonly lowest: number; readonly up: number; readonly members: number }
     }
   }[]
-  /** The first phase that cannot be reversed, and the reason. */
   readonly noReturn?: { readonly phase: string; readonly why: string }
   readonly expected: DrillMetrics
   /** The reason why the simulated run did not finish, if it did not. */
   readonly stopped?: string
 }
 
-/** Builds the preview from the events and phase plans of a simulated run. */
 export function buildDrillPlanReport(
   drill: Drill,
   events: readonly Event[],
@@ -51,13 +48,13 @@ export function buildDrillPlanReport(
 ): DrillPlanReport {
   const ended = filterByKind(events, 'drill-ended').at(-1)
   const phases = drill.phases.map((phase): DrillPlanReport['phases'][number] => {
-    const within = filterEventsOfPhase(events, phase.id)
-    const started = filterByKind(within, 'phase-started')[0]
-    const end = filterByKind(within, 'phase-ended').at(-1)
-    const idle = new Set(
-      filterByKind(within, 'step-done').flatMap(event => (event.how === 'already' ? [event.step] : [])),
+    const phaseEvents = filterEventsOfPhase(events, phase.id)
+    const started = filterByKind(phaseEvents, 'phase-started')[0]
+    const end = filterByKind(phaseEvents, 'phase-ended').at(-1)
+    const unchangedSteps = new Set(
+      filterByKind(phaseEvents, 'step-done').flatMap(event => (event.how === 'already' ? [event.step] : [])),
     )
-    const snapshots = filterByKind(within, 'quorums')
+    const snapshots = filterByKind(phaseEvents, 'quorums')
     const after = end && filterByKind(events.slice(events.indexOf(end)), 'quorums')[0]
     const last = (after ?? snapshots.at(-1))?.groups ?? {}
     return {
@@ -72,7 +69,7 @@ export function buildDrillPlanReport(
         id,
         host,
         title,
-        runs: !idle.has(id),
+        runs: !unchangedSteps.has(id),
       })),
       groups: Object.fromEntries(
         Object.entries(last).map(([name, { up, members }]) => {
@@ -157,8 +154,8 @@ function describeFault({ do: kind, hosts, undoAfterSeconds }: FaultSpec): string
   return `${kind} on ${hosts.join(', ')}; a timer there undoes it after ${formatDuration(undoAfterSeconds)}`
 }
 
-export function renderDrillPlan(given: DrillPlanReport, paint: Paint): string {
-  const report = escapeStringsDeep(given)
+export function renderDrillPlan(unescapedReport: DrillPlanReport, paint: Paint): string {
+  const report = escapeStringsDeep(unescapedReport)
   const planned = report.plannedSeconds > 0 ? `, ${formatDuration(report.plannedSeconds)} on paper` : ''
   const lines = [
     `${paint.bold(report.title)} (${report.name})`,
@@ -167,16 +164,16 @@ export function renderDrillPlan(given: DrillPlanReport, paint: Paint): string {
   ]
   for (const [i, phase] of report.phases.entries()) {
     const took = phase.seconds === null ? 'not reached' : `about ${formatDuration(phase.seconds)}`
-    const paper =
+    const plannedText =
       phase.plannedSeconds === undefined ? '' : `, ${formatDuration(phase.plannedSeconds)} on paper`
     lines.push(
-      `${String(i + 1).padStart(2)}  ${paint.bold(`${phase.id}: ${phase.title}`)}  ${paint.dim(`${took}${paper}`)}`,
+      `${String(i + 1).padStart(2)}  ${paint.bold(`${phase.id}: ${phase.title}`)}  ${paint.dim(`${took}${plannedText}`)}`,
     )
     lines.push(...phase.words.map(words => `      ${words}`))
     const running = phase.steps.filter(step => step.runs)
     lines.push(...running.map(step => `      - ${step.title}  ${paint.dim(step.id)}`))
-    const held = phase.steps.length - running.length
-    if (held > 0) lines.push(paint.dim(`      ${pluralize(held, 'step')} already so`))
+    const unchangedCount = phase.steps.length - running.length
+    if (unchangedCount > 0) lines.push(paint.dim(`      ${pluralize(unchangedCount, 'step')} already so`))
     if (phase.checkpoint !== undefined) lines.push(paint.yellow(`    == checkpoint: ${phase.checkpoint}`))
     if (report.noReturn?.phase === phase.id)
       lines.push(paint.red(`    == no way back from here: ${report.noReturn.why}`))

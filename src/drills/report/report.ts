@@ -8,7 +8,6 @@ import {
 } from '../engine/metrics.ts'
 import type { Event } from '../../run/event.ts'
 
-/** Metadata about the drill run that a report is built from. */
 export interface DrillSource {
   readonly id: string
   readonly tool: string
@@ -18,7 +17,7 @@ export interface DrillSource {
   readonly hosts: { readonly [name: string]: Host }
   /** SHA-256 of the journal, which ties the report to its source. */
   readonly journal: Digest
-  /** Describes the skipped part of a truncated journal. */
+  /** Warning that the drill's journal was truncated and its incomplete end was skipped. */
   readonly note?: string
 }
 
@@ -88,16 +87,16 @@ export interface DrillReport extends DrillRecords {
   readonly hosts: { readonly [name: string]: { readonly roles: readonly string[]; readonly site?: string } }
 }
 
-type OfKind<K extends Event['kind']> = Extract<Event, { kind: K }>
+type EventOfKind<K extends Event['kind']> = Extract<Event, { kind: K }>
 
 export function filterByKind<K extends Event['kind']>(
   events: readonly Event[],
   kind: K,
-): readonly OfKind<K>[] {
-  return events.filter((event): event is OfKind<K> => event.kind === kind)
+): readonly EventOfKind<K>[] {
+  return events.filter((event): event is EventOfKind<K> => event.kind === kind)
 }
 
-/** Uses only the events, so a running drill and its saved journal give the same report. */
+/** Builds the report from the events alone, so a running drill and its saved journal give the same result. */
 export function buildDrillReport(
   source: DrillSource,
   events: readonly Event[],
@@ -115,6 +114,9 @@ export function buildDrillReport(
     phases.find(({ kind, outcome }) => kind === 'recover' && outcome === 'done'),
   )
   const outcome = ended?.outcome ?? 'not ended'
+  const hasFailed = outcome !== 'done' || objectives.some(({ met }) => met === false)
+  const hasPassed =
+    objectives.length > 0 && objectives.every(({ met }) => met) && !faults.some(({ early }) => early)
   return {
     format: 'runbook.drill-report/1',
     id: source.id,
@@ -125,12 +127,7 @@ export function buildDrillReport(
     mode: drill.mode,
     outcome,
     ...(ended?.detail !== undefined && { outcomeDetail: ended.detail }),
-    passed:
-      outcome !== 'done' || objectives.some(entry => entry.met === false)
-        ? false
-        : objectives.length > 0 && objectives.every(entry => entry.met) && !faults.some(entry => entry.early)
-          ? true
-          : null,
+    passed: hasFailed ? false : hasPassed ? true : null,
     startedAt: started?.at ?? '',
     endedAt: events.at(-1)?.at ?? '',
     by: started?.by ?? '',
@@ -165,9 +162,7 @@ export function buildDrillReport(
   }
 }
 
-function formatMemberCounts(groups: OfKind<'quorums'>['groups'] | undefined): {
-  readonly [name: string]: string
-} {
+function formatMemberCounts(groups: EventOfKind<'quorums'>['groups'] | undefined) {
   return Object.fromEntries(
     Object.entries(groups ?? {}).map(([name, { up, members }]) => [name, `${up}/${members}`]),
   )
@@ -181,12 +176,12 @@ function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
   const { id, kind, title, plannedSeconds, checkpoint } = phase
   const started = filterByKind(events, 'phase-started').find(event => event.phase === id)
   const ended = filterByKind(events, 'phase-ended').findLast(event => event.phase === id)
-  const within = filterEventsOfPhase(events, id)
+  const phaseEvents = filterEventsOfPhase(events, id)
   const reply =
-    filterByKind(within, 'manual').at(-1) ??
-    filterByKind(within, 'declared').at(-1) ??
-    filterByKind(within, 'detected').at(-1)
-  const planned = filterByKind(within, 'planned').at(-1)?.steps ?? []
+    filterByKind(phaseEvents, 'manual').at(-1) ??
+    filterByKind(phaseEvents, 'declared').at(-1) ??
+    filterByKind(phaseEvents, 'detected').at(-1)
+  const planned = filterByKind(phaseEvents, 'planned').at(-1)?.steps ?? []
   const passed = filterByKind(events, 'checkpoint').some(event => event.phase === id)
   return {
     id,
@@ -200,23 +195,19 @@ function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
     ...(ended?.detail !== undefined && { detail: ended.detail }),
     ...(reply && { by: reply.by, answer: reply.kind === 'manual' ? reply.answer : reply.detail }),
     steps: planned.map(({ step, host, title: name }) => {
-      const begun = filterByKind(within, 'step-started').find(event => event.step === step)
-      const done = filterByKind(within, 'step-done').findLast(event => event.step === step)
-      const failed = filterByKind(within, 'step-failed').findLast(event => event.step === step)
-      const state = done
-        ? done.how === 'already'
-          ? 'held already'
-          : 'executed'
-        : failed
-          ? 'failed'
-          : 'not executed'
+      const stepStarted = filterByKind(phaseEvents, 'step-started').find(event => event.step === step)
+      const done = filterByKind(phaseEvents, 'step-done').findLast(event => event.step === step)
+      const failed = filterByKind(phaseEvents, 'step-failed').findLast(event => event.step === step)
+      const doneState = done?.how === 'already' ? 'held already' : 'executed'
+      const undoneState = failed ? 'failed' : 'not executed'
+      const state = done ? doneState : undoneState
       const end = done ?? failed
       return {
         id: step,
         host,
         title: name,
         state,
-        ...(begun && end && { seconds: secondsBetween(begun.at, end.at) }),
+        ...(stepStarted && end && { seconds: secondsBetween(stepStarted.at, end.at) }),
       }
     }),
   }
@@ -250,7 +241,6 @@ function summarizeFaults(events: readonly Event[], recovery: ReportPhase | undef
     })
 }
 
-/** Lists the problems that the reader of the report should follow up. */
 function listFindings(
   events: readonly Event[],
   objectives: readonly ObjectiveResult[],
@@ -258,59 +248,43 @@ function listFindings(
   faults: DrillReport['faults'],
   { losses }: DrillMetrics,
 ): readonly string[] {
-  return [
-    ...objectives.flatMap(({ objective, targetSeconds, seconds: measured, met }) =>
-      met === false
-        ? [
-            `${objective} was ${measured === null ? 'never reached' : `${measured} s`}, and ${targetSeconds} s were allowed`,
-          ]
-        : met === null
-          ? [`${objective} could not be told`]
-          : [],
-    ),
-    ...losses.flatMap(({ of, lost }) =>
-      lost.length > 0 ? [`${lost.length} of the written ${of} are lost`] : [],
-    ),
-    ...phases.flatMap(({ id, outcome, detail }) =>
-      outcome === 'done' ? [] : [`phase ${id}: ${outcome}${detail === undefined ? '' : `: ${detail}`}`],
-    ),
-    ...phases.flatMap(({ id, kind, startedAt, seconds: took }) =>
-      kind === 'fault' && startedAt !== undefined && took === undefined
-        ? [`phase ${id} has no end on record: what it breaks may be broken still`]
-        : [],
-    ),
-    ...phases.flatMap(({ id, seconds: took, plannedSeconds }) =>
-      took !== undefined && plannedSeconds !== undefined && took > plannedSeconds
-        ? [`phase ${id} took ${Math.round(took)} s, and ${plannedSeconds} s were planned`]
-        : [],
-    ),
-    ...faults.flatMap(({ fault, host, undone, by, early }) =>
-      undone === undefined
-        ? [`the fault ${fault} on ${host} is not known to be undone`]
-        : early
-          ? [
-              `the fault ${fault} on ${host} was undone by ${by === 'timer' ? 'its timer' : 'a person'} before the recovery had ended`,
-            ]
-          : [],
-    ),
-    ...events.flatMap((event, i) => {
-      const before = events[i - 1]
-      return event.kind === 'drill-started' && before !== undefined
-        ? [describeDrillInterruption(before, event)]
-        : []
-    }),
-    ...filterByKind(events, 'aborted').map(({ rule }) => `ended early: ${rule}`),
-  ]
+  const findings: string[] = []
+  for (const { objective, targetSeconds, seconds, met } of objectives) {
+    const measured = seconds === null ? 'never reached' : `${seconds} s`
+    if (met === false) findings.push(`${objective} was ${measured}, and ${targetSeconds} s were allowed`)
+    if (met === null) findings.push(`${objective} could not be told`)
+  }
+  for (const { of, lost } of losses)
+    if (lost.length > 0) findings.push(`${lost.length} of the written ${of} are lost`)
+  for (const { id, outcome, detail } of phases)
+    if (outcome !== 'done')
+      findings.push(`phase ${id}: ${outcome}${detail === undefined ? '' : `: ${detail}`}`)
+  for (const { id, kind, startedAt, seconds } of phases)
+    if (kind === 'fault' && startedAt !== undefined && seconds === undefined)
+      findings.push(`phase ${id} has no end on record: what it breaks may be broken still`)
+  for (const { id, seconds, plannedSeconds } of phases)
+    if (seconds !== undefined && plannedSeconds !== undefined && seconds > plannedSeconds)
+      findings.push(`phase ${id} took ${Math.round(seconds)} s, and ${plannedSeconds} s were planned`)
+  for (const { fault, host, undone, by, early } of faults) {
+    const subject = `the fault ${fault} on ${host}`
+    const undoneBy = by === 'timer' ? 'its timer' : 'a person'
+    if (undone === undefined) findings.push(`${subject} is not known to be undone`)
+    else if (early) findings.push(`${subject} was undone by ${undoneBy} before the recovery had ended`)
+  }
+  for (const [i, event] of events.entries()) {
+    const previous = events[i - 1]
+    if (event.kind === 'drill-started' && previous) findings.push(describeDrillInterruption(previous, event))
+  }
+  return [...findings, ...filterByKind(events, 'aborted').map(({ rule }) => `ended early: ${rule}`)]
 }
 
-/** @param lastEventBeforeResume the last event before the drill was interrupted */
 function describeDrillInterruption(
   lastEventBeforeResume: Event,
-  { at, by }: OfKind<'drill-started'>,
+  { at: resumedAt, by: operator }: EventOfKind<'drill-started'>,
 ): string {
   const cause =
     lastEventBeforeResume.kind === 'drill-ended'
       ? `it ${lastEventBeforeResume.outcome === 'failed' ? 'failed' : 'was stopped'} at ${lastEventBeforeResume.at}`
       : `its controller was killed or lost after ${lastEventBeforeResume.at}`
-  return `${cause}; ${by} went on with it at ${at}, and nothing was measured for ${Math.round(secondsBetween(lastEventBeforeResume.at, at))} s`
+  return `${cause}; ${operator} went on with it at ${resumedAt}, and nothing was measured for ${Math.round(secondsBetween(lastEventBeforeResume.at, resumedAt))} s`
 }
