@@ -1,8 +1,8 @@
 import * as overview from './overview.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
+import { compareSeverity } from './lists.ts'
 
-/** A finding or risk attached to a line of the playbook. */
 export interface Annotation {
   /** A finding code such as 'RB0312', or a risk type such as 'risk.irreversible'. */
   readonly code: string
@@ -10,7 +10,6 @@ export interface Annotation {
   readonly message: string
   readonly help?: string
   readonly file: string
-  /** Starts at 1. */
   readonly line: number
   readonly column: number
   readonly step?: string
@@ -28,8 +27,7 @@ export function buildAnnotations(
   places: HostLocations,
 ): readonly Annotation[] {
   const report = escapeReportForDisplay(rawReport)
-  const rank = { error: 0, warning: 1, note: 2 }
-  const found = report.findings.map(({ finding, place }): Annotation => {
+  const findings = report.findings.map(({ finding, place }): Annotation => {
     const location = parseSourceLocation(
       place ?? (finding.host === undefined ? undefined : places[finding.host]),
       playbook,
@@ -37,7 +35,7 @@ export function buildAnnotations(
     const { code, severity, message, help } = finding
     return { code, severity, message, ...(help !== undefined && { help }), ...location }
   })
-  const risky = overview.buildRiskRows(report).map((row): Annotation => {
+  const risks = overview.buildRiskRows(report).map((row): Annotation => {
     // A risky step is not a mistake in the playbook, so it is at most a warning.
     const severity = row.severity === 'note' ? 'note' : 'warning'
     return {
@@ -49,13 +47,10 @@ export function buildAnnotations(
       step: row.step.id,
     }
   })
-  return [...found, ...risky].sort((a, b) => rank[a.severity] - rank[b.severity])
+  return [...findings, ...risks].sort(compareSeverity)
 }
 
-function parseSourceLocation(
-  place: string | undefined,
-  playbook: string,
-): { readonly file: string; readonly line: number; readonly column: number } {
+function parseSourceLocation(place: string | undefined, playbook: string) {
   const [, file, line, column] = /^(.*):(\d+):(\d+)$/.exec(place ?? '') ?? []
   if (file === undefined) return { file: playbook, line: 1, column: 1 }
   return { file, line: Math.max(1, Number(line)), column: Math.max(1, Number(column)) }

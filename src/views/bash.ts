@@ -8,6 +8,7 @@ import * as overview from './overview.ts'
 import { getManualChecks, type FactDefinitions } from './printableRunbook.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
+import { getStepPosition } from './stepLookup.ts'
 
 /**
  * Exports the plan as an interactive script that needs only bash and ssh. Secrets come from environment variables. The
@@ -16,9 +17,9 @@ import type { PlanReport } from './text.ts'
 export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): string {
   const report = escapeReportForDisplay(rawReport)
   const pending = overview.listPendingSteps(report)
-  // Use the unescaped host data, because the script logs in with it.
+  // The script logs in with these host names and addresses, so they must not be escaped for display.
   const { hosts } = rawReport.plan
-  const variables = new ShellVariables(pending, hosts, facts)
+  const script = new ScriptScope(pending, hosts, facts)
   return [
     '#!/usr/bin/env bash',
     `# ${collapseNewlines(report.plan.name)}: plan ${report.digest}`,
@@ -28,7 +29,7 @@ export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): s
     '[ "${BASH_VERSINFO[0]}" -ge 4 ] || { echo \'this needs bash 4 or later; on a Mac: brew install bash, and run it with that\' >&2; exit 1; }',
     '',
     '# Secrets, by environment variable:',
-    ...[...variables.secrets].map(
+    ...[...script.secrets].map(
       ([reference, name]) =>
         `: "\${${name}:?set it to the secret ${escapeToOneLine(reference.replace(/["$`\\}]/g, '')).replaceAll('\\', '')}}"`,
     ),
@@ -36,29 +37,25 @@ export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): s
     BASH_HEAD,
     '',
     "# host  user@address  port  jump host  how commands become root's",
-    ...Object.values(hosts).map(host => renderHostLine(host, variables)),
-    ...[...variables.files].map(
-      ([file, { name, sha256 }]) => `pinned ${name} ${quoteForBash(file)} ${sha256}`,
-    ),
-    ...pending.flatMap(step => renderStepFunction(report, step, variables, facts)),
+    ...Object.values(hosts).map(host => renderHostLine(host, script)),
+    ...[...script.files].map(([file, { name, sha256 }]) => `pinned ${name} ${quoteForBash(file)} ${sha256}`),
+    ...pending.flatMap(step => renderStepFunction(report, step, script)),
     '',
     "echo 'All steps are done.'",
     '',
   ].join('\n')
 }
 
-/** Assigns a shell variable to each secret, each file and each value that is looked up at run time. */
-class ShellVariables {
+/** The variables of an exported bash script: one for each secret, each file and each value looked up at run time. */
+class ScriptScope {
   readonly secrets = new Map<string, string>()
   readonly files = new Map<string, { readonly name: string; readonly sha256: string }>()
-  readonly lates = new Map<string, string>()
+  readonly runtimeValues = new Map<string, string>()
+  readonly facts: FactDefinitions
 
   constructor(steps: readonly Step[], hosts: { readonly [name: string]: Host }, facts: FactDefinitions) {
+    this.facts = facts
     const visit = (value: unknown): void => {
-      if (Array.isArray(value)) {
-        value.forEach(visit)
-        return
-      }
       if (typeof value !== 'object' || value === null) return
       const node = value as { readonly [key: string]: unknown }
       if (typeof node['secret'] === 'string') this.secret(node['secret'])
@@ -73,11 +70,10 @@ class ShellVariables {
   }
 
   secret(reference: string): string {
-    const known = this.secrets.get(reference)
-    if (known !== undefined) return known
-    const wanted = /^env:([A-Za-z_][A-Za-z0-9_]*)$/.exec(reference)?.[1] ?? `SECRET_${this.secrets.size + 1}`
-    this.secrets.set(reference, wanted)
-    return wanted
+    const envName = /^env:([A-Za-z_][A-Za-z0-9_]*)$/.exec(reference)?.[1]
+    const name = this.secrets.get(reference) ?? envName ?? `SECRET_${this.secrets.size + 1}`
+    this.secrets.set(reference, name)
+    return name
   }
 
   file(file: string, sha256: string): string {
@@ -86,175 +82,142 @@ class ShellVariables {
     return name
   }
 
-  late(ref: FactRef, pick: string): string {
+  runtimeValue(ref: FactRef, pick: string): string {
     const key = `${factKey(ref)} ${pick}`
-    const name = this.lates.get(key) ?? `late_${this.lates.size + 1}`
-    this.lates.set(key, name)
+    const name = this.runtimeValues.get(key) ?? `late_${this.runtimeValues.size + 1}`
+    this.runtimeValues.set(key, name)
     return name
   }
 }
 
-function renderHostLine({ name, user, address, port, jump, sudo }: Host, variables: ShellVariables): string {
-  const root = sudo === 'no' ? 'no' : sudo === 'nopasswd' ? 'nopasswd' : 'password'
-  const password = typeof sudo === 'object' ? ` "$${variables.secret(sudo.secret)}"` : ''
-  return `host ${quote(name)} ${quoteForBash(`${user}@${address}`)} ${port} ${quote(jump ?? '')} ${root}${password}`
+function renderHostLine({ name, user, address, port, jump, sudo }: Host, script: ScriptScope): string {
+  const sudoMode = typeof sudo === 'object' ? `password "$${script.secret(sudo.secret)}"` : sudo
+  return `host ${quote(name)} ${quoteForBash(`${user}@${address}`)} ${port} ${quote(jump ?? '')} ${sudoMode}`
 }
 
-function renderStepFunction(
-  report: PlanReport,
-  step: Step,
-  variables: ShellVariables,
-  facts: FactDefinitions,
-): readonly string[] {
-  const number = overview.getStepNumber(report, step)
+function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope): readonly string[] {
+  const number = getStepPosition(report.plan, step.id)
   const { goal, requires } = getManualChecks(step)
+  const body = [
+    `title ${quote(`${number}. ${step.title}`)}`,
+    ...(step.given === undefined ? [] : [`${renderConditionPrompt(step.given, script)} || return 0`]),
+    ...(goal.length === 0
+      ? []
+      : [
+          `if ${goal.map(check => renderCheckPrompt(check, script, 'held', 0)).join(' && ')}; then return 0; fi`,
+        ]),
+    ...requires.map(check =>
+      orStop(renderCheckPrompt(check, script, 'needs', 30), `${step.id} may not begin`),
+    ),
+    ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
+    ...step.run.flatMap(op => renderOperation(op, step, script)),
+    ...goal.map(check =>
+      orStop(
+        renderCheckPrompt(check, script, 'until', step.withinSeconds),
+        `${step.id} did not reach its goal`,
+      ),
+    ),
+  ]
   return [
     '',
     `# ${number}. ${collapseNewlines(step.title)} (${step.id}, risk: ${step.risk})`,
     `step_${number}() {`,
-    ...[
-      `title ${quote(`${number}. ${step.title}`)}`,
-      ...(step.given === undefined
-        ? []
-        : [`${renderConditionPrompt(step.given, variables, facts)} || return 0`]),
-      ...(goal.length === 0
-        ? []
-        : [`if ${renderAllChecks(goal, variables, facts, 'held', 0)}; then return 0; fi`]),
-      ...requires.map(
-        check =>
-          `${renderCheckPrompt(check, variables, facts, 'needs', 30)} || stop ${quote(`${step.id} may not begin`)}`,
-      ),
-      ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
-      ...step.run.flatMap(op => renderOperation(op, step, variables, facts)),
-      ...goal.map(
-        check =>
-          `${renderCheckPrompt(check, variables, facts, 'until', step.withinSeconds)} || stop ${quote(`${step.id} did not reach its goal`)}`,
-      ),
-    ].map(line => `  ${line}`),
+    ...body.map(line => `  ${line}`),
     '}',
     `step_${number}`,
   ]
 }
 
-function renderOperation(
-  op: Op,
-  step: Step,
-  variables: ShellVariables,
-  facts: FactDefinitions,
-): readonly string[] {
+const orStop = (command: string, message: string): string => `${command} || stop ${quote(message)}`
+
+function renderOperation(op: Op, step: Step, script: ScriptScope): readonly string[] {
   if ('ask' in op) return [`agree ${quote(escapeForDisplay(op.ask))}`]
   if ('await' in op)
-    return op.await.map(
-      check =>
-        `${renderCheckPrompt(check, variables, facts, 'until', op.withinSeconds)} || stop ${quote(`${step.id}: it did not come true in time`)}`,
+    return op.await.map(check =>
+      orStop(
+        renderCheckPrompt(check, script, 'until', op.withinSeconds),
+        `${step.id}: it did not come true in time`,
+      ),
     )
-  // Bash cannot access the backup store or hold large files in variables, so the operator does these by hand.
+  // Bash cannot reach the backup store or hold large files in variables, so the operator does such transfers by hand.
   if ('store' in op || 'send' in op || 'copy' in op)
     return [`agree ${quote(`By hand, on ${op.on ?? step.host}: ${showOp(op)}.`)}`]
   const on = quote(op.on ?? step.host)
   if ('write' in op)
     return [
-      ...renderRuntimeLookups([op.content], variables, facts),
-      `input=${renderBashValue(op.content, variables)}`,
+      ...renderRuntimeLookups([op.content], script),
+      `input=${renderBashValue(op.content, script)}`,
       `put ${on} ${quoteForBash(op.write)} ${op.mode} || stop ${quote(`${step.id}: ${escapeToOneLine(op.write)} could not be written`)}`,
     ]
   return [
-    ...renderRuntimeLookups(listCommandValues(op.exec), variables, facts),
-    ...renderCommandVariables(op.exec, variables),
+    ...renderRuntimeLookups(listCommandValues(op.exec), script),
+    ...renderCommandVariables(op.exec, script),
     `on ${on} ${op.timeoutSeconds} ${quoteForBash(op.failsOn ?? '')} || stop ${quote(`${step.id}: a command failed on ${op.on ?? step.host}`)}`,
   ]
 }
 
-/** Sets the variables `words`, `vars` and `input`, which the script's `on` and `judge` functions read. */
-function renderCommandVariables(command: Command, variables: ShellVariables): readonly string[] {
+/** Renders a command as three bash variables, which the exported script's helper functions read to run the command. */
+function renderCommandVariables(command: Command, script: ScriptScope): readonly string[] {
   const env = Object.entries(command.env ?? {}).map(
-    ([name, value]) => `${quote(name)} ${renderBashValue(value, variables)}`,
+    ([name, value]) => `${quote(name)} ${renderBashValue(value, script)}`,
   )
   return [
-    `words=(${command.argv.map(value => renderBashValue(value, variables)).join(' ')})`,
+    `words=(${command.argv.map(value => renderBashValue(value, script)).join(' ')})`,
     `vars=(${env.join(' ')})`,
-    `input=${command.stdin === undefined ? "''" : renderBashValue(command.stdin, variables)}`,
+    `input=${command.stdin === undefined ? "''" : renderBashValue(command.stdin, script)}`,
   ]
 }
 
 /** Renders the commands that look up values known only at run time, such as join tokens. */
-function renderRuntimeLookups(
-  values: readonly Value[],
-  variables: ShellVariables,
-  facts: FactDefinitions,
-): readonly string[] {
-  const found = new Map<string, { readonly fact: FactRef; readonly pick: string }>()
+function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): readonly string[] {
+  const lookups = new Map<string, { readonly fact: FactRef; readonly pick: string }>()
   const visit = (value: Value): void => {
     if (typeof value === 'string') return
-    if ('fact' in value) found.set(variables.late(value.fact, value.pick), value)
+    if ('fact' in value) lookups.set(script.runtimeValue(value.fact, value.pick), value)
     else if ('join' in value) value.join.forEach(visit)
     else if ('json' in value) visit(value.json)
   }
   values.forEach(visit)
-  return [...found].flatMap(([name, { fact, pick }]) => {
-    const definition = facts.get(fact.fact)
+  return [...lookups].flatMap(([name, { fact, pick }]) => {
+    const definition = script.facts.get(fact.fact)
     if (definition === undefined) return [`stop ${quote(`no question is called ${fact.fact}`)}`]
     const filter = definition.picks?.[pick] ?? ''
     return [
-      ...renderCommandVariables(definition.probe(fact.args), variables),
+      ...renderCommandVariables(definition.probe(fact.args), script),
       `late ${name} ${quote(fact.host)} ${quote(`${fact.fact} ${pick}`)} ${definition.secret === true ? 'secret' : 'open'} ${quote(filter)}`,
     ]
   })
 }
 
-function renderCheckPrompt(
-  check: Check,
-  variables: ShellVariables,
-  facts: FactDefinitions,
-  mode: string,
-  seconds: number,
-): string {
-  const probe = facts.get(check.fact)?.probe(check.args)
-  if (probe === undefined) return `stop ${quote(`no question is called ${check.fact}`)}`
+function renderCheckPrompt(check: Check, script: ScriptScope, mode: string, waitSeconds: number): string {
+  const probeCommand = script.facts.get(check.fact)?.probe(check.args)
+  if (probeCommand === undefined) return `stop ${quote(`no question is called ${check.fact}`)}`
   const assignments = [
-    ...renderRuntimeLookups(listCommandValues(probe), variables, facts),
-    ...renderCommandVariables(probe, variables),
+    ...renderRuntimeLookups(listCommandValues(probeCommand), script),
+    ...renderCommandVariables(probeCommand, script),
   ].join('; ')
-  return `{ ${assignments}; judge ${mode} ${quote(check.host)} ${seconds} ${quote(showCheck(check))}; }`
+  return `{ ${assignments}; judge ${mode} ${quote(check.host)} ${waitSeconds} ${quote(showCheck(check))}; }`
 }
 
-/** Prints a fact about the host and asks the operator whether the step's condition holds. */
-function renderConditionPrompt(
-  { ask: { fact, host, args }, condition }: NonNullable<Step['given']>,
-  variables: ShellVariables,
-  facts: FactDefinitions,
-): string {
-  const probe = facts.get(fact)?.probe(args)
-  const assignments = probe === undefined ? '' : `${renderCommandVariables(probe, variables).join('; ')}; `
-  return `{ ${assignments}judge held ${quote(host)} 0 ${quote(condition)}; }`
+/** Renders bash code that prints a query's output and asks the operator whether the step's condition is true. */
+function renderConditionPrompt({ ask: query, condition }: NonNullable<Step['given']>, script: ScriptScope) {
+  const probe = script.facts.get(query.fact)?.probe(query.args)
+  const assignments = probe === undefined ? '' : `${renderCommandVariables(probe, script).join('; ')}; `
+  return `{ ${assignments}judge held ${quote(query.host)} 0 ${quote(condition)}; }`
 }
 
-function renderAllChecks(
-  checks: readonly Check[],
-  variables: ShellVariables,
-  facts: FactDefinitions,
-  mode: string,
-  seconds: number,
-): string {
-  return checks.map(check => renderCheckPrompt(check, variables, facts, mode, seconds)).join(' && ')
+function listCommandValues({ argv, env = {}, stdin }: Command): readonly Value[] {
+  return [...argv, ...Object.values(env), ...(stdin === undefined ? [] : [stdin])]
 }
 
-function listCommandValues(command: Command): readonly Value[] {
-  return [
-    ...command.argv,
-    ...Object.values(command.env ?? {}),
-    ...(command.stdin === undefined ? [] : [command.stdin]),
-  ]
-}
-
-function renderBashValue(value: Value, variables: ShellVariables): string {
+function renderBashValue(value: Value, script: ScriptScope): string {
   if (typeof value === 'string') return quoteForBash(value)
-  if ('secret' in value) return `"$${variables.secret(value.secret)}"`
-  if ('fact' in value) return `"$${variables.late(value.fact, value.pick)}"`
-  if ('file' in value) return `"$${variables.file(value.file, value.sha256)}"`
-  if ('join' in value) return value.join.map(part => renderBashValue(part, variables)).join('') || "''"
+  if ('secret' in value) return `"$${script.secret(value.secret)}"`
+  if ('fact' in value) return `"$${script.runtimeValue(value.fact, value.pick)}"`
+  if ('file' in value) return `"$${script.file(value.file, value.sha256)}"`
+  if ('join' in value) return value.join.map(part => renderBashValue(part, script)).join('') || "''"
   if ('run' in value) return 'by-hand'
-  return `"$(json ${renderBashValue(value.json, variables)})"`
+  return `"$(json ${renderBashValue(value.json, script)})"`
 }
 
 /** Quotes text for bash. Invisible characters become hex escapes, so that a reader sees what the script really does. */

@@ -17,12 +17,12 @@ export function sanitizeOutput(text: string): string {
   return escapeForDisplay(plain)
 }
 
-/** Sanitizes every string in an event. Views must only receive sanitized events. */
+/** Strips terminal control codes from every string in a run event. Views must receive only sanitized events. */
 export function sanitizeEvent(event: Event): Event {
   return isSanitized(event) ? event : (sanitizeDeep(event) as Event)
 }
 
-/** Avoids copying in the common case that an event needs no changes. */
+/** Lets the caller skip copying an event in the common case that none of its strings contains control codes. */
 function isSanitized(value: unknown): boolean {
   if (typeof value === 'string') return sanitizeOutput(value) === value
   return typeof value !== 'object' || value === null || Object.values(value).every(isSanitized)

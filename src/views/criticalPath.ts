@@ -1,12 +1,13 @@
 import { listExclusiveResources } from '../plan/order.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Run } from '../run/fold.ts'
-import { maxBy, type CriticalStep } from './estimate.ts'
+import type { CriticalStep } from './estimate.ts'
 import { pluralize, formatDuration } from './layout.ts'
+import { groupBy, maxBy } from './lists.ts'
 
 const MAX_LISTED_KINDS = 3
 
-/** Shorter runs get no breakdown of where the time went. */
+/** Runs shorter than this get no summary line about which steps took the most time. */
 const MIN_RUN_SECONDS = 60
 
 interface StepTiming {
@@ -22,53 +23,39 @@ export interface MeasuredPath {
   readonly betweenSeconds: number
 }
 
-/**
- * Returns undefined if no step ran, or if the run was interrupted and resumed.
- * @param tookSeconds wall-clock duration of the run
- */
+/** Finds the chain of steps that determined a run's duration. Returns undefined for an empty or resumed run. */
 export function measureCriticalPath(
   { steps }: Plan,
   run: Run,
   tookSeconds: number,
 ): MeasuredPath | undefined {
-  /**
-   * Maps each step to its timing.
-   * Steps that did no work (barriers, skipped steps) map to the timing of their latest dependency.
-   */
+  /** A step that did no work (a barrier or a skipped step) gets the timing of its last-finishing dependency. */
   const timings = new Map<StepId, StepTiming | undefined>()
-  const byPlace = new Map<string, StepTiming[]>()
+  const timingsByResource = new Map<string, StepTiming[]>()
   for (const step of steps) {
     const { startedAt, endedAt } = run.steps.get(step.id) ?? {}
     if (step.barrier || startedAt === undefined || endedAt === undefined) {
       timings.set(step.id, findLastEnded(step.needs.map(id => timings.get(id))))
       continue
     }
-    const ran = { step, beganMs: Date.parse(startedAt), endedMs: Date.parse(endedAt) }
-    timings.set(step.id, ran)
-    for (const place of listExclusiveResources(step)) {
-      const users = byPlace.get(place)
-      if (users) users.push(ran)
-      else byPlace.set(place, [ran])
+    const timing = { step, beganMs: Date.parse(startedAt), endedMs: Date.parse(endedAt) }
+    timings.set(step.id, timing)
+    for (const resource of listExclusiveResources(step)) {
+      const holders = timingsByResource.get(resource)
+      if (holders) holders.push(timing)
+      else timingsByResource.set(resource, [timing])
     }
   }
   const last = findLastEnded([...timings.values()])
   if (last === undefined) return undefined
   // Steps of zero duration can share timestamps, so track visited steps to avoid a cycle.
   const visited = new Set<StepTiming>()
-  for (const users of byPlace.values()) users.sort((a, b) => a.endedMs - b.endedMs)
-  /**
-   * Finds the last step that used a host or lock before `ms`.
-   * Discards later steps from the list, since the search moves backwards in time.
-   */
-  const findPreviousUser = (place: string, ms: number): StepTiming | undefined => {
-    const users = byPlace.get(place) ?? []
-    for (
-      let newest = users.at(-1);
-      newest && (newest.endedMs > ms || visited.has(newest));
-      newest = users.at(-1)
-    )
-      users.pop()
-    return users.at(-1)
+  for (const holders of timingsByResource.values()) holders.sort((a, b) => a.endedMs - b.endedMs)
+  // Finds the previous step on the same host or lock. The search moves back in time, so later steps are discarded.
+  const findPreviousHolder = (resource: string, beforeMs: number): StepTiming | undefined => {
+    const holders = timingsByResource.get(resource) ?? []
+    holders.length = holders.findLastIndex(holder => !(holder.endedMs > beforeMs || visited.has(holder))) + 1
+    return holders.at(-1)
   }
   const path: CriticalStep[] = []
   let [betweenMs, firstMs] = [0, last.beganMs]
@@ -79,7 +66,7 @@ export function measureCriticalPath(
     firstMs = beganMs
     current = findLastEnded([
       ...step.needs.map(id => timings.get(id)).filter(need => need && !visited.has(need)),
-      ...listExclusiveResources(step).map(place => findPreviousUser(place, beganMs)),
+      ...listExclusiveResources(step).map(resource => findPreviousHolder(resource, beganMs)),
     ])
     if (current !== undefined) betweenMs += Math.max(0, beganMs - current.endedMs)
   }
@@ -87,36 +74,32 @@ export function measureCriticalPath(
   return { path: path.reverse(), betweenSeconds: betweenMs / 1000 }
 }
 
-/** Returns the summary line 'most of the time: …', or undefined for a short run. */
 export function describeTimeSpent(plan: Plan, run: Run, tookSeconds: number): string | undefined {
-  const spent = tookSeconds < MIN_RUN_SECONDS ? undefined : measureCriticalPath(plan, run, tookSeconds)
-  if (spent === undefined) return undefined
-  const between =
-    spent.betweenSeconds < tookSeconds / 10 ? '' : `, between steps ${formatDuration(spent.betweenSeconds)}`
-  return `most of the time: ${summarizePath(spent.path)}${between}`
+  const criticalPath = tookSeconds < MIN_RUN_SECONDS ? undefined : measureCriticalPath(plan, run, tookSeconds)
+  if (criticalPath === undefined) return undefined
+  const idleNote =
+    criticalPath.betweenSeconds < tookSeconds / 10
+      ? ''
+      : `, between steps ${formatDuration(criticalPath.betweenSeconds)}`
+  return `most of the time: ${summarizePath(criticalPath.path)}${idleNote}`
 }
 
-/** Names the step kinds that take the most time: 'dtr.join 6m 10s (2 steps), Install UCP on m1 2m 05s'. */
+/** Lists the kinds of step that take the most time, for example 'dtr.join 6m 10s (2 steps)'. */
 export function summarizePath(
   path: readonly CriticalStep[],
   formatSeconds: (seconds: number) => string = formatDuration,
 ): string {
-  const byKind = new Map<string, { seconds: number; readonly steps: Step[] }>()
-  for (const { step, seconds } of path) {
-    const total = byKind.get(step.kind) ?? { seconds: 0, steps: [] }
-    total.seconds += seconds
-    total.steps.push(step)
-    byKind.set(step.kind, total)
-  }
-  const totalSeconds = path.reduce((sum, { seconds }) => sum + seconds, 0)
-  return [...byKind]
-    .filter(([, { seconds }]) => seconds >= totalSeconds / 10)
-    .sort(([, a], [, b]) => b.seconds - a.seconds)
+  const sumSeconds = (entries: readonly CriticalStep[]) =>
+    entries.reduce((sum, { seconds }) => sum + seconds, 0)
+  return groupBy(path, ({ step }) => step.kind)
+    .map(sameKind => ({ step: sameKind[0].step, count: sameKind.length, seconds: sumSeconds(sameKind) }))
+    .filter(({ seconds }) => seconds >= sumSeconds(path) / 10)
+    .sort((a, b) => b.seconds - a.seconds)
     .slice(0, MAX_LISTED_KINDS)
-    .map(([kind, { seconds, steps }]) =>
-      steps.length === 1
-        ? `${steps[0]?.title ?? kind} ${formatSeconds(seconds)}`
-        : `${kind} ${formatSeconds(seconds)} (${pluralize(steps.length, 'step')})`,
+    .map(({ step, count, seconds }) =>
+      count === 1
+        ? `${step.title} ${formatSeconds(seconds)}`
+        : `${step.kind} ${formatSeconds(seconds)} (${pluralize(count, 'step')})`,
     )
     .join(', ')
 }

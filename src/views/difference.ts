@@ -19,9 +19,8 @@ export function renderPlanDiffText(diff: PlanDifference, paint: Paint = noPaint)
       paint.yellow(`~ ${change.step}: ${change.members.join(', ')}`),
       ...diffCommands(change.commands).map(line => `    ${colourDiffLine(line, paint)}`),
     ]),
-  ]
-    .join('\n')
-    .concat('\n')
+    '',
+  ].join('\n')
 }
 
 export function renderPlanDiffMarkdown(diff: PlanDifference): string {
@@ -43,9 +42,8 @@ export function renderPlanDiffMarkdown(diff: PlanDifference): string {
           : ['', `  ${ticks}diff`, ...lines.map(line => `  ${line}`), `  ${ticks}`]),
       ]
     }),
-  ]
-    .join('\n')
-    .concat('\n')
+    '',
+  ].join('\n')
 }
 
 export function renderPlanDiffJson(diff: PlanDifference): string {

@@ -1,6 +1,6 @@
 import { escapeForDisplay, escapeInvisibleInJson } from '../plan/visible.ts'
 
-/** Matches the colour escape sequences that `Paint` produces. */
+/** Matches the ANSI colour escape sequences that runbook itself prints. */
 const COLOUR_SEQUENCE = /(\u001B\[(?:1|2|22|3[1-6]|39)m)/
 
 /**

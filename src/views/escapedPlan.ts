@@ -19,12 +19,12 @@ export function escapePlanForDisplay(plan: Plan): Plan {
   }
 }
 
-/** Escapes only the display names, because the other fields are used to look up steps. */
+/** Escapes the displayed names of an `--only` selection. Its other fields are lookup keys and must stay unchanged. */
 function escapeSelection({ chosen, hosts, follow }: PlanSelection): PlanSelection {
   return {
     chosen: chosen.map(escapeToOneLine),
     hosts,
-    follow: follow.map(follower => ({ ...follower, name: escapeToOneLine(follower.name) })),
+    follow: follow.map(handler => ({ ...handler, name: escapeToOneLine(handler.name) })),
   }
 }
 

@@ -1,8 +1,8 @@
 import { canRunConcurrently, listExclusiveResources } from '../plan/order.ts'
 import { type Paces, estimateStepDuration } from '../plan/pace.ts'
 import type { Step, StepId } from '../plan/step.ts'
+import { maxBy } from './lists.ts'
 
-/** Estimated total duration of a list of steps: the median and the 90th percentile. */
 export interface DurationEstimate {
   readonly p50Seconds: number
   readonly p90Seconds: number
@@ -14,16 +14,14 @@ export interface CriticalStep {
   readonly seconds: number
 }
 
-/** A step with its simulated end time and the step that it waited for. */
 interface ScheduledStep extends CriticalStep {
   readonly end: number
   readonly after?: ScheduledStep
 }
 
 /**
- * Simulates the schedule: each step starts when its dependencies have ended and its host and lane are free. Waiting for
- * quorums is ignored, so the result is a lower bound.
- * @param paces step durations measured in earlier runs, which override the built-in estimates
+ * Estimates the duration by simulating the schedule: a step starts when its dependencies have ended and its host is free.
+ * Waits for cluster quorums are ignored, so the result is a lower bound. Durations measured in earlier runs take precedence.
  */
 export function estimateDuration(steps: readonly Step[], paces?: Paces): DurationEstimate {
   return {
@@ -32,12 +30,12 @@ export function estimateDuration(steps: readonly Step[], paces?: Paces): Duratio
   }
 }
 
-/** Returns the critical path of the simulated schedule, in order, with median durations. */
+/** Predicts the chain of steps that will determine the plan's duration, using median step durations. */
 export function estimateCriticalPath(steps: readonly Step[], paces?: Paces): readonly CriticalStep[] {
   const path: CriticalStep[] = []
-  let slot = scheduleSteps(steps, step => estimateStepDuration(step, paces).p50Seconds)
-  for (; slot !== undefined; slot = slot.after) {
-    if (!slot.step.barrier) path.unshift({ step: slot.step, seconds: slot.seconds })
+  let scheduled = scheduleSteps(steps, step => estimateStepDuration(step, paces).p50Seconds)
+  for (; scheduled !== undefined; scheduled = scheduled.after) {
+    if (!scheduled.step.barrier) path.unshift({ step: scheduled.step, seconds: scheduled.seconds })
   }
   return path
 }
@@ -47,33 +45,25 @@ function scheduleSteps(
   steps: readonly Step[],
   getSeconds: (step: Step) => number,
 ): ScheduledStep | undefined {
-  const slots = new Map<StepId, ScheduledStep>()
-  const lastByPlace = new Map<string, ScheduledStep>()
+  const scheduledById = new Map<StepId, ScheduledStep>()
+  const lastByResource = new Map<string, ScheduledStep>()
   let last: ScheduledStep | undefined
   for (const step of steps) {
-    const places = listExclusiveResources(step)
-    const findBlocker = (place: string): ScheduledStep | undefined => {
-      const slot = lastByPlace.get(place)
-      return slot && canRunConcurrently(step, slot.step) ? undefined : slot
+    const resources = listExclusiveResources(step)
+    const findBlocker = (resource: string): ScheduledStep | undefined => {
+      const scheduled = lastByResource.get(resource)
+      return scheduled && canRunConcurrently(step, scheduled.step) ? undefined : scheduled
     }
     const after = maxBy(
-      [...step.needs.map(id => slots.get(id)), ...places.map(findBlocker)],
+      [...step.needs.map(id => scheduledById.get(id)), ...resources.map(findBlocker)],
       ({ end }) => end,
     )
     const seconds = getSeconds(step)
-    const slot = { step, seconds, end: (after?.end ?? 0) + seconds, ...(after && { after }) }
-    slots.set(step.id, slot)
-    for (const place of places)
-      if (slot.end >= (lastByPlace.get(place)?.end ?? 0)) lastByPlace.set(place, slot)
-    if (last === undefined || slot.end > last.end) last = slot
+    const scheduled = { step, seconds, end: (after?.end ?? 0) + seconds, ...(after && { after }) }
+    scheduledById.set(step.id, scheduled)
+    for (const resource of resources)
+      if (scheduled.end >= (lastByResource.get(resource)?.end ?? 0)) lastByResource.set(resource, scheduled)
+    if (last === undefined || scheduled.end > last.end) last = scheduled
   }
   return last
-}
-
-/** Ignores undefined items. On a tie, returns the first item. */
-export function maxBy<T>(items: readonly (T | undefined)[], getValue: (item: T) => number): T | undefined {
-  let best: T | undefined
-  for (const item of items)
-    if (item !== undefined && (best === undefined || getValue(item) > getValue(best))) best = item
-  return best
 }

@@ -1,7 +1,7 @@
 import type { StatusRow } from '../catalog/product.ts'
 
 export const DAY_MS = 86_400_000
-/** Leaves enough time to get a new certificate signed or to buy a licence. */
+/** Warn this many days ahead, which leaves enough time to get a new certificate signed or to buy a licence. */
 const EXPIRY_WARNING_DAYS = 30
 
 /** Marks a status row as degraded if its certificate or licence has expired or expires soon. */
@@ -16,7 +16,6 @@ export function flagUpcomingExpiry(row: StatusRow, nowMs: number): StatusRow {
   }
 }
 
-/** Returns whole days, negative for a past date. @param endsAt an RFC 3339 timestamp or a date */
 export function daysUntil(endsAt: string, nowMs: number): number {
   return Math.floor((Date.parse(endsAt) - nowMs) / DAY_MS)
 }

@@ -3,7 +3,6 @@ import { showCheck } from '../plan/show.ts'
 import type { Failure } from '../run/event.ts'
 import { abbreviateCommand, formatDuration } from './layout.ts'
 
-/** Returns a one-line reason why a step failed. */
 export function describeFailure(failure: Failure): string {
   switch (failure.why) {
     case 'unreachable':
@@ -29,7 +28,6 @@ export function describeFailure(failure: Failure): string {
   }
 }
 
-/** Returns the lines shown below the failure reason: a hint, the expected and actual state, or the command. */
 export function listFailureDetails(failure: Failure): readonly string[] {
   switch (failure.why) {
     case 'unreachable':

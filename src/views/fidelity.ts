@@ -1,7 +1,6 @@
 import { pluralize } from './layout.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 
-/** Reports how many planned steps ran as planned ('Plan fidelity 41/41'), followed by any deviations. */
 export function formatPlanFidelity({ planned, asPlanned, unplanned, ifNeeded, repeated }: Fidelity): string {
   const parts = [
     ...(planned > asPlanned ? [`${planned - asPlanned} not run`] : []),

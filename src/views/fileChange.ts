@@ -6,7 +6,6 @@ import { escapeForDisplay } from '../plan/visible.ts'
 import { pluralize } from './layout.ts'
 import { countHiddenChanges, maskSecrets, maskOldText } from './masked.ts'
 
-/** The change that a step makes to one file on a host. */
 export interface FileChange {
   readonly step: string
   readonly host: string
@@ -18,7 +17,7 @@ export interface FileChange {
   readonly removed: number
   /** Unified diff with secrets masked. Empty if the content is unchanged or not shown. */
   readonly diff: string
-  /** The file next to the playbook that is copied. */
+  /** Path of the local file that the step copies to the host. */
   readonly source?: string
   /** Explains why the diff is missing or incomplete. */
   readonly note?: string
@@ -31,10 +30,10 @@ export interface FileChange {
 export type CurrentFiles = ReadonlyMap<string, string | null>
 
 /** Lists the files that a step writes or edits. Secret references are not resolved, so diffs cannot reveal them. */
-export function listFileChanges(step: Step, present: CurrentFiles): readonly FileChange[] {
+export function listFileChanges(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
   return [
-    ...step.run.flatMap(op => ('write' in op ? [describeFileWrite(step, op, present)] : [])),
-    ...listLineEdits(step, present),
+    ...step.run.flatMap(op => ('write' in op ? [describeFileWrite(step, op, currentFiles)] : [])),
+    ...listLineEdits(step, currentFiles),
   ]
 }
 
@@ -42,29 +41,29 @@ export function findLineEditCheck({ goal }: Step): Check | undefined {
   return goal.find(({ fact }) => fact === 'step.line')
 }
 
-function listLineEdits(step: Step, present: CurrentFiles): readonly FileChange[] {
-  const edited = findLineEditCheck(step)
-  const diff = present.get(step.id)
-  const path = isObject(edited?.args) ? edited.args['path'] : undefined
-  if (edited === undefined || typeof path !== 'string' || typeof diff !== 'string') return []
-  return [{ step: step.id, host: edited.host, path, ...countDiffLines(diff) }]
+function listLineEdits(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
+  const editCheck = findLineEditCheck(step)
+  const diff = currentFiles.get(step.id)
+  const path = isObject(editCheck?.args) ? editCheck.args['path'] : undefined
+  if (editCheck === undefined || typeof path !== 'string' || typeof diff !== 'string') return []
+  return [{ step: step.id, host: editCheck.host, path, ...countDiffLines(diff) }]
 }
 
-/** Shows three lines of context, or none if only the owner may read the file. */
+/** Returns a unified diff with secrets masked. For a file that only its owner may read, context lines are omitted. */
 export function diffEditedFile(
   path: string,
   before: string | null,
   after: string,
   isOwnerOnly: boolean,
 ): string {
-  const old = maskOldText(before ?? '', after, isOwnerOnly)
-  return buildUnifiedDiff(path, before === null, old, after, isOwnerOnly ? 0 : 3).diff
+  const maskedBefore = maskOldText(before ?? '', after, isOwnerOnly)
+  return buildUnifiedDiff(path, before === null, maskedBefore, after, isOwnerOnly ? 0 : 3).diff
 }
 
 function describeFileWrite(
   step: Step,
   op: Extract<Op, { write: string }>,
-  present: CurrentFiles,
+  currentFiles: CurrentFiles,
 ): FileChange {
   const host = op.on ?? step.host
   const path = op.replaces ?? op.write
@@ -74,11 +73,11 @@ function describeFileWrite(
   if (typeof op.content === 'object' && 'file' in op.content)
     return {
       ...target,
-      ...countDiffLines(present.get(step.id) ?? ''),
+      ...countDiffLines(currentFiles.get(step.id) ?? ''),
       source: op.content.file,
       note: escapeForDisplay(`copy of ${op.content.file}, sha256 ${op.content.sha256.slice(0, 12)}`),
     }
-  const before = present.get(`${host}:${path}`)
+  const before = currentFiles.get(`${host}:${path}`)
   const after = showValue(op.content)
   if (lastPatch?.path !== path || lastPatch.before !== before || lastPatch.after !== after)
     lastPatch = { path, before, after, patch: buildPatch(path, before, after) }
@@ -88,46 +87,31 @@ function describeFileWrite(
 type Patch = Pick<FileChange, 'isNew' | 'added' | 'removed' | 'diff' | 'note'>
 
 /** Caches the last diff, because consecutive hosts often receive the same file. */
-let lastPatch:
-  | {
-      readonly path: string
-      readonly before: string | null | undefined
-      readonly after: string
-      readonly patch: Patch
-    }
-  | undefined
+let lastPatch: { path: string; before: string | null | undefined; after: string; patch: Patch } | undefined
 
 function buildPatch(path: string, before: string | null | undefined, after: string): Patch {
-  const old = maskOldText(before ?? '', after)
+  const maskedBefore = maskOldText(before ?? '', after)
   return {
-    ...buildUnifiedDiff(path, before === null || before === undefined, old, after, 3),
-    ...buildDiffNote(before, old),
+    ...buildUnifiedDiff(path, before === null || before === undefined, maskedBefore, after, 3),
+    ...buildDiffNote(before, maskedBefore),
   }
 }
 
 function buildUnifiedDiff(
   path: string,
   isNew: boolean,
-  old: string,
+  before: string,
   after: string,
   context: number,
-): CountedDiff {
-  const patch = createTwoFilesPatch(
-    isNew ? '/dev/null' : `a${path}`,
-    `b${path}`,
-    old,
-    maskSecrets(after),
-    '',
-    '',
-    { context },
-  )
-  const lines = patch.split('\n').slice(1).join('\n')
-  return countDiffLines(lines.includes('\n@@') ? escapeForDisplay(lines.trimEnd()) : '')
+): Patch {
+  const oldName = isNew ? '/dev/null' : `a${path}`
+  const patch = createTwoFilesPatch(oldName, `b${path}`, before, maskSecrets(after), '', '', { context })
+  const diff = patch.split('\n').slice(1).join('\n')
+  const hasHunks = diff.includes('\n@@')
+  return countDiffLines(hasHunks ? escapeForDisplay(diff.trimEnd()) : '')
 }
 
-type CountedDiff = Pick<FileChange, 'isNew' | 'added' | 'removed' | 'diff'>
-
-function countDiffLines(diff: string): CountedDiff {
+function countDiffLines(diff: string): Patch {
   const body = diff.split('\n').slice(2)
   return {
     isNew: diff.startsWith('--- /dev/null'),
@@ -137,15 +121,15 @@ function countDiffLines(diff: string): CountedDiff {
   }
 }
 
-function buildDiffNote(before: string | null | undefined, old: string): Pick<FileChange, 'note'> {
+function buildDiffNote(before: string | null | undefined, maskedBefore: string): Pick<FileChange, 'note'> {
   if (before === undefined) return { note: 'the old content was not read' }
-  const { values, lines } = countHiddenChanges(old)
-  const notes = [
-    ...(values === 0 ? [] : [`${pluralize(values, 'hidden value')} ${values === 1 ? 'differs' : 'differ'}`]),
-    ...(lines === 0
-      ? []
-      : [`${pluralize(lines, 'line')} that only the owner may read ${lines === 1 ? 'goes' : 'go'}`]),
-  ]
+  const { values: secretCount, lines: lineCount } = countHiddenChanges(maskedBefore)
+  const notes: string[] = []
+  if (secretCount > 0) notes.push(pluralize(secretCount, 'hidden value differs', 'hidden values differ'))
+  if (lineCount > 0)
+    notes.push(
+      `${pluralize(lineCount, 'line')} that only the owner may read ${lineCount === 1 ? 'goes' : 'go'}`,
+    )
   return notes.length === 0 ? {} : { note: notes.join(', ') }
 }
 

@@ -1,6 +1,5 @@
 import { pluralize, truncate, formatDuration, type Paint } from './layout.ts'
 
-/** The state of one step in the progress display. */
 export interface ProgressRow {
   readonly title: string
   readonly host: string
@@ -33,7 +32,6 @@ export const unicodeGlyphs: Glyphs = {
   empty: '░',
   spin: ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'],
 }
-/** Fallback for terminals without Unicode support. */
 export const asciiGlyphs: Glyphs = {
   done: 'v',
   failed: 'X',
@@ -51,7 +49,6 @@ export interface FrameOptions {
   readonly rows: number
   readonly nowMs: number
   readonly sinceMs: number
-  /** Estimated seconds remaining, if known. */
   readonly leftSeconds?: number
   /** A notice to show below the progress bar. */
   readonly said?: string
@@ -59,7 +56,6 @@ export interface FrameOptions {
   readonly paint: Paint
 }
 
-/** Renders a progress bar, one line per section, and the running or failed steps with their latest output. */
 export function renderProgressFrame(rows: readonly ProgressRow[], options: FrameOptions): readonly string[] {
   const height = Math.max(3, options.rows - 1)
   // Try decreasing levels of detail until the frame fits the terminal.
@@ -91,36 +87,38 @@ function renderAtDetailLevel(
   const { glyphs, paint, columns } = options
   const sections = [...new Set(rows.map(row => row.section))].map(name => ({
     name,
-    inside: rows.filter(row => row.section === name),
+    sectionRows: rows.filter(row => row.section === name),
   }))
-  const past = sections.filter(({ inside }) => inside.every(isFinished))
-  const future = sections.filter(({ inside }) => inside.every(row => row.state === 'waiting'))
+  const finishedSections = sections.filter(({ sectionRows }) => sectionRows.every(isFinished))
+  const waitingSections = sections.filter(({ sectionRows }) =>
+    sectionRows.every(row => row.state === 'waiting'),
+  )
   const widest = Math.max(0, ...sections.map(({ name }) => name.length))
-  const line = (sign: string, name: string, inside: readonly ProgressRow[]): string =>
+  const renderSectionLine = (sign: string, name: string, sectionRows: readonly ProgressRow[]): string =>
     truncate(
-      `${sign} ${name.padEnd(Math.min(widest, 40))}  ${inside.filter(isFinished).length}/${inside.length}`,
+      `${sign} ${name.padEnd(Math.min(widest, 40))}  ${sectionRows.filter(isFinished).length}/${sectionRows.length}`,
       columns - 1,
     )
   const lines: string[] = [renderProgressBar(rows, options)]
   if (options.said !== undefined) lines.push(paint.yellow(truncate(options.said, columns - 1)))
-  if (level.sections !== 'all' && past.length > 0)
-    lines.push(paint.green(`${glyphs.done} ${pluralize(past.length, 'section')} done`))
+  if (level.sections !== 'all' && finishedSections.length > 0)
+    lines.push(paint.green(`${glyphs.done} ${pluralize(finishedSections.length, 'section')} done`))
   for (const section of sections) {
-    const { name, inside } = section
-    const isPast = past.includes(section)
-    const isFuture = future.includes(section)
+    const { name, sectionRows } = section
+    const isPast = finishedSections.includes(section)
+    const isFuture = waitingSections.includes(section)
     if ((isPast || isFuture) && level.sections !== 'all') continue
-    const failed = inside.some(row => row.state === 'failed')
+    const failed = sectionRows.some(row => row.state === 'failed')
     if (level.sections !== 'none') {
       const sign = failed ? glyphs.failed : isPast ? glyphs.done : isFuture ? glyphs.waiting : ' '
       const colour = failed ? paint.red : isPast ? paint.green : isFuture ? paint.dim : paint.bold
-      lines.push(colour(line(sign, name, inside)))
+      lines.push(colour(renderSectionLine(sign, name, sectionRows)))
     }
-    for (const row of inside)
+    for (const row of sectionRows)
       if (row.state === 'running' || row.state === 'failed') lines.push(...renderStepRow(row, level, options))
   }
-  if (level.sections !== 'all' && future.length > 0)
-    lines.push(paint.dim(`${glyphs.waiting} ${pluralize(future.length, 'section')} to come`))
+  if (level.sections !== 'all' && waitingSections.length > 0)
+    lines.push(paint.dim(`${glyphs.waiting} ${pluralize(waitingSections.length, 'section')} to come`))
   return lines
 }
 
@@ -130,30 +128,29 @@ function renderProgressBar(rows: readonly ProgressRow[], options: FrameOptions):
   const barWidth = Math.max(0, Math.min(20, columns - 50))
   const filled = rows.length === 0 ? barWidth : Math.floor((finished / rows.length) * barWidth)
   const bar = barWidth === 0 ? '' : `${glyphs.full.repeat(filled)}${glyphs.empty.repeat(barWidth - filled)} `
-  const left =
+  const timeLeft =
     options.leftSeconds === undefined ? '' : `, about ${formatDuration(Math.round(options.leftSeconds))} left`
-  return paint.bold(
-    truncate(
-      `${bar}${finished}/${rows.length} ${options.name}, ${formatDuration(wholeSecondsBetween(options.sinceMs, options.nowMs))}${left}`,
-      columns - 1,
-    ),
-  )
+  const elapsed = formatDuration(wholeSecondsBetween(options.sinceMs, options.nowMs))
+  const line = `${bar}${finished}/${rows.length} ${options.name}, ${elapsed}${timeLeft}`
+  return paint.bold(truncate(line, columns - 1))
 }
 
 function renderStepRow(row: ProgressRow, level: DetailLevel, options: FrameOptions): readonly string[] {
   const { glyphs, paint, columns, nowMs } = options
-  const spin = glyphs.spin[Math.floor(nowMs / 100) % glyphs.spin.length] ?? ''
+  const spinner = glyphs.spin[Math.floor(nowMs / 100) % glyphs.spin.length] ?? ''
   const failed = row.state === 'failed'
-  const time =
+  const elapsed =
     row.sinceMs === undefined || failed ? '' : `  ${formatDuration(wholeSecondsBetween(row.sinceMs, nowMs))}`
-  const end = `  ${row.host}${time}`
-  const head = `  ${failed ? glyphs.failed : spin} ${truncate(row.title, Math.max(10, columns - 5 - end.length))}${end}`
-  const below = row.note === undefined ? row.tail : [...row.tail, row.note]
+  const suffix = `  ${row.host}${elapsed}`
+  const titleLine = `  ${failed ? glyphs.failed : spinner} ${truncate(row.title, Math.max(10, columns - 5 - suffix.length))}${suffix}`
+  const outputLines = row.note === undefined ? row.tail : [...row.tail, row.note]
   const tail =
     level.tail === 0
       ? []
-      : below.slice(-level.tail).map(text => paint.dim(truncate(`    ${glyphs.bar} ${text}`, columns - 1)))
-  return [(failed ? paint.red : paint.cyan)(truncate(head, columns - 1)), ...tail]
+      : outputLines
+          .slice(-level.tail)
+          .map(text => paint.dim(truncate(`    ${glyphs.bar} ${text}`, columns - 1)))
+  return [(failed ? paint.red : paint.cyan)(truncate(titleLine, columns - 1)), ...tail]
 }
 
 function isFinished(row: ProgressRow): boolean {

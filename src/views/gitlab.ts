@@ -1,8 +1,10 @@
-import { countActions } from './overview.ts'
 import type { PlanReport } from './text.ts'
+import { listPendingSteps } from './overview.ts'
+import { classifyChange } from '../plan/action.ts'
 
 /** Renders the `artifacts:reports:terraform` file, from which GitLab shows change counts in a merge request. */
 export function renderPlanGitlab(report: PlanReport): string {
-  const { create, update, delete: remove } = countActions(report)
-  return `${JSON.stringify({ create, update, delete: remove })}\n`
+  const counts = { create: 0, update: 0, delete: 0 }
+  for (const step of listPendingSteps(report)) counts[classifyChange(step, report.facts)] += 1
+  return `${JSON.stringify(counts)}\n`
 }

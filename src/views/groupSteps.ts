@@ -6,17 +6,16 @@ import { getStepPosition } from './stepLookup.ts'
 
 /** Steps that do the same thing on different hosts, and share one line of a plan or log. */
 export interface StepGroup {
-  /** In plan order. Never empty. */
   readonly steps: readonly [Step, ...Step[]]
-  /** The positions in the plan: '7', '7-9', '7,9', or '7,9..31' for many steps with others between them. */
+  /** The steps' numbers in the plan, as text: '7', '7-9', '7,9' or '7,9..31'. */
   readonly numbers: string
-  /** The common title, without the names of the steps' hosts. */
+  /** The title that the grouped steps share, with their host names removed. */
   readonly title: string
   /** The hosts as text: 'w1 to w9', or 'via m1' if the steps run on m1 but affect other hosts. */
   readonly hosts: string
 }
 
-/** A title split at the words that vary from host to host. `values[i]` stands between `parts[i]` and `parts[i + 1]`. */
+/** A step title split into fixed text (`parts`) and the host names or ids (`values`) that stand between those parts. */
 interface TitleTemplate {
   readonly parts: readonly string[]
   readonly values: readonly string[]
@@ -69,13 +68,15 @@ export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup 
       else title += distinct.length > 1 ? 'each host' : distinct.join('')
     } else {
       namesOtherHost ||= distinct.some(value => Object.hasOwn(plan.hosts, value))
-      title += distinct.length > 3 ? formatInOrder(distinct) : distinct.join(', ')
+      title += distinct.length > 3 ? formatHostsKeepingOrder(distinct) : distinct.join(', ')
       hasList ||= distinct.length > 1
     }
     title += part
   }
-  // If the title contains a list with one item per host, keep the hosts in the same order as that list.
-  const hosts = (hasList ? formatInOrder : formatHostRanges)([...new Set(steps.map(({ host }) => host))])
+  // If the merged title lists one value per host, the hosts must be printed in the same order as those values.
+  const hosts = (hasList ? formatHostsKeepingOrder : formatHostRanges)([
+    ...new Set(steps.map(({ host }) => host)),
+  ])
   return {
     steps,
     numbers: formatStepNumbers(plan, steps),
@@ -85,16 +86,13 @@ export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup 
 }
 
 /** Formats host names in the given order, using ranges such as 'w1 to w9' only if that preserves the order. */
-function formatInOrder(names: readonly string[]): string {
-  const padded = names.map(name => name.replaceAll(/\d+/g, digits => digits.padStart(12, '0')))
-  const isSorted = padded.every((name, i) => (padded[i - 1] ?? '') < name)
+function formatHostsKeepingOrder(names: readonly string[]): string {
+  const sortKeys = names.map(name => name.replaceAll(/\d+/g, digits => digits.padStart(12, '0')))
+  const isSorted = sortKeys.every((name, i) => (sortKeys[i - 1] ?? '') < name)
   return isSorted ? formatHostRanges(names) : names.join(', ')
 }
 
-/**
- * Splits a step's title at the words that vary by host: host names and hexadecimal ids.
- * In a user-written title, only the final host name varies.
- */
+/** Splits a step's title at host names and hex ids, so that titles can be compared across hosts. */
 function splitTitle({ hosts }: Plan, step: Step): TitleTemplate {
   const { title, host } = step
   if (isPlaybookAction(step))
@@ -103,14 +101,14 @@ function splitTitle({ hosts }: Plan, step: Step): TitleTemplate {
       : { parts: [title], values: [] }
   const parts: string[] = []
   const values: string[] = []
-  let end = 0
+  let partStart = 0
   for (const { 0: word, index } of title.matchAll(/\w+(?:[.-]\w+)*/g)) {
     if (!Object.hasOwn(hosts, word) && !/^[\da-f]{12}$/.test(word)) continue
-    parts.push(title.slice(end, index))
+    parts.push(title.slice(partStart, index))
     values.push(word)
-    end = index + word.length
+    partStart = index + word.length
   }
-  return { parts: [...parts, title.slice(end)], values }
+  return { parts: [...parts, title.slice(partStart)], values }
 }
 
 export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
@@ -121,7 +119,7 @@ export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
   return numbers.length <= 3 ? numbers.join(',') : `${first},${numbers[1] ?? ''}..${last}`
 }
 
-/** Returns how many of the group's steps must run one after another: the length of their longest dependency chain. */
+/** Returns the number of rounds in which a group's steps run, given their dependencies and the hosts that they share. */
 export function countTurns(plan: Plan, { steps }: StepGroup): number {
   if (steps.length === 1) return 1
   const members = new Set(steps.map(({ id }) => id))
@@ -131,17 +129,17 @@ export function countTurns(plan: Plan, { steps }: StepGroup): number {
   )
   const turnsAfter = new Map<StepId, number>()
   const usersByResource = new Map<string, number>()
-  let most = 1
+  let maxTurns = 1
   for (const step of range) {
     const isMember = members.has(step.id)
     const turns = step.needs.reduce((max, id) => Math.max(max, turnsAfter.get(id) ?? 0), 0) + Number(isMember)
     turnsAfter.set(step.id, turns)
-    most = Math.max(most, turns)
+    maxTurns = Math.max(maxTurns, turns)
     for (const resource of isMember ? listExclusiveResources(step) : []) {
       const users = (usersByResource.get(resource) ?? 0) + 1
       usersByResource.set(resource, users)
-      most = Math.max(most, users)
+      maxTurns = Math.max(maxTurns, users)
     }
   }
-  return most
+  return maxTurns
 }

@@ -5,16 +5,19 @@ export function formatHostRanges(hosts: readonly HostName[]): string {
   const sorted = hosts
     .map(splitNumberedName)
     .sort((a, b) => (a.stem < b.stem ? -1 : a.stem > b.stem ? 1 : Number(a.digits) - Number(b.digits)))
-  const runs: NumberedName[][] = []
+  const sequences: NumberedName[][] = []
   for (const host of sorted) {
-    const run = runs.at(-1)
-    const previous = run?.at(-1)
-    if (run !== undefined && previous !== undefined && isNextInSequence(previous, host)) run.push(host)
-    else runs.push([host])
+    const sequence = sequences.at(-1)
+    const previous = sequence?.at(-1)
+    if (sequence !== undefined && previous !== undefined && isNextInSequence(previous, host))
+      sequence.push(host)
+    else sequences.push([host])
   }
-  return runs
-    .flatMap(run =>
-      run.length > 2 ? [`${run[0]?.name ?? ''} to ${run.at(-1)?.name ?? ''}`] : run.map(({ name }) => name),
+  return sequences
+    .flatMap(sequence =>
+      sequence.length > 2
+        ? [`${sequence[0]?.name ?? ''} to ${sequence.at(-1)?.name ?? ''}`]
+        : sequence.map(({ name }) => name),
     )
     .join(', ')
 }
@@ -31,7 +34,7 @@ function splitNumberedName(name: HostName): NumberedName {
   return { name, stem: `${before}#${after}`, digits }
 }
 
-/** Respects zero padding: w10 follows both w09 and w9, but w010 follows neither. */
+/** True if a host name's number follows the previous one, with the same zero padding: w10 follows w09, but w010 does not. */
 function isNextInSequence(previous: NumberedName, { stem, digits }: NumberedName): boolean {
   if (stem !== previous.stem || digits === '') return false
   return digits === String(Number(previous.digits) + 1).padStart(previous.digits.length, '0')

@@ -13,6 +13,7 @@ import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from '.
 import type { PlanReport } from './text.ts'
 import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
 import { mergeDetails, type Variant } from './variants.ts'
+import { groupBy } from './lists.ts'
 
 /** Renders the plan as a self-contained HTML page without scripts or external resources, in light and dark mode. */
 export function renderPlanHtml(rawReport: PlanReport, playbook: string): string {
@@ -28,7 +29,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
     renderFindings(report),
     renderEntries('Changes', changes, report, programs),
     renderEntries('Checked on the way', checks, report, programs),
-    renderDeferredWork(report),
+    ...describeDeferredWork(report).map(line => `<p>${escapeHtml(line)}</p>`),
     renderQuorumTimeline(report),
     renderHostDiagram(report),
     renderRuntimeValues(report),
@@ -73,17 +74,13 @@ svg rect{fill:var(--panel);stroke:var(--line)}svg .moves{fill:var(--move)}svg .z
 @media (max-width:40rem){svg{max-width:none}body{padding:1rem}article{display:block}}
 @media print{details::details-content{content-visibility:visible;display:block;height:auto}body{max-width:none;padding:0}article,tr,svg{break-inside:avoid}h2,h3{break-after:avoid}}`
 
-function renderDeferredWork(report: PlanReport): string {
-  return describeDeferredWork(report)
-    .map(line => `<p>${escapeHtml(line)}</p>`)
-    .join('\n')
-}
-
 function renderFindings(report: PlanReport): string {
-  const items = listFindings(report, true).map(
-    ({ severity, code, message, where, help }) =>
-      `<li><span class="${severity}">${severity} ${escapeHtml(code)}</span> ${escapeHtml(message)} <span class="dim">${escapeHtml([where === '' ? '' : `(${where})`, help === undefined ? '' : `Help: ${help}`].join(' ').trim())}</span></li>`,
-  )
+  const items = listFindings(report, true).map(({ severity, code, message, where, help }) => {
+    const remarks = [where === '' ? '' : `(${where})`, help === undefined ? '' : `Help: ${help}`]
+      .join(' ')
+      .trim()
+    return `<li><span class="${severity}">${severity} ${escapeHtml(code)}</span> ${escapeHtml(message)} <span class="dim">${escapeHtml(remarks)}</span></li>`
+  })
   return items.length === 0 ? '' : renderSection('Findings', `<ul>${items.join('')}</ul>`)
 }
 
@@ -111,12 +108,9 @@ function renderEntries(
 }
 
 function renderVariants(variants: readonly Variant[]): string {
-  return variants
-    .map(
-      ({ scope, details }) =>
-        (scope === undefined ? '' : `<p>${escapeHtml(scope)}:</p>`) + details.map(renderDetail).join(''),
-    )
-    .join('')
+  const renderVariant = ({ scope, details }: Variant): string =>
+    (scope === undefined ? '' : `<p>${escapeHtml(scope)}:</p>`) + details.map(renderDetail).join('')
+  return variants.map(renderVariant).join('')
 }
 
 function renderDetail({ type, text }: Detail): string {
@@ -125,12 +119,9 @@ function renderDetail({ type, text }: Detail): string {
 }
 
 function renderPrograms(programs: ShellPrograms): string {
-  const blocks = programs
-    .list()
-    .map(
-      ({ name, text }) =>
-        `<details><summary>${escapeHtml(name)}</summary><pre>${escapeHtml(text)}</pre></details>`,
-    )
+  const blocks = programs.list().map(({ name, text }) => {
+    return `<details><summary>${escapeHtml(name)}</summary><pre>${escapeHtml(text)}</pre></details>`
+  })
   return blocks.length === 0 ? '' : renderSection('Shell programs that the commands name', blocks.join('\n'))
 }
 
@@ -138,47 +129,43 @@ function renderQuorumTimeline(report: PlanReport): string {
   const rows = overview.buildQuorumTimeline(report)
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (rows.length <= 1) return ''
-  return renderSection(
-    'Quorum timeline',
-    `${renderHtmlTable(
-      ['after step', ...names.map(escapeHtml)],
-      rows.map(row => [
-        escapeHtml(row.label),
-        ...names.map(name => {
-          const after = row.after[name]
-          const shown = escapeHtml(formatQuorumCell(row.low[name], after))
-          return after !== undefined && after.members > 1 && after.spare <= 0
-            ? `<strong class="${isMajorityLost(after) ? 'error' : 'warning'}">${shown}</strong>`
-            : shown
-        }),
-      ]),
-      'steps',
-    )}<p class="dim">Members up / members (how many more can be lost; "low": while the step runs).</p>`,
-  )
+  const body = rows.map(row => [
+    escapeHtml(row.label),
+    ...names.map(name => {
+      const after = row.after[name]
+      const cell = escapeHtml(formatQuorumCell(row.low[name], after))
+      const isAtRisk = after !== undefined && after.members > 1 && after.spare <= 0
+      return isAtRisk
+        ? `<strong class="${isMajorityLost(after) ? 'error' : 'warning'}">${cell}</strong>`
+        : cell
+    }),
+  ])
+  const table = renderHtmlTable(['after step', ...names.map(escapeHtml)], body, 'steps')
+  const legend = 'Members up / members (how many more can be lost; "low": while the step runs).'
+  return renderSection('Quorum timeline', `${table}<p class="dim">${legend}</p>`)
 }
 
 const box = { width: 190, height: 58, gap: 14, head: 26 }
 
-/** Draws one column per site, or per first role if there are no sites. Hosts with pending steps are highlighted. */
+/** Draws the hosts as SVG boxes, in one column per site (or per role if there are no sites). Changed hosts are highlighted. */
 function renderHostDiagram(report: PlanReport): string {
   const hosts = Object.values(report.plan.hosts)
-  const columns = new Map<string, Host[]>()
   const hasSites = hosts.some(host => host.site !== undefined)
-  for (const host of hosts) {
-    const name = hasSites
-      ? host.site === undefined
-        ? 'no site'
-        : `site ${host.site}`
-      : (host.roles[0] ?? 'hosts')
-    const column = columns.get(name)
-    if (column === undefined) columns.set(name, [host])
-    else column.push(host)
+  const getColumnName = ({ site, roles }: Host): string => {
+    if (!hasSites) return roles[0] ?? 'hosts'
+    return site === undefined ? 'no site' : `site ${site}`
   }
-  const pendingByHost = overview.groupPendingStepsByHost(report)
-  const tallest = Math.max(0, ...[...columns.values()].map(column => column.length))
-  const width = columns.size * (box.width + 3 * box.gap)
+  const columns = groupBy(hosts, getColumnName)
+  const pendingSteps = overview.listPendingSteps(report)
+  const pendingByHost = new Map(
+    groupBy(pendingSteps, ({ host }) => host).map(steps => [steps[0].host, steps]),
+  )
+  const changedCount = hosts.filter(({ name }) => pendingByHost.has(name)).length
+  const tallest = Math.max(0, ...columns.map(column => column.length))
+  const width = columns.length * (box.width + 3 * box.gap)
   const height = box.head + tallest * (box.height + box.gap) + box.gap
-  const drawn = [...columns].map(([name, column], i) => {
+  const drawn = columns.map((column, i) => {
+    const name = getColumnName(column[0])
     const left = i * (box.width + 3 * box.gap) + box.gap / 2
     const zone = `<rect class="zone" x="${left}" y="1" width="${box.width + 2 * box.gap}" height="${height - 2}" rx="6"/><text x="${left + box.gap}" y="18">${escapeHtml(name)}</text>`
     const boxes = column.map((host, j) => {
@@ -190,18 +177,21 @@ function renderHostDiagram(report: PlanReport): string {
   })
   return renderSection(
     'Hosts',
-    `<div class="scroll"><svg role="img" aria-label="${escapeHtml(`${pluralize(hosts.length, 'host')}, ${pendingByHost.size} of them changed`)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${drawn.join('')}</svg></div>`,
+    `<div class="scroll"><svg role="img" aria-label="${escapeHtml(`${pluralize(hosts.length, 'host')}, ${changedCount} of them changed`)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${drawn.join('')}</svg></div>`,
   )
 }
 
 function renderRuntimeValues(report: PlanReport): string {
-  const unknowns = listRuntimeValues(report)
-  if (unknowns.length === 0) return ''
-  const rows = unknowns.map(unknown => [
-    `<code>${escapeHtml(formatRuntimeValueName(unknown))}</code>`,
-    `${escapeHtml(describeWhenKnown(report, unknown))} <code>${escapeHtml(unknown.step)}</code>`,
+  const runtimeValues = listRuntimeValues(report)
+  if (runtimeValues.length === 0) return ''
+  const rows = runtimeValues.map(value => [
+    `<code>${escapeHtml(formatRuntimeValueName(value))}</code>`,
+    `${escapeHtml(describeWhenKnown(report, value))} <code>${escapeHtml(value.step)}</code>`,
   ])
-  return renderSection(`Known only later (${unknowns.length})`, renderHtmlTable(['value', 'known'], rows))
+  return renderSection(
+    `Known only later (${runtimeValues.length})`,
+    renderHtmlTable(['value', 'known'], rows),
+  )
 }
 
 function renderSection(title: string, body: string): string {

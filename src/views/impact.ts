@@ -14,14 +14,13 @@ import {
 } from './overview.ts'
 import { describeSpareMembers } from './quorumText.ts'
 import type { PlanReport } from './text.ts'
-import { groupBy } from './variants.ts'
+import { groupBy } from './lists.ts'
 
-/** One statement at the top of a plan. */
+/** One line of the impact summary at the top of a printed plan, such as a warning about an interrupted service. */
 export interface ImpactLine {
   readonly severity: 'error' | 'warning' | 'note'
   /** The words that views emphasize, such as 'cannot be undone'. */
   readonly label: string
-  /** The explanation after the label. Empty if the label is enough. */
   readonly text: string
 }
 
@@ -31,17 +30,15 @@ export function describeHeadline(report: PlanReport): string {
   const verdict = describeIdlePlan(report)
   if (pending.length === 0) return `${verdict}, ${describeSatisfiedSteps(report)}`
   const { changes, checks } = getPlanOutline(report)
-  const [certain, conditional] = [
-    countSteps(changes.filter(({ marker }) => marker !== '?')),
-    countSteps(changes.filter(({ marker }) => marker === '?')),
-  ]
-  const { p50Seconds, p90Seconds } = estimatePlanDuration(report)
+  const conditionalCount = countSteps(changes.filter(({ marker }) => marker === '?'))
+  const certainChanges = pluralize(countSteps(changes) - conditionalCount, 'change')
+  const conditionalNote = conditionalCount === 0 ? '' : ` (+${conditionalCount} if needed)`
+  const checksNote = checks.length === 0 ? '' : ` and ${pluralize(countSteps(checks), 'check')}`
   const hosts = pluralize(new Set(pending.map(({ host }) => host)).size, 'host')
-  return [
-    ...(verdict === 'no changes' ? [] : [verdict]),
-    `${pluralize(certain, 'change')}${conditional === 0 ? '' : ` (+${conditional} if needed)`}${checks.length === 0 ? '' : ` and ${pluralize(countSteps(checks), 'check')}`} on ${hosts}`,
-    `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (slow: ${formatMinutes(p90Seconds)})`}`,
-  ].join(', ')
+  const { p50Seconds, p90Seconds } = estimatePlanDuration(report)
+  const duration = `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (slow: ${formatMinutes(p90Seconds)})`}`
+  const headline = `${certainChanges}${conditionalNote}${checksNote} on ${hosts}, ${duration}`
+  return verdict === 'no changes' ? headline : `${verdict}, ${headline}`
 }
 
 function countSteps(entries: readonly OutlineEntry[]): number {
@@ -60,26 +57,19 @@ export function listImpact(report: PlanReport): readonly ImpactLine[] {
   const hasOwnCommands = changes.some(
     ({ steps: [step] }) => step.kind === 'step.command' && step.risk === 'none',
   )
-  // A step has only one risk, so 'irreversible' hides whether a step of the playbook also interrupts.
+  // A step declares only its worst risk, so a user-defined step marked 'irreversible' may interrupt a service too.
   const mayInterrupt = irreversible.some(({ steps: [step] }) => isPlaybookAction(step))
   const harmless = [
     ...(interruptions.length === 0 && !mayInterrupt ? ['interrupts nobody'] : []),
     ...(irreversible.length === 0 ? ['nothing is irreversible'] : []),
   ].join('; ')
   const caveat = hasOwnCommands ? ", unless the playbook's own commands do more than they declare" : ''
+  const note = (label: string): ImpactLine => ({ severity: 'note', label, text: '' })
   return [
     ...interruptions,
     ...listIrreversible(report, irreversible),
-    ...(mayInterrupt
-      ? [
-          {
-            severity: 'note' as const,
-            label: "the playbook's irreversible steps may also interrupt a service",
-            text: '',
-          },
-        ]
-      : []),
-    ...(harmless === '' ? [] : [{ severity: 'note' as const, label: harmless + caveat, text: '' }]),
+    ...(mayInterrupt ? [note("the playbook's irreversible steps may also interrupt a service")] : []),
+    ...(harmless === '' ? [] : [note(harmless + caveat)]),
     ...listQuorumChanges(report),
     ...describeRehearsal(report),
   ]
@@ -90,20 +80,16 @@ function listInterruptions(report: PlanReport, changes: readonly OutlineEntry[])
     const service = report.describer?.interruption(entry.steps[0])
     return service === undefined && entry.steps[0].risk !== 'interrupts' ? [] : [{ entry, service }]
   })
-  return groupBy(interrupting, ({ entry, service }) => service ?? entry.numbers).flatMap(
-    ([first, ...others]) => {
-      if (first === undefined) return []
-      const steps = [first, ...others].flatMap(({ entry }) => entry.steps)
-      const text =
-        first.service === undefined
-          ? nameEntry(report, first.entry)
-          : `${first.service} (${nameSteps(report, steps)})`
-      return [{ severity: 'warning' as const, label: 'interrupts', text }]
-    },
-  )
+  return groupBy(interrupting, ({ entry, service }) => service ?? entry.numbers).map(group => {
+    const [{ entry, service }] = group
+    const steps = group.flatMap(member => member.entry.steps)
+    const text =
+      service === undefined ? describeChange(report, entry) : `${service} (${nameSteps(report, steps)})`
+    return { severity: 'warning', label: 'interrupts', text }
+  })
 }
 
-/** Above this number, irreversible changes of the same kind share a line. The list of changes still marks each. */
+/** If a plan has more irreversible changes than this, its summary merges those of the same kind into one line. */
 const MAX_SEPARATE_IRREVERSIBLE = 4
 
 function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]): readonly ImpactLine[] {
@@ -111,34 +97,29 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
     entries.length > MAX_SEPARATE_IRREVERSIBLE
       ? `${step.kind} ${step.risk} ${step.undo === undefined}`
       : numbers
-  return groupBy(entries, getKey).flatMap(([first, ...others]): ImpactLine[] => {
-    if (first === undefined) return []
+  return groupBy(entries, getKey).map(([first, ...others]) => {
     const { kind, risk, undo } = first.steps[0]
     const similar = others.flatMap(({ steps }) => steps)
     const rest =
       similar.length === 0 ? '' : `, and ${similar.length} more of this kind (${nameSteps(report, similar)})`
-    return [
-      {
-        severity: risk === 'irreversible' ? 'error' : 'warning',
-        label: undo === undefined ? 'cannot be undone' : 'marked irreversible, with an undo',
-        text:
-          nameEntry(report, first) +
-          rest +
-          (isPlaybookAction(first.steps[0]) ? '' : `; see runbook explain ${kind}`),
-      },
-    ]
+    const explainHint = isPlaybookAction(first.steps[0]) ? '' : `; see runbook explain ${kind}`
+    return {
+      severity: risk === 'irreversible' ? 'error' : 'warning',
+      label: undo === undefined ? 'cannot be undone' : 'marked irreversible, with an undo',
+      text: describeChange(report, first) + rest + explainHint,
+    }
   })
 }
 
-function nameEntry(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
-  // Name the hosts only if the steps concern those hosts.
-  // A cluster-wide step also runs on one host, but naming it would mislead.
-  const isAboutHosts = isPlaybookAction(steps[0]) || (title !== steps[0].title && !hosts.startsWith('via '))
-  // The title of a user-defined step is free text and may not say what the step does, so also describe its effect.
-  const [goal] = isPlaybookAction(steps[0])
-    ? (report.describer?.goalLines(steps[0], report.facts, new Set()) ?? [])
-    : []
-  return `${title}${goal === undefined ? '' : `, ${escapeToOneLine(goal)}`} (${nameSteps(report, steps)}${isAboutHosts ? ` on ${hosts}` : ''})`
+function describeChange(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
+  const [step] = steps
+  const isUserDefined = isPlaybookAction(step)
+  // A cluster-wide step runs on an arbitrary host, so naming that host would mislead the reader.
+  const isHostSpecific = isUserDefined || (title !== step.title && !hosts.startsWith('via '))
+  // The title of a user-defined step is free text and may not say what the step does, so its goal is shown too.
+  const [goal] = isUserDefined ? (report.describer?.goalLines(step, report.facts, new Set()) ?? []) : []
+  const goalNote = goal === undefined ? '' : `, ${escapeToOneLine(goal)}`
+  return `${title}${goalNote} (${nameSteps(report, steps)}${isHostSpecific ? ` on ${hosts}` : ''})`
 }
 
 function nameSteps({ plan }: PlanReport, steps: readonly Step[]): string {
@@ -161,23 +142,17 @@ function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
     const change = from === to ? `${from}, before and after` : `${from} -> ${to}`
     const spare = Math.min(lowest.spare, after.spare)
     const severity = spare < 0 ? 'error' : spare === 0 && spare < before.spare ? 'warning' : 'note'
-    return [
-      {
-        severity,
-        label: name,
-        text: `${change}${dips ? `; during the run only ${describeMargin(lowest)}` : ''}`,
-      },
-    ]
+    const dipNote = dips ? `; during the run only ${describeMargin(lowest)}` : ''
+    return [{ severity, label: name, text: change + dipNote }]
   })
-  return groupBy(lines, ({ text }) => text).flatMap(([first, ...others]) =>
-    first === undefined ? [] : [{ ...first, label: [first, ...others].map(({ label }) => label).join(', ') }],
-  )
+  const joinLabels = (group: readonly ImpactLine[]): string => group.map(({ label }) => label).join(', ')
+  return groupBy(lines, ({ text }) => text).map(group => ({ ...group[0], label: joinLabels(group) }))
 }
 
-function describeMargin(margin: Margin): string {
-  if (margin.members === 0) return 'gone'
-  const members = pluralize(margin.members, 'member')
-  return `${margin.up === margin.members ? members : `${margin.up} of ${members} up`}, ${describeSpareMembers(margin)}`
+function describeMargin(quorum: Margin): string {
+  if (quorum.members === 0) return 'gone'
+  const members = pluralize(quorum.members, 'member')
+  return `${quorum.up === quorum.members ? members : `${quorum.up} of ${members} up`}, ${describeSpareMembers(quorum)}`
 }
 
 const MAX_REHEARSAL_PROBLEMS = 20
@@ -186,15 +161,14 @@ function describeRehearsal({ rehearsed }: PlanReport): readonly ImpactLine[] {
   if (rehearsed === undefined) return []
   const problems = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
   const omitted = problems.length - MAX_REHEARSAL_PROBLEMS
+  const listed = problems.slice(0, MAX_REHEARSAL_PROBLEMS)
+  if (omitted > 0) listed.push(`${omitted} more, see --format json`)
   return [
     {
       severity: isRehearsalClean(rehearsed) ? 'note' : 'error',
       label: summarizeRehearsal(rehearsed),
       text: '',
     },
-    ...[
-      ...problems.slice(0, MAX_REHEARSAL_PROBLEMS),
-      ...(omitted > 0 ? [`${omitted} more, see --format json`] : []),
-    ].map((text): ImpactLine => ({ severity: 'error', label: 'failed in the rehearsal', text })),
+    ...listed.map((text): ImpactLine => ({ severity: 'error', label: 'failed in the rehearsal', text })),
   ]
 }

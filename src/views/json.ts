@@ -5,9 +5,8 @@ import { computeMargins } from '../plan/quorum.ts'
 import {
   getPlanCriticalPath,
   estimatePlanDuration,
-  countIfNeededSteps,
   countStepsWithHistory,
-  countOpaqueSteps,
+  listPendingSteps,
 } from './overview.ts'
 import { countForecasts, type PlanReport } from './text.ts'
 import { listRuntimeValues } from './unknowns.ts'
@@ -18,7 +17,8 @@ import { listRuntimeValues } from './unknowns.ts'
  */
 export function renderPlanJson(report: PlanReport): string {
   const unknown = listRuntimeValues(report)
-  const [ifNeeded, learnt] = [countIfNeededSteps(report), countStepsWithHistory(report)]
+  const ifNeeded = report.outlooks.filter(forecast => forecast.after !== undefined).length
+  const learnt = countStepsWithHistory(report)
   const { sure, may } = listPendingFollowers(report.plan, report.outlooks)
   const owed = [
     ...sure.map(({ name, host }) => ({ name, host })),
@@ -32,7 +32,7 @@ export function renderPlanJson(report: PlanReport): string {
     rehearsed: report.rehearsed,
     counts: {
       ...countForecasts(report.outlooks),
-      opaque: countOpaqueSteps(report),
+      opaque: listPendingSteps(report).filter(step => step.opaque === true).length,
       ...(ifNeeded > 0 && { ifNeeded }),
     },
     estimate: {

@@ -7,19 +7,16 @@ import type { ReportOrigin } from './sarif.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
 
-/**
- * Renders two JUnit suites: findings (errors fail) and steps (steps with nothing to do are skipped). Test cases have no
- * duration, because nothing has run.
- */
+/** Renders the plan as JUnit XML with two suites: findings, where errors fail, and steps, where satisfied ones are skipped. */
 export function renderPlanJunit(rawReport: PlanReport, { playbook, places }: ReportOrigin): string {
   const report = escapeReportForDisplay(rawReport)
-  const found = buildAnnotations(report, playbook, places).filter(finding => finding.step === undefined)
-  const failed = found.filter(finding => finding.severity === 'error').length
-  const held = report.outlooks.filter(outlook => outlook.will === 'hold').length
+  const findings = buildAnnotations(report, playbook, places).filter(finding => finding.step === undefined)
+  const failed = findings.filter(finding => finding.severity === 'error').length
+  const skippedCount = report.outlooks.filter(outlook => outlook.will === 'hold').length
   const steps = report.plan.steps.map((step, i) => {
     const will = report.outlooks[i]?.will ?? 'depend'
-    const needed = describeRunCondition(report, step)
-    const may = needed === '' ? 'may run' : `runs ${needed}`
+    const condition = describeRunCondition(report, step)
+    const may = condition === '' ? 'may run' : `runs ${condition}`
     const details = `on ${step.host}, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk ${step.risk}`
     return [
       `  <testcase classname="${escapeXml(step.kind)}" name="${escapeXml(`${step.id} ${step.title}`)}">`,
@@ -29,7 +26,7 @@ export function renderPlanJunit(rawReport: PlanReport, { playbook, places }: Rep
       '  </testcase>',
     ]
   })
-  const cases = found.map(finding => {
+  const cases = findings.map(finding => {
     const where = `${finding.file}:${finding.line}:${finding.column}`
     const body =
       finding.severity === 'error'
@@ -44,14 +41,14 @@ export function renderPlanJunit(rawReport: PlanReport, { playbook, places }: Rep
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
     `<testsuites name="runbook plan ${escapeXml(report.plan.name)}">`,
-    ` <testsuite name="findings" tests="${found.length}" failures="${failed}" errors="0" skipped="0">`,
+    ` <testsuite name="findings" tests="${findings.length}" failures="${failed}" errors="0" skipped="0">`,
     '  <properties>',
     `   <property name="plan" value="${report.digest}"/>`,
     `   <property name="level" value="${escapeXml(describePlanSource(report))}"/>`,
     '  </properties>',
     ...cases.flat(),
     ' </testsuite>',
-    ` <testsuite name="steps" tests="${report.plan.steps.length}" failures="0" errors="0" skipped="${held}">`,
+    ` <testsuite name="steps" tests="${report.plan.steps.length}" failures="0" errors="0" skipped="${skippedCount}">`,
     ...steps.flat(),
     ' </testsuite>',
     '</testsuites>',

@@ -11,7 +11,6 @@ export interface Paint {
 
 const identity = (text: string): string => text
 
-/** Plain output: no colours, 80 columns. */
 export const noPaint: Paint = {
   columns: 80,
   bold: identity,
@@ -40,7 +39,6 @@ export function formatMinutes(seconds: number): string {
   return `${Math.floor(minutes / 60)} h ${String(minutes % 60).padStart(2, '0')} min`
 }
 
-/** Formats an estimate as 'about 23 min' or 'under 1 min'. */
 export function formatApproxDuration(seconds: number): string {
   const rounded = formatMinutes(seconds)
   return rounded.startsWith('under') ? rounded : `about ${rounded}`
@@ -96,22 +94,22 @@ export function abbreviateCommand(command: string): string {
     .join(' ')
 }
 
-/** Splits at spaces outside quotes. The quotes are kept. */
+/** Splits a shell command at the spaces outside quotes. Each word keeps its quotes. */
 function splitShellWords(command: string): readonly string[] {
-  const result: string[] = []
+  const words: string[] = []
   let word = ''
-  let quote = ''
-  let escaped = false
+  let openQuote = ''
+  let isEscaped = false
   for (const char of command) {
-    if (!escaped && (quote === '' ? char === "'" || char === '"' : char === quote))
-      quote = quote === '' ? char : ''
-    escaped = !escaped && char === '\\' && quote !== "'"
-    if (char === ' ' && quote === '') {
-      result.push(word)
+    if (!isEscaped && (openQuote === '' ? char === "'" || char === '"' : char === openQuote))
+      openQuote = openQuote === '' ? char : ''
+    isEscaped = !isEscaped && char === '\\' && openQuote !== "'"
+    if (char === ' ' && openQuote === '') {
+      words.push(word)
       word = ''
     } else word += char
   }
-  return [...result, word]
+  return [...words, word]
 }
 
 export function truncate(text: string, width: number): string {

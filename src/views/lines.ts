@@ -31,90 +31,54 @@ export function createLogView(
     { readonly step: Step; readonly sinceMs: number; lastMs: number; awaited?: string; waitsFor?: string }
   >()
 
-  const line = (at: string, host: string, text: string): void =>
+  const writeLine = (at: string, host: string, text: string): void =>
     write(`${at.slice(11, 19)} ${host.padEnd(hostWidth)} ${text}\n`)
-  const logStep = (event: Event, id: StepId, text: (position: string, title: string) => string): void => {
-    const entry = steps.get(id)
-    const position = `[${String(entry?.position ?? 0).padStart(digits)}/${plan.steps.length}]`
-    line(
-      event.at,
-      'host' in event ? event.host : (entry?.step.host ?? ''),
-      text(position, entry?.step.title ?? id),
-    )
-    const active = running.get(id)
+  const getTitle = (id: StepId): string => steps.get(id)?.step.title ?? id
+  const getCounter = (id: StepId): string =>
+    `[${String(steps.get(id)?.position ?? 0).padStart(digits)}/${plan.steps.length}]`
+  const logEvent = (event: Event, text: string): void => {
+    if (!('step' in event)) return writeLine(event.at, '', text)
+    writeLine(event.at, 'host' in event ? event.host : (steps.get(event.step)?.step.host ?? ''), text)
+    const active = running.get(event.step)
     if (active) active.lastMs = Date.parse(event.at)
   }
-  const took = (event: Event, id: StepId): string => {
-    const active = running.get(id)
-    running.delete(id)
-    return active === undefined ? '' : ` (${formatDuration((Date.parse(event.at) - active.sinceMs) / 1000)})`
+  const logEnd = (event: Event & { readonly step: StepId }, outcome: string, reason = ''): void => {
+    const active = running.get(event.step)
+    running.delete(event.step)
+    const took = active ? ` (${formatDuration((Date.parse(event.at) - active.sinceMs) / 1000)})` : ''
+    logEvent(event, `${getCounter(event.step)} ${outcome}: ${getTitle(event.step)}${took}${reason}`)
   }
 
   return {
     show(event): void {
       switch (event.kind) {
-        case 'run-started':
-          return line(
-            event.at,
-            '',
-            `run ${event.run} ${event.resumed ? 'goes on' : 'begins'}: ${event.name}, ${pluralize(event.steps, 'step')}`,
-          )
         case 'sent-ahead':
-          return event.steps.length === 1
-            ? undefined
-            : line(event.at, event.host, `${pluralize(event.steps.length, 'step')} in one message`)
-        case 'came-back':
-          return
+          if (event.steps.length === 1) return
+          return writeLine(event.at, event.host, `${pluralize(event.steps.length, 'step')} in one message`)
         case 'step-started': {
           const step = steps.get(event.step)?.step
           const now = Date.parse(event.at)
           if (step) running.set(event.step, { step, sinceMs: now, lastMs: now })
-          return logStep(
-            event,
-            event.step,
-            (position, title) =>
-              `${position} ${title}${event.attempt > 1 ? `, attempt ${event.attempt}` : ''}`,
-          )
+          const attempt = event.attempt > 1 ? `, attempt ${event.attempt}` : ''
+          return logEvent(event, `${getCounter(event.step)} ${getTitle(event.step)}${attempt}`)
         }
-        case 'op-started':
-          return logStep(event, event.step, () => `$ ${abbreviateCommand(event.shown)}`)
-        case 'output':
-          return logStep(event, event.step, () => `| ${event.line}`)
-        case 'op-ended':
-          return event.code === 0 ? undefined : logStep(event, event.step, () => `exit code ${event.code}`)
         case 'waiting': {
           const active = running.get(event.step)
           if (active === undefined) return
           const before = active.awaited
           active.awaited = factKey(event.for)
           active.waitsFor = describeWait(event.for, event.seen, subjects)
-          // Log only when the awaited fact changes. Changes in its value are frequent and appear in the next heartbeat.
-          return before === active.awaited
-            ? undefined
-            : logStep(event, event.step, () => active.waitsFor ?? '')
+          // Log only when the step starts waiting for something else. Progress within a wait appears in the heartbeat lines.
+          return before === active.awaited ? undefined : logEvent(event, active.waitsFor)
         }
-        case 'answered':
-          return logStep(event, event.step, () => `answered by ${event.by}`)
-        case 'assumed':
-          return logStep(event, event.step, () => `${event.by} says: ${event.done ? 'done' : 'not done'}`)
         case 'step-done':
-          return logStep(
-            event,
-            event.step,
-            (position, title) => `${position} ${doneLabels[event.how]}: ${title}${took(event, event.step)}`,
-          )
+          return logEnd(event, doneLabels[event.how])
         case 'step-failed':
-          return logStep(
-            event,
-            event.step,
-            (position, title) =>
-              `${position} FAILED: ${title}${took(event, event.step)}: ${describeFailure(event.failure)}`,
-          )
-        case 'run-ended':
-          return line(event.at, '', `run ended: ${event.outcome}`)
-        default:
-          // Drill events are logged separately.
-          return
+          return logEnd(event, 'FAILED', `: ${describeFailure(event.failure)}`)
+        default: {
+          const text = describeEvent(event)
+          if (text !== undefined) logEvent(event, text)
+        }
       }
     },
     tick(nowMs): void {
@@ -122,11 +86,8 @@ export function createLogView(
         if (nowMs - active.lastMs < HEARTBEAT_MS) continue
         active.lastMs = nowMs
         const waiting = active.waitsFor === undefined ? '' : `, ${active.waitsFor}`
-        line(
-          new Date(nowMs).toISOString(),
-          active.step.host,
-          `still at it: ${active.step.title} (${formatDuration((nowMs - active.sinceMs) / 1000)}${waiting})`,
-        )
+        const text = `still at it: ${active.step.title} (${formatDuration((nowMs - active.sinceMs) / 1000)}${waiting})`
+        writeLine(new Date(nowMs).toISOString(), active.step.host, text)
       }
     },
     say: text => write(`${text}\n`),
@@ -134,4 +95,16 @@ export function createLogView(
     take: () => {},
     end: () => Promise.resolve(),
   }
+}
+
+function describeEvent(event: Event): string | undefined {
+  if (event.kind === 'run-started')
+    return `run ${event.run} ${event.resumed ? 'goes on' : 'begins'}: ${event.name}, ${pluralize(event.steps, 'step')}`
+  if (event.kind === 'run-ended') return `run ended: ${event.outcome}`
+  if (event.kind === 'op-started') return `$ ${abbreviateCommand(event.shown)}`
+  if (event.kind === 'output') return `| ${event.line}`
+  if (event.kind === 'op-ended' && event.code !== 0) return `exit code ${event.code}`
+  if (event.kind === 'answered') return `answered by ${event.by}`
+  if (event.kind === 'assumed') return `${event.by} says: ${event.done ? 'done' : 'not done'}`
+  return undefined
 }

@@ -21,15 +21,15 @@ import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from '.
 import type { PlanReport } from './text.ts'
 import { describeWhenKnown, formatRuntimeValueName, listRuntimeValues } from './unknowns.ts'
 import { mergeDetails } from './variants.ts'
+import { compareSeverity } from './lists.ts'
 
 export interface MarkdownOptions {
-  /** 'commands' shows everything, 'titles' only the table of changes. The default adds diffs and the playbook's commands. */
+  /** How much to show: 'titles' is only the table of changes, 'changes' adds file diffs, and 'commands' adds every command. */
   readonly detail?: 'commands' | 'changes' | 'titles'
-  /** Path of the playbook as given by the user. */
   readonly playbook: string
   /** File name of the saved plan, shown in the suggested commands. */
   readonly saved?: string
-  /** Commit that the plan was made from. Shown because the comment remains if a later push produces no plan. */
+  /** Git commit of the plan. It is printed because the pull request comment outlives later pushes that produce no plan. */
   readonly commit?: string
   /** Plan of the previous push, to compare against. */
   readonly previous?: Plan
@@ -37,7 +37,6 @@ export interface MarkdownOptions {
   readonly drift?: readonly StepId[]
   /** Age of the host data, already formatted by the caller so that rendering needs no clock. */
   readonly age?: string
-  /** URL of the complete plan. */
   readonly link?: string
   /** Maximum number of entries per table or list. The rest are only counted. */
   readonly rows?: number
@@ -76,10 +75,7 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
   return `${paragraphs.flatMap(lines => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n')}\n`
 }
 
-/**
- * Returns the most detailed rendering that fits the budget, or the shortest rendering if none fits.
- * @param sizeOf measures the text; defaults to the number of characters
- */
+/** Returns the most detailed Markdown that fits the size budget, or the shortest Markdown if none fits. */
 export function renderMarkdownWithinBudget(
   report: PlanReport,
   options: MarkdownOptions,
@@ -108,14 +104,11 @@ function getSeverityEmoji(report: PlanReport): string {
 
 function renderImpact(report: PlanReport, maxRows: number): readonly string[] {
   const impact = listImpact(report)
-  // If the output must be shortened, drop informational notes first.
-  const kept =
-    impact.length <= maxRows
-      ? impact
-      : ['error', 'warning', 'note'].flatMap(severity => impact.filter(line => line.severity === severity))
+  // If the list must be cut short, sort it by severity so that errors and warnings remain.
+  const lines = impact.length <= maxRows ? impact : impact.toSorted(compareSeverity)
   return [
     `### ${getSeverityEmoji(report)} runbook plan · ${escapeMarkdown(`${report.plan.name}: ${describeHeadline(report)}`)}`,
-    ...kept.slice(0, maxRows).map(({ severity, label, text }) => {
+    ...lines.slice(0, maxRows).map(({ severity, label, text }) => {
       const emoji = severity === 'note' ? '' : `${severityEmojis[severity]} `
       const subject = severity === 'note' ? escapeMarkdown(label) : `**${escapeMarkdown(label)}**`
       return `- ${emoji}${subject}${text === '' ? '' : `: ${escapeMarkdown(text.replaceAll(' -> ', ' → '))}`}`
@@ -157,16 +150,13 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
     saved === undefined
       ? '`runbook plan` with `--commands`'
       : renderInlineCode(`runbook show ${quote(saved)} --commands`)
+  const commandsHint = link === undefined ? `Every command: ${allCommands}.` : `[Every command](${link}).`
   const sentences = [
     ...counts.map(escapeMarkdown),
     `Plan \`${report.digest.slice(0, 12)}\`${commit === undefined ? '' : ` of commit ${commit.slice(0, 12)}`} for ${escapeMarkdown(playbook)},`,
     `${escapeMarkdown(overview.describePlanSource(report))}${age === undefined ? '' : `, ${age} old`}.`,
     detail === 'titles' ? 'Changes to files and commands are left out to fit.' : '',
-    detail === 'commands' || !hasChanges
-      ? ''
-      : link === undefined
-        ? `Every command: ${allCommands}.`
-        : `[Every command](${link}).`,
+    detail === 'commands' || !hasChanges ? '' : commandsHint,
     // `apply` refuses an offline plan, because real hosts never match its assumptions exactly.
     saved === undefined || !hasChanges || report.level === 'offline'
       ? ''
@@ -201,39 +191,24 @@ function renderChangesSinceLastPush(
   const diff = comparePlans(previous, report.plan)
   const title = `#### Changed since last push (plan \`${diff.from.slice(0, 12)}\`)`
   if (arePlansEqual(diff)) return [title, 'Nothing: it is the same plan.']
-  const line = (sign: string, ids: readonly string[], word: string): string =>
-    ids.length === 0
-      ? `${sign} nothing ${word}`
-      : `${sign} ${ids
-          .slice(0, maxRows)
-          .map(id => `\`${id}\``)
-          .join(', ')}${ids.length > maxRows ? ` and ${ids.length - maxRows} more` : ''} ${word}`
+  const listIds = (sign: string, ids: readonly string[], verb: string): string => {
+    const listed = ids.slice(0, maxRows).map(id => `\`${id}\``)
+    const omittedNote = ids.length > maxRows ? ` and ${ids.length - maxRows} more` : ''
+    return `${sign} ${ids.length === 0 ? 'nothing' : listed.join(', ') + omittedNote} ${verb}`
+  }
+  const changed = diff.changed.map(change => change.step)
   return [
     title,
-    [
-      line('+', diff.added, 'added'),
-      line(
-        '~',
-        diff.changed.map(change => change.step),
-        'changed',
-      ),
-      line('–', diff.removed, 'removed'),
-    ].join(' · '),
+    `${listIds('+', diff.added, 'added')} · ${listIds('~', changed, 'changed')} · ${listIds('–', diff.removed, 'removed')}`,
     ...(diff.inputs.length === 0 ? [] : [`Beside the steps: ${diff.inputs.join(', ')}.`]),
   ]
 }
 
-/** Lists the values that are only known at run time, in a collapsed block. */
 function renderRuntimeValues(report: PlanReport): readonly string[] {
-  const unknowns = listRuntimeValues(report)
-  if (unknowns.length === 0) return []
-  return renderCollapsible(
-    `Known only later (${unknowns.length})`,
-    unknowns.map(
-      unknown =>
-        `- \`${formatRuntimeValueName(unknown)}\` ${describeWhenKnown(report, unknown)}, \`${unknown.step}\``,
-    ),
+  const items = listRuntimeValues(report).map(
+    value => `- \`${formatRuntimeValueName(value)}\` ${describeWhenKnown(report, value)}, \`${value.step}\``,
   )
+  return items.length === 0 ? [] : renderCollapsible(`Known only later (${items.length})`, items)
 }
 
 function renderDrift({ drift, rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {

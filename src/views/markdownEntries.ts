@@ -4,16 +4,14 @@ import type { OutlineEntry } from './outline.ts'
 import type { Detail } from './stepDetails.ts'
 import type { Variant } from './variants.ts'
 
-/** One line of the printed plan, with the details of the steps that it covers. */
 interface DetailedEntry {
   readonly entry: OutlineEntry
   readonly variants: readonly Variant[]
 }
 
-/** Details with more lines are folded. */
+/** A step's commands and diffs go into a collapsed block if they have more lines than this. */
 const MAX_OPEN_LINES = 30
 
-/** @param withNotes if true, details that are only short remarks are shown inside the table */
 export function renderChangeTable(
   entries: readonly DetailedEntry[],
   maxRows: number,
@@ -39,7 +37,7 @@ export function renderChangeTable(
   ]
 }
 
-/** Returns the details as plain strings if all of them are remarks that apply to every step of the entry. */
+/** Returns a step's details if they are plain notes without commands or diffs, which fit into a table cell. */
 function findPlainNotes([variant, ...others]: readonly Variant[]): readonly string[] | undefined {
   if (variant === undefined || variant.scope !== undefined || others.length > 0) return undefined
   return variant.details.every(({ type }) => type === 'note')
@@ -47,7 +45,6 @@ function findPlainNotes([variant, ...others]: readonly Variant[]): readonly stri
     : undefined
 }
 
-/** @param areNotesInTable skips details that `renderChangeTable` has shown */
 export function renderEntryDetails(
   { entry, variants }: DetailedEntry,
   areNotesInTable: boolean,
@@ -68,7 +65,7 @@ export function renderEntryDetails(
 }
 
 function renderDetail({ type, text }: Detail): string {
-  // A note that begins with "- " or "1. " must not become a list.
+  // Escape a leading "- " or "1. ", which Markdown would render as a list item.
   if (type === 'note') return escapeMarkdown(text).replace(/^(\s*\d*)([-+.=)])/, '$1\\$2')
   return renderCodeBlock(type === 'diff' ? 'diff' : 'sh', text).join('\n')
 }

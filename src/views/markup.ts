@@ -19,7 +19,6 @@ export function renderHtmlTable(head: Cells, rows: readonly Cells[], className =
   return `<div class="scroll"><table${attribute}>${header}<tbody>${body}</tbody></table></div>`
 }
 
-/** Returns the lines of a Markdown table. The cells must already be escaped. */
 export function renderMarkdownTable(head: Cells, rows: readonly Cells[]): readonly string[] {
   const renderRow = (cells: Cells): string => `| ${cells.join(' | ')} |`
   return [renderRow(head), `|${'---|'.repeat(head.length)}`, ...rows.map(renderRow)]

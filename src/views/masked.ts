@@ -3,9 +3,9 @@ import { diffArrays } from 'diff'
 import { SECRET_WORDS } from '../plan/secretNames.ts'
 
 const HIDDEN = '(hidden)'
-/** Replaces a secret in the old text whose value changes in the new text. */
+/** Shown in a diff in place of a secret whose value changes. */
 const HIDDEN_CHANGED = '(hidden, differs)'
-/** Replaces a removed line of a file that only its owner may read. */
+/** Shown in a diff in place of a line that is removed from a file that only its owner may read. */
 const HIDDEN_LINE = '(hidden line)'
 
 const VALUE = String.raw`("(?:[^"\\\n]|\\.)*"|"[^"\n]*"|'(?:[^'\n]|'')*'|[^\s,;#"'][^\s,;"']*)`
@@ -35,7 +35,7 @@ const secretPatterns: readonly RegExp[] = [
   new RegExp(String.raw`((?<![a-z])auth["']?[ \t]*[:=][ \t]*)${VALUE}`, 'gi'),
   // The AUTH command of Redis and SMTP. Case-sensitive, because lowercase `auth` starts a line in PAM files.
   new RegExp(String.raw`((?<!\w)AUTH[ \t]+(?:(?:PLAIN|LOGIN|XOAUTH2)[ \t]+)?)${VALUE}`, 'g'),
-  // Require a digit, symbol or inner capital, so that prose such as "basic authentication" does not match.
+  // Matches Basic and Bearer tokens. A digit, symbol or inner capital is required, to skip prose like "basic authentication".
   /(\b(?:[Bb]asic|BASIC|[Bb]earer|BEARER)[ \t]+)((?=\S*(?:[\d=+/]|[a-z][A-Z]))[\w+/.~-]{8,}=*)/g,
   /(\/\/[^/\s:@]*:)([^/\s@]+)(?=@)/g,
 ]
@@ -47,11 +47,11 @@ export function maskSecrets(text: string): string {
 
 function replaceSecrets(text: string, getReplacement: (value: string) => string): string {
   return secretPatterns.reduce(
-    (result, pattern) =>
-      result.replace(pattern, (whole: string, name: string, value: string, offset: number) =>
-        isFalsePositive(result.slice(result.lastIndexOf('\n', offset) + 1, offset), name, value)
-          ? whole
-          : name + getReplacement(value),
+    (masked, pattern) =>
+      masked.replace(pattern, (match: string, prefix: string, value: string, offset: number) =>
+        isFalsePositive(masked.slice(masked.lastIndexOf('\n', offset) + 1, offset), prefix, value)
+          ? match
+          : prefix + getReplacement(value),
       ),
     text,
   )
@@ -65,13 +65,14 @@ const NAME_SERVICE = /^(files|compat|db|dns|nis|nisplus|ldap|sss|systemd|winbind
 const PAM_CONTROL = /^(required|requisite|sufficient|optional|include|substack|\[.*)$/
 
 /** Recognises matches that are not secrets, such as NOPASSWD in sudoers, `passwd:` in nsswitch.conf and PAM rules. */
-function isFalsePositive(before: string, name: string, whole: string): boolean {
-  const value = /^["']/.test(whole) ? whole : whole.replace(/\s[^]*/, '') || whole
-  if (NON_SECRET_VALUE.test(value)) return true
-  const key = before + name
-  if (/(^|[\s:,)=])(NO)?PASSWD:\s*$/.test(key) && /=/.test(before)) return true
-  if (/^\s*passwd:\s*$/.test(key)) return NAME_SERVICE.test(value)
-  return /^\s*-?password\s+$/.test(key) && PAM_CONTROL.test(value)
+function isFalsePositive(lineStart: string, prefix: string, matchedValue: string): boolean {
+  const isQuoted = /^["']/.test(matchedValue)
+  const value = isQuoted ? matchedValue : matchedValue.replace(/\s[^]*/, '') || matchedValue
+  const key = lineStart + prefix
+  const isSudoersTag = /(^|[\s:,)=])(NO)?PASSWD:\s*$/.test(key) && lineStart.includes('=')
+  const isNsswitchEntry = /^\s*passwd:\s*$/.test(key) && NAME_SERVICE.test(value)
+  const isPamRule = /^\s*-?password\s+$/.test(key) && PAM_CONTROL.test(value)
+  return NON_SECRET_VALUE.test(value) || isSudoersTag || isNsswitchEntry || isPamRule
 }
 
 /**
@@ -91,7 +92,7 @@ export function maskOldText(before: string, after: string, isPrivate = false): s
       if (!removed) return value.map(removeHashMarkers)
       return value.map(line => {
         if (isPrivate) return line === '' ? line : HIDDEN_LINE
-        // Without a marker, this masked line would look identical to an added line.
+        // If only the secret changed, the removed and the added line look identical once masked, so flag the secret as changed.
         const looksUnchanged = maskedAddedLines.has(removeHashMarkers(line))
         return line.replace(HASH_MARKER, mark =>
           looksUnchanged || (marks.size > 0 && !marks.has(mark)) ? HIDDEN_CHANGED : HIDDEN,
@@ -107,7 +108,7 @@ export function countHiddenChanges(before: string): { readonly values: number; r
 
 const HASH_MARKER = /\(hidden #[0-9a-f]{64}\)/g
 
-/** Lets secrets be compared for equality. The marker is never displayed or stored. */
+/** Replaces a secret with its hash, so that a diff can detect a changed secret. The hash is never displayed or stored. */
 function toHashMarker(value: string): string {
   return `(hidden #${createHash('sha256').update(value).digest('hex')})`
 }

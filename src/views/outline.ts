@@ -9,15 +9,15 @@ import { describeRunCondition, listPendingSteps } from './overview.ts'
 import { findStepForecast, getStepPosition } from './stepLookup.ts'
 import type { PlanReport } from './text.ts'
 
-/** One line of a plan. Text, Markdown and HTML all show the same lines. */
+/** One line of a printed plan, which covers a group of similar steps. */
 export interface OutlineEntry extends StepGroup {
   /** '+' runs, '~' edits a file or has a risk, '-' removes something, and '?' may turn out to be unnecessary. */
   readonly marker: '+' | '~' | '-' | '?'
   /** Remarks such as 'one by one', 'cannot be undone' or 'only if still needed after step 5'. */
   readonly remarks: readonly string[]
-  /** '3 min' or '2 x 3 min'. Empty if the steps take under a minute. */
+  /** Estimated duration, such as '3 min' or '2 x 3 min'. Empty if the steps take under 30 seconds. */
   readonly duration: string
-  /** Set on the first line of a rolling change, whose steps repeat for each batch of hosts. */
+  /** Heading for a rolling update, in which several steps repeat for each batch of hosts. Set only on the first entry. */
   readonly rolling?: string
 }
 
@@ -29,7 +29,6 @@ export interface PlanOutline {
 
 const outlineCache = new WeakMap<PlanReport, PlanOutline>()
 
-/** Groups the steps that will or may run. */
 export function getPlanOutline(report: PlanReport): PlanOutline {
   const outline = outlineCache.get(report) ?? {
     changes: buildEntries(
@@ -42,10 +41,7 @@ export function getPlanOutline(report: PlanReport): PlanOutline {
   return outline
 }
 
-/**
- * True if the step only waits or verifies.
- * A user-defined step whose operations are not known yet counts as a change instead.
- */
+/** True if the step only waits or verifies. A user-defined step counts only if it is a `waitFor`. */
 export function isCheck(step: Step): boolean {
   const mayBeCheck = step.risk === 'none' && (!isPlaybookAction(step) || step.kind === 'step.waitFor')
   return mayBeCheck && step.run.every(op => 'await' in op)
@@ -54,8 +50,7 @@ export function isCheck(step: Step): boolean {
 function buildEntries(report: PlanReport, steps: readonly Step[]): readonly OutlineEntry[] {
   const { plan } = report
   const groups = groupSteps(plan, steps, step => {
-    // Ignore step numbers when comparing run conditions, since they differ per host.
-    // Run ids in the condition still count.
+    // Run conditions name step numbers, which differ per host, so remove the numbers before comparing the conditions.
     const condition = describeRunCondition(report, step).replaceAll(
       /steps? \d+(?:(?:, | and | to )\d+)*/g,
       '',
@@ -63,7 +58,7 @@ function buildEntries(report: PlanReport, steps: readonly Step[]): readonly Outl
     return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
   })
   const turns = groups.map(group => countTurns(plan, group))
-  // Detect a rolling change: its groups of steps interleave, so each group begins before the previous group has ended.
+  // In a rolling update the groups of steps interleave: each group begins before the previous group has ended.
   const alternatesWithNext = groups.map((group, i) => {
     const next = groups[i + 1]
     if (next === undefined || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1]) return false
@@ -117,8 +112,10 @@ function listRemarks(report: PlanReport, [step, ...others]: StepGroup['steps']):
   ]
 }
 
-function formatGroupDuration({ paces }: PlanReport, step: Step, turns: number): string {
+function formatGroupDuration({ paces }: PlanReport, step: Step, rounds: number): string {
   const seconds = estimateStepDuration(step, paces).p50Seconds
-  if (seconds * turns < 30) return ''
-  return turns > 1 && seconds >= 60 ? `${turns} x ${formatMinutes(seconds)}` : formatMinutes(seconds * turns)
+  if (seconds * rounds < 30) return ''
+  return rounds > 1 && seconds >= 60
+    ? `${rounds} x ${formatMinutes(seconds)}`
+    : formatMinutes(seconds * rounds)
 }

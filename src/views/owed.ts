@@ -2,21 +2,19 @@ import { listPendingFollowers } from '../plan/only.ts'
 import type { Follower } from '../plan/step.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import type { PlanReport } from './text.ts'
+import { groupBy } from './lists.ts'
 
-/** Lists the triggered steps that a partial plan leaves for the next full apply: 'owed afterwards: Time service on w1'. */
-export function describeDeferredWork({
-  plan,
-  outlooks,
-}: Pick<PlanReport, 'plan' | 'outlooks'>): readonly string[] {
-  const { sure, may } = listPendingFollowers(plan, outlooks)
+/** Lists the onChange handlers that a partial plan (`--only`) triggers but leaves for the next full apply. */
+export function describeDeferredWork({ plan, outlooks }: PlanReport): readonly string[] {
+  const { sure: certain, may: possible } = listPendingFollowers(plan, outlooks)
   return [
-    ...(sure.length === 0 ? [] : [`owed afterwards: ${formatFollowers(sure)}`]),
-    ...(may.length === 0 ? [] : [`owed afterwards, if something changes: ${formatFollowers(may)}`]),
+    ...(certain.length === 0 ? [] : [`owed afterwards: ${formatHandlers(certain)}`]),
+    ...(possible.length === 0 ? [] : [`owed afterwards, if something changes: ${formatHandlers(possible)}`]),
   ]
 }
 
-function formatFollowers(followers: readonly Follower[]): string {
-  const byName = new Map<string, string[]>()
-  for (const { name, host } of followers) byName.set(name, [...(byName.get(name) ?? []), host])
-  return [...byName].map(([name, hosts]) => `${name} on ${formatHostRanges(hosts)}`).join('; ')
+function formatHandlers(handlers: readonly Follower[]): string {
+  return groupBy(handlers, ({ name }) => name)
+    .map(sameName => `${sameName[0].name} on ${formatHostRanges(sameName.map(({ host }) => host))}`)
+    .join('; ')
 }

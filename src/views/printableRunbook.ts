@@ -8,6 +8,7 @@ import { chooseFence } from './markdownText.ts'
 import { renderMarkdownTable } from './markup.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
+import { getStepPosition } from './stepLookup.ts'
 
 /** Fact definitions by name. They provide the commands that an operator runs to check a step by hand. */
 export type FactDefinitions = ReadonlyMap<string, Pick<Fact, 'probe' | 'about' | 'secret' | 'picks'>>
@@ -37,16 +38,11 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
       ]),
     ),
     ...pending.flatMap(step => renderManualStep(report, step, facts)),
-  ]
-    .join('\n')
-    .concat('\n')
+    '',
+  ].join('\n')
 }
 
-/**
- * Returns the checks for an operator to run by hand.
- * Omits the internal 'step.decided' check, which blocks steps on uninspected hosts.
- * If a step has that check, its real checks are unknown and are omitted too.
- */
+/** Returns the checks that an operator can run by hand. 'step.decided' is an internal placeholder for unknown checks. */
 export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
   const isKnown = ({ fact }: Check): boolean => fact !== 'step.decided'
   return { goal: goal.every(isKnown) ? goal : [], requires: requires.filter(isKnown) }
@@ -60,19 +56,10 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
   const { goal, requires } = getManualChecks(step)
   return [
     '',
-    `## ${overview.getStepNumber(report, step)}. ${step.title}`,
+    `## ${getStepPosition(report.plan, step.id)}. ${step.title}`,
     '',
     `On **${step.host}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${step.risk}${step.risk !== 'none' && step.undo === undefined ? ', nothing undoes it' : ''}. \`${step.id}\``,
-    ...(step.needs.length === 0
-      ? []
-      : [
-          `After ${overview.formatDependencies(
-            report,
-            step,
-            id => `\`${id}\``,
-            title => title,
-          )}.`,
-        ]),
+    ...(step.needs.length === 0 ? [] : [`After ${overview.formatDependencies(report, step, '`')}.`]),
     ...(needed === '' ? [] : [`Needed ${needed}${goal.length === 0 ? '' : ': look at its end first'}.`]),
     ...renderChecklist('Begin only when', requires, facts),
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
@@ -98,12 +85,11 @@ function renderChecklist(title: string, items: readonly Check[], facts: FactDefi
     '',
     ...items.flatMap(check => {
       const probe = facts.get(check.fact)?.probe(check.args)
+      const command = probe === undefined ? `(no question is called ${check.fact})` : showCommand(probe)
       return [
         `- [ ] \`${showCheck(check)}\`, asked on ${check.host} by`,
         '',
-        ...renderIndentedCode(
-          probe === undefined ? `(no question is called ${check.fact})` : showCommand(probe),
-        ),
+        ...renderIndentedCode(command),
         '',
       ]
     }),

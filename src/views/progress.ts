@@ -17,7 +17,6 @@ import type { View } from './view.ts'
 import { type FactDescriptions, describeWait } from './waiting.ts'
 
 export interface Terminal {
-  /** The stream for the progress display, normally stderr. */
   readonly stream: NodeJS.WriteStream
   readonly paint: Paint
   readonly unicode: boolean
@@ -29,7 +28,7 @@ const TAIL_LINES = 3
 
 type AnyTask = ListrTaskObject<unknown, typeof ListrRenderer, typeof SimpleRenderer>
 
-/** Per-step display state that listr2 tasks do not hold. */
+/** Display state of a step, beyond what its task in the listr2 library records. */
 interface StepProgress {
   readonly step: Step
   sinceMs?: number
@@ -38,13 +37,9 @@ interface StepProgress {
   how?: StepResult
 }
 
-interface Deferred<T> {
-  readonly promise: Promise<T>
-  readonly resolve: (value: T) => void
-}
 type Ending = { readonly how: StepResult } | { readonly failure: string } | 'never begun'
 
-function createDeferred<T>(): Deferred<T> {
+function createDeferred<T>() {
   let resolve: (value: T) => void = () => {}
   const promise = new Promise<T>(settle => (resolve = settle))
   return { promise, resolve }
@@ -73,97 +68,51 @@ export function createProgressView(
   let isOver = false
   let draw = (): void => {}
 
-  class Picture {
-    static readonly rendererOptions = {}
-    static readonly rendererTaskOptions = {}
-    static readonly nonTTY = true
-    private readonly tasks: readonly AnyTask[]
-    constructor(tasks: AnyTask[]) {
-      this.tasks = tasks
-    }
-    render(): void {
+  const drawTasks = (tasks: readonly AnyTask[]): void => {
+    const rows = tasks.map((task, i) => toProgressRow(task, progressByStep.get(plan.steps[i]?.id ?? '')))
+    screen.draw(size =>
+      renderProgressFrame(rows, {
+        ...size,
+        name: plan.name,
+        nowMs,
+        sinceMs: sinceMs ?? nowMs,
+        ...(!isOver && estimateTimeLeft([...progressByStep.values()], nowMs)),
+        ...(notice !== undefined && { said: notice }),
+        glyphs: terminal.unicode ? unicodeGlyphs : asciiGlyphs,
+        paint: terminal.paint,
+      }),
+    )
+  }
+  const drawn = runTaskList(plan.steps, begun, ended, {
+    onRender(tasks) {
       screen.begin()
-      draw = () => {
-        const rows = this.tasks.map((task, i) =>
-          toProgressRow(task, progressByStep.get(plan.steps[i]?.id ?? '')),
-        )
-        screen.draw(size =>
-          renderProgressFrame(rows, {
-            ...size,
-            name: plan.name,
-            nowMs,
-            sinceMs: sinceMs ?? nowMs,
-            ...estimateRemaining(),
-            ...(notice === undefined ? {} : { said: notice }),
-            glyphs: terminal.unicode ? unicodeGlyphs : asciiGlyphs,
-            paint: terminal.paint,
-          }),
-        )
-      }
-    }
-    end(): void {
+      draw = () => drawTasks(tasks)
+    },
+    onEnd() {
       draw()
       screen.end()
-    }
-  }
-
-  /** Estimates the remaining time from the unfinished steps, minus the time they have already run. */
-  const estimateRemaining = (): { readonly leftSeconds?: number } => {
-    const open = [...progressByStep.values()].filter(stepProgress => stepProgress.how === undefined)
-    if (open.length === 0 || isOver) return {}
-    const remaining = open.map(({ step, sinceMs: since }) => {
-      const spent = since === undefined ? 0 : (nowMs - since) / 1000
-      return {
-        ...step,
-        takes: { p50Seconds: Math.max(1, step.takes.p50Seconds - spent), p90Seconds: step.takes.p90Seconds },
-      }
-    })
-    return { leftSeconds: estimateDuration(remaining).p50Seconds }
-  }
-
-  const list = new Listr<unknown, typeof ListrRenderer, typeof SimpleRenderer>(
-    plan.steps.map(step => ({
-      title: step.title,
-      task: async (_context, wrapper): Promise<void> => {
-        // listr2 starts all tasks at once, so mark each as waiting until its step really starts.
-        wrapper.task.state$ = ListrTaskState.WAITING
-        if (await begun.get(step.id)?.promise) wrapper.task.state$ = ListrTaskState.STARTED
-        const ending = await ended.get(step.id)?.promise
-        if (ending === undefined || ending === 'never begun') wrapper.skip('never begun')
-        else if ('failure' in ending) throw new Error(ending.failure)
-      },
-    })),
-    {
-      concurrent: true,
-      exitOnError: false,
-      collectErrors: false,
-      registerSignalListeners: false,
-      renderer: Picture as unknown as typeof ListrRenderer,
     },
-  )
-  const drawn = list.run()
+  })
 
   const finish = (id: StepId, ending: Ending): void => {
     begun.get(id)?.resolve(ending !== 'never begun')
     ended.get(id)?.resolve(ending)
   }
-  for (const event of past) {
-    if (event.kind !== 'step-done') continue
+  const updateStep = (event: Event): void => {
+    if (!('step' in event)) return
     const stepProgress = progressByStep.get(event.step)
-    if (stepProgress !== undefined) applyStepEvent(stepProgress, event, subjects)
-    finish(event.step, { how: event.how })
+    if (stepProgress === undefined) return
+    applyStepEvent(stepProgress, event, subjects)
+    if (event.kind === 'step-started') begun.get(event.step)?.resolve(true)
+    if (event.kind === 'step-done') finish(event.step, { how: event.how })
+    if (event.kind === 'step-failed') finish(event.step, { failure: describeFailure(event.failure) })
   }
+  for (const event of past) if (event.kind === 'step-done') updateStep(event)
   return {
     show(event): void {
       nowMs = Math.max(nowMs, Date.parse(event.at))
       if (event.kind === 'run-started') sinceMs ??= nowMs
-      if (!('step' in event)) return
-      const stepProgress = progressByStep.get(event.step)
-      if (stepProgress === undefined) return
-      applyStepEvent(stepProgress, event, subjects)
-      if (event.kind === 'step-started') begun.get(event.step)?.resolve(true)
-      if (event.kind === 'step-done') finish(event.step, { how: event.how })
-      if (event.kind === 'step-failed') finish(event.step, { failure: describeFailure(event.failure) })
+      updateStep(event)
     },
     tick(ms) {
       nowMs = Math.max(nowMs, ms)
@@ -185,44 +134,77 @@ export function createProgressView(
   }
 }
 
-function applyStepEvent(stepProgress: StepProgress, event: Event, subjects: FactDescriptions): void {
-  switch (event.kind) {
-    case 'step-started':
-      stepProgress.sinceMs ??= Date.parse(event.at)
-      return
-    case 'output':
-      stepProgress.tail = [...stepProgress.tail, event.line].slice(-TAIL_LINES)
-      delete stepProgress.note
-      return
-    case 'waiting':
-      stepProgress.note = describeWait(event.for, event.seen, subjects)
-      return
-    case 'step-failed':
-      stepProgress.note = describeFailure(event.failure)
-      return
-    case 'step-done':
-      stepProgress.how = event.how
-      return
-    default:
-      return
+/** Runs one listr2 task per step. Each task only waits for the promises that report its step's start and end. */
+function runTaskList(
+  steps: readonly Step[],
+  begun: ReadonlyMap<StepId, { readonly promise: Promise<boolean> }>,
+  ended: ReadonlyMap<StepId, { readonly promise: Promise<Ending> }>,
+  hooks: { onRender(tasks: readonly AnyTask[]): void; onEnd(): void },
+): Promise<unknown> {
+  class FrameRenderer {
+    static readonly rendererOptions = {}
+    static readonly rendererTaskOptions = {}
+    static readonly nonTTY = true
+    readonly render: () => void
+    readonly end = (): void => hooks.onEnd()
+    constructor(tasks: AnyTask[]) {
+      this.render = () => hooks.onRender(tasks)
+    }
+  }
+  return new Listr<unknown, typeof ListrRenderer, typeof SimpleRenderer>(
+    steps.map(step => ({
+      title: step.title,
+      task: async (_context, wrapper): Promise<void> => {
+        // listr2 starts all tasks at once, so mark each as waiting until its step really starts.
+        wrapper.task.state$ = ListrTaskState.WAITING
+        if (await begun.get(step.id)?.promise) wrapper.task.state$ = ListrTaskState.STARTED
+        const ending = await ended.get(step.id)?.promise
+        if (ending === undefined || ending === 'never begun') wrapper.skip('never begun')
+        else if ('failure' in ending) throw new Error(ending.failure)
+      },
+    })),
+    {
+      concurrent: true,
+      exitOnError: false,
+      collectErrors: false,
+      registerSignalListeners: false,
+      renderer: FrameRenderer as unknown as typeof ListrRenderer,
+    },
+  ).run()
+}
+
+function estimateTimeLeft(steps: readonly StepProgress[], nowMs: number): { readonly leftSeconds?: number } {
+  const unfinished = steps.filter(({ how: result }) => result === undefined)
+  const remainingWork = unfinished.map(({ step, sinceMs: startedMs = nowMs }) => {
+    const p50Seconds = Math.max(1, step.takes.p50Seconds - (nowMs - startedMs) / 1000)
+    return { ...step, takes: { ...step.takes, p50Seconds } }
+  })
+  return unfinished.length === 0 ? {} : { leftSeconds: estimateDuration(remainingWork).p50Seconds }
+}
+
+function applyStepEvent(progress: StepProgress, event: Event, subjects: FactDescriptions): void {
+  if (event.kind === 'step-started') progress.sinceMs ??= Date.parse(event.at)
+  if (event.kind === 'waiting') progress.note = describeWait(event.for, event.seen, subjects)
+  if (event.kind === 'step-failed') progress.note = describeFailure(event.failure)
+  if (event.kind === 'step-done') progress.how = event.how
+  if (event.kind === 'output') {
+    progress.tail = [...progress.tail, event.line].slice(-TAIL_LINES)
+    delete progress.note
   }
 }
 
+function getRowState(task: AnyTask, result: StepResult | undefined): ProgressRow['state'] {
+  if (task.isCompleted()) return result === 'already' ? 'already' : 'done'
+  if (task.hasFailed()) return 'failed'
+  return task.isStarted() ? 'running' : 'waiting'
+}
+
 function toProgressRow(task: AnyTask, stepProgress: StepProgress | undefined): ProgressRow {
-  const state = task.isCompleted()
-    ? stepProgress?.how === 'already'
-      ? 'already'
-      : 'done'
-    : task.hasFailed()
-      ? 'failed'
-      : task.isStarted()
-        ? 'running'
-        : 'waiting'
   return {
     title: task.title ?? '',
     host: stepProgress?.step.host ?? '',
     section: stepProgress?.step.section ?? '',
-    state,
+    state: getRowState(task, stepProgress?.how),
     tail: stepProgress?.tail ?? [],
     ...(stepProgress?.sinceMs === undefined ? {} : { sinceMs: stepProgress.sinceMs }),
     ...(stepProgress?.note === undefined ? {} : { note: stepProgress.note }),

@@ -1,13 +1,16 @@
 import { isMajorityLost, type Margin } from '../plan/quorum.ts'
 
-/** Formats `3/3 (1) low 2`: members up / total, how many more may fail, and the lowest count during the step. */
-export function formatQuorumCell(low: Margin | undefined, after: Margin | undefined): string {
+/** Formats a quorum as '3/3 (1) low 2': 3 of 3 members up, 1 more may fail, and only 2 were up during the step. */
+export function formatQuorumCell(lowest: Margin | undefined, after: Margin | undefined): string {
   if (after === undefined || after.members === 0) return '-'
-  const settled = `${formatMembersUp(after)} (${isMajorityUnknown(after) ? '?' : after.spare})`
-  // Show the lowest member count only for a temporary dip. A low count while members are still joining is expected.
-  return low !== undefined && low.members >= after.members && low.up < after.up
-    ? `${settled} low ${low.up}`
-    : settled
+  const cell = `${formatMembersUp(after)} (${isMajorityUnknown(after) ? '?' : after.spare})`
+  // A low member count is expected while members are still joining, so it does not count as a dip.
+  const dipsDuringStep = lowest !== undefined && lowest.members >= after.members && lowest.up < after.up
+  return dipsDuringStep ? `${cell} low ${lowest.up}` : cell
+}
+
+export function formatQuorumRow([name, margin]: readonly [string, Margin]): readonly string[] {
+  return ['', name, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)]
 }
 
 export function formatMembersUp(margin: Margin): string {
@@ -19,8 +22,8 @@ export function isMajorityUnknown(margin: Margin): boolean {
 }
 
 /** Describes a quorum's failure tolerance, such as 'can lose 1' or 'majority is lost'. */
-export function describeSpareMembers(margin: Margin): string {
-  if (margin.members === 0) return 'does not exist'
-  if (isMajorityUnknown(margin)) return `could not tell of ${margin.untold ?? 0}`
-  return isMajorityLost(margin) ? 'majority is lost' : `can lose ${margin.spare}`
+export function describeSpareMembers(quorum: Margin): string {
+  if (quorum.members === 0) return 'does not exist'
+  if (isMajorityUnknown(quorum)) return `could not tell of ${quorum.untold ?? 0}`
+  return isMajorityLost(quorum) ? 'majority is lost' : `can lose ${quorum.spare}`
 }

@@ -10,16 +10,16 @@ export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly
   if (rows.length <= 1) return []
   const labelWidth = Math.min(34, Math.max(10, ...rows.map(row => row.label.length)))
   const tables: string[][] = []
-  let room = 0
+  let widthLeft = 0
   for (const name of names) {
-    const wide =
+    const columnWidth =
       2 + Math.max(name.length, ...rows.map(row => formatQuorumCell(row.low[name], row.after[name]).length))
-    if (tables.length === 0 || wide > room) {
+    if (tables.length === 0 || columnWidth > widthLeft) {
       tables.push([])
-      room = paint.columns - 2 - labelWidth
+      widthLeft = paint.columns - 2 - labelWidth
     }
     tables.at(-1)?.push(name)
-    room -= wide
+    widthLeft -= columnWidth
   }
   const blocks: string[] = []
   for (const [i, columns] of tables.entries()) {
@@ -32,12 +32,6 @@ export function renderQuorumTimeline(report: PlanReport, paint: Paint): readonly
     ])
     blocks.push(...(i === 0 ? [] : ['']), ...lines)
   }
-  return [
-    ...wrapText(
-      'Quorums: members up (how many more can be lost; "low": while the step runs)',
-      paint.columns,
-      '  ',
-    ).map(paint.bold),
-    ...blocks,
-  ]
+  const heading = 'Quorums: members up (how many more can be lost; "low": while the step runs)'
+  return [...wrapText(heading, paint.columns, '  ').map(paint.bold), ...blocks]
 }

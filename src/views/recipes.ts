@@ -1,8 +1,6 @@
 import { noPaint, prefixWithHost, type Paint, wrapText } from './layout.ts'
 
-/** All recovery recipes, and which of them match the state of the hosts. */
 export interface RecipeList {
-  /** Name of the playbook. */
   readonly name: string
   readonly recipes: readonly {
     readonly name: string
@@ -22,6 +20,9 @@ export function renderRecipeList(
   paint: Paint = noPaint,
 ): string {
   const longest = Math.max(...recipes.map(recipe => recipe.name.length))
+  const unreachableLines = silent.flatMap(({ host, message }) =>
+    wrapText(`  ${prefixWithHost(host, message)}`, paint.columns, '    '),
+  )
   return [
     `${paint.bold(name)}: ${fits.length === 0 ? 'the hosts point to no recipe' : `the hosts point to ${fits.join(', ')}`}`,
     '',
@@ -37,16 +38,8 @@ export function renderRecipeList(
         ...wrapText(`  ${recipe.when}`, paint.columns, '  '),
         ...recipe.ladder.flatMap((rung, i) => wrapText(`  ${i + 1}. ${rung}`, paint.columns, '     ')),
       ]),
-    ...(silent.length === 0
-      ? []
-      : [
-          '',
-          paint.bold('Could not be asked, and so taken for lost here'),
-          ...silent.flatMap(entry =>
-            wrapText(`  ${prefixWithHost(entry.host, entry.message)}`, paint.columns, '    '),
-          ),
-        ]),
-  ]
-    .join('\n')
-    .concat('\n')
+    ...(silent.length === 0 ? [] : ['', paint.bold('Could not be asked, and so taken for lost here')]),
+    ...unreachableLines,
+    '',
+  ].join('\n')
 }

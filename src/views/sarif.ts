@@ -3,7 +3,6 @@ import { type Annotation, buildAnnotations, type HostLocations } from './annotat
 import { describePlanSource } from './overview.ts'
 import type { PlanReport } from './text.ts'
 
-/** Source locations and tool version for reports that link back to the playbook. */
 export interface ReportOrigin {
   readonly playbook: string
   readonly places: HostLocations

@@ -8,21 +8,18 @@ import { isCheck } from './outline.ts'
 import type { View } from './view.ts'
 import { describeWait, type FactDescriptions } from './waiting.ts'
 
-/** CI systems kill silent jobs. The first heartbeat comes after this silence, and further ones less often. */
+/** CI systems kill jobs that print nothing, so a "still running" line is logged after this much silence. */
 const FIRST_HEARTBEAT_MS = 120_000
 const NEXT_HEARTBEAT_MS = 240_000
 
 export interface ShortLogOptions {
   readonly write: (text: string) => void
   readonly subjects: FactDescriptions
-  /**
-   * The predictions for the steps.
-   * Checks and steps predicted to be unnecessary are not logged if they pass immediately.
-   */
+  /** Predicts which steps have nothing to do. Such steps are not logged if the prediction turns out right. */
   readonly forecasts: readonly StepForecast[]
   /** Steps that ended before this run was resumed. */
   readonly endedEarlier: ReadonlySet<StepId>
-  /** The file that has every command and its output. */
+  /** Path of the complete log file, which has every command and its output. */
   readonly fullLog: string
 }
 
@@ -114,7 +111,7 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
   }
 }
 
-/** True for a step that usually waits for minutes. Its title may say what a person has to do meanwhile. */
+/** True for a step that usually waits for minutes. Its start is logged, since its title may tell the operator what to do. */
 function isLongWait({ run, takes }: Step): boolean {
   return run.length > 0 && run.every(op => 'await' in op) && takes.p50Seconds * 1000 >= FIRST_HEARTBEAT_MS
 }
@@ -138,9 +135,9 @@ function trackGroups(
   )
 }
 
-function describeResults(ended: GroupProgress['ended'], seconds: number): string {
-  const count = (result: StepResult): number => ended.filter(step => step.result === result).length
-  if (count('already') === ended.length) return 'already so'
+function describeResults(endedSteps: GroupProgress['ended'], seconds: number): string {
+  const count = (result: StepResult): number => endedSteps.filter(step => step.result === result).length
+  if (count('already') === endedSteps.length) return 'already so'
   return [
     formatDuration(seconds),
     ...(count('already') > 0 ? [`${count('already')} already so`] : []),

@@ -4,18 +4,16 @@ import type { Finding } from '../plan/finding.ts'
 import type { Margin } from '../plan/quorum.ts'
 import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
 import { pluralize, truncate, noPaint, prefixWithHost, type Paint, alignColumns, wrapText } from './layout.ts'
-import { formatMembersUp, describeSpareMembers } from './quorumText.ts'
+import { formatMembersUp, formatQuorumRow } from './quorumText.ts'
+import { limitLines } from './lists.ts'
 
-/** The current state of a cluster, as shown by `runbook status`. */
 export interface StatusReport {
   readonly name: string
-  /** Time of the check, as RFC 3339 in UTC. */
   readonly at: string
-  /** Health of each product, in dependency order. */
   readonly health: readonly ProductHealth[]
   readonly rows: readonly StatusRow[]
   readonly quorums: { readonly [name: string]: Margin }
-  /** Steps that an apply would run. 'depend' means that the step's state could not be fully checked. */
+  /** Steps that `runbook apply` would run. `will` is 'depend' for a step that may turn out to be unnecessary. */
   readonly drift: readonly {
     readonly step: string
     readonly title: string
@@ -23,9 +21,7 @@ export interface StatusReport {
   }[]
   /** Problems found on the hosts. Mistakes in the playbook itself are reported by `validate`. */
   readonly findings: readonly Pick<Finding, 'code' | 'severity' | 'message' | 'help' | 'host'>[]
-  /** Error message for each unreachable host. */
   readonly unreachable: { readonly [host: string]: string }
-  /** Names of the `recover` recipes that match the observed state. */
   readonly recipes?: readonly string[]
   /** Drills that have not run on real hosts within their required interval. */
   readonly overdue?: readonly OverdueDrill[]
@@ -51,9 +47,6 @@ export interface OverdueDrill {
 /** State of the whole cluster. 'lost' means that a quorum has definitely lost its majority. */
 export type OverallState = StatusRow['state'] | 'lost'
 
-const MAX_LISTED = 20
-
-/** Returns the worst state of all products, rows, quorums and findings. */
 export function getOverallState(report: Omit<StatusReport, 'next'>): OverallState {
   const { health, rows, quorums, findings, unreachable } = report
   if (health.some(product => product.state === 'lost')) return 'lost'
@@ -72,27 +65,28 @@ export function getOverallState(report: Omit<StatusReport, 'next'>): OverallStat
 export function renderStatusText(rawReport: StatusReport, paint: Paint = noPaint): string {
   const report = escapeStringsDeep(rawReport)
   const state = getOverallState(report)
+  const unreachableLines = Object.entries(report.unreachable).flatMap(([host, reason]) =>
+    wrapText(`  ${prefixWithHost(host, reason)}`, paint.columns, '    '),
+  )
+  const recipeLines = (report.recipes ?? []).map(name => `  ${name}`)
   return [
     `${paint.bold(report.name)}: ${getStateColour(state, paint)(state)}`,
     ...renderLockingRun(report, paint),
-    ...Object.entries(report.unreachable).flatMap(([host, reason], i) => [
-      ...(i === 0 ? ['', paint.bold('Could not be asked')] : []),
-      ...wrapText(`  ${prefixWithHost(host, reason)}`, paint.columns, '    '),
-    ]),
+    ...renderSection('Could not be asked', unreachableLines, paint),
     ...renderProductHealth(report.health, paint),
-    ...renderQuorums(report.quorums, paint),
+    ...renderSection('Quorums', alignColumns(Object.entries(report.quorums).map(formatQuorumRow)), paint),
     ...renderStatusRows(report.rows, paint),
     ...renderDrift(report.drift, paint),
     ...renderFindings(report.findings, paint),
     ...renderOverdueDrills(report.overdue ?? [], paint),
     ...renderRecoveryAdvice(report.health, paint),
-    ...(report.recipes ?? []).flatMap((name, i) => [
-      ...(i === 0 ? ['', paint.bold('Recipe that fits')] : []),
-      `  ${name}`,
-    ]),
-  ]
-    .join('\n')
-    .concat('\n')
+    ...renderSection('Recipe that fits', recipeLines, paint),
+    '',
+  ].join('\n')
+}
+
+function renderSection(title: string, lines: readonly string[], paint: Paint): readonly string[] {
+  return lines.length === 0 ? [] : ['', paint.bold(title), ...lines]
 }
 
 /** Renders the status as a single line, for output that cannot be redrawn. */
@@ -102,9 +96,8 @@ export function renderStatusLine(rawReport: StatusReport): string {
   const margins = Object.entries(report.quorums).map(([name, margin]) => `${name} ${formatMembersUp(margin)}`)
   const drift =
     report.drift.length === 0 ? [] : [pluralize(report.drift.length, 'change') + ' to the playbook']
-  return [`${report.at} ${report.name}: ${getOverallState(report)}`, ...verdicts, ...margins, ...drift].join(
-    '; ',
-  )
+  const headline = `${report.at} ${report.name}: ${getOverallState(report)}`
+  return [headline, ...verdicts, ...margins, ...drift].join('; ')
 }
 
 export function renderStatusJson(report: StatusReport): string {
@@ -119,10 +112,7 @@ function renderLockingRun({ run }: StatusReport, paint: Paint): readonly string[
   return ['', ...wrapText(text, paint.columns, '')]
 }
 
-function getStateColour(
-  state: OverallState | ProductHealth['state'],
-  paint: Paint,
-): (text: string) => string {
+function getStateColour(state: OverallState | ProductHealth['state'], paint: Paint): Paint['red'] {
   if (state === 'ok' || state === 'healthy') return paint.green
   if (state === 'absent') return paint.dim
   return state === 'degraded' ? paint.yellow : paint.red
@@ -165,7 +155,6 @@ function renderStatusRows(unsortedRows: readonly StatusRow[], paint: Paint): rea
     ...unsortedRows.filter(row => row.state !== 'ok'),
     ...unsortedRows.filter(row => row.state === 'ok'),
   ]
-  const colour = { ok: paint.green, degraded: paint.yellow, absent: paint.dim, unknown: paint.red }
   const heads = alignColumns([
     ['STATE', 'ITEM', 'HOST', 'DETAIL'],
     ...rows.map(row => [row.state, row.item, row.host ?? '', '']),
@@ -178,71 +167,47 @@ function renderStatusRows(unsortedRows: readonly StatusRow[], paint: Paint): rea
       const row = rows[i - 1]
       if (row === undefined) return [paint.dim(line)]
       const whole = wrapText(`${line.padEnd(indent)}${row.detail}`, paint.columns, hang)
-      return whole.map((part, j) => (j === 0 ? part.replace(row.state, colour[row.state](row.state)) : part))
+      const colouredState = getStateColour(row.state, paint)(row.state)
+      return whole.map((part, j) => (j === 0 ? part.replace(row.state, colouredState) : part))
     }),
   ]
 }
 
-function renderQuorums(quorums: StatusReport['quorums'], paint: Paint): readonly string[] {
-  const lines = Object.entries(quorums).map(([name, margin]) => [
-    '',
-    name,
-    `${formatMembersUp(margin)} up`,
-    describeSpareMembers(margin),
-  ])
-  return lines.length === 0 ? [] : ['', paint.bold('Quorums'), ...alignColumns(lines)]
-}
-
 function renderDrift(drift: StatusReport['drift'], paint: Paint): readonly string[] {
   if (drift.length === 0) return ['', `${paint.bold('Drift')}: none, all is as the playbook says`]
-  const sure = drift.filter(step => step.will === 'run').length
-  const parts = [
-    pluralize(sure, 'change'),
-    ...(sure < drift.length ? [`${drift.length - sure} that could not be seen`] : []),
-  ]
+  const certainCount = drift.filter(step => step.will === 'run').length
+  const uncertainNote =
+    certainCount < drift.length ? `, ${drift.length - certainCount} that could not be seen` : ''
+  const lines = drift.map(({ step, title, will }) =>
+    truncate(`  ${will === 'run' ? '+' : '?'} ${title}  [${step}]`, paint.columns),
+  )
   return [
     '',
-    `${paint.bold('Drift')}: ${parts.join(', ')}`,
-    ...drift
-      .slice(0, MAX_LISTED)
-      .map(({ step, title, will }) =>
-        truncate(`  ${will === 'run' ? '+' : '?'} ${title}  [${step}]`, paint.columns),
-      ),
-    ...(drift.length > MAX_LISTED ? [`  ... and ${drift.length - MAX_LISTED} more`] : []),
+    `${paint.bold('Drift')}: ${pluralize(certainCount, 'change')}${uncertainNote}`,
+    ...limitLines(lines),
   ]
 }
 
 function renderFindings(findings: StatusReport['findings'], paint: Paint): readonly string[] {
-  if (findings.length === 0) return []
-  const colour = { error: paint.red, warning: paint.yellow, note: paint.cyan }
-  return [
-    '',
-    paint.bold(`Findings (${findings.length})`),
-    ...findings.flatMap(finding => [
-      ...wrapText(`  ${finding.severity} ${finding.code}: ${finding.message}`, paint.columns, '    ').map(
-        (line, i) =>
-          i === 0 ? line.replace(finding.severity, colour[finding.severity](finding.severity)) : line,
-      ),
-      ...(finding.help === undefined ? [] : wrapText(`    = help: ${finding.help}`, paint.columns, '      ')),
-    ]),
-  ]
+  const colours = { error: paint.red, warning: paint.yellow, note: paint.cyan }
+  const lines = findings.flatMap(({ severity, code, message, help }) => {
+    const [firstLine = '', ...moreLines] = wrapText(
+      `  ${severity} ${code}: ${message}`,
+      paint.columns,
+      '    ',
+    )
+    const helpLines = help === undefined ? [] : wrapText(`    = help: ${help}`, paint.columns, '      ')
+    return [firstLine.replace(severity, colours[severity](severity)), ...moreLines, ...helpLines]
+  })
+  return renderSection(`Findings (${findings.length})`, lines, paint)
 }
 
 function renderOverdueDrills(drills: readonly OverdueDrill[], paint: Paint): readonly string[] {
-  if (drills.length === 0) return []
-  return [
-    '',
-    paint.bold(`Drills overdue (${drills.length})`),
-    ...drills
-      .slice(0, MAX_LISTED)
-      .map(({ drill, everyDays, days }) =>
-        truncate(
-          `  ${drill}: ${days === undefined ? 'never' : `${days} days ago`}, every ${everyDays} days`,
-          paint.columns,
-        ),
-      ),
-    ...(drills.length > MAX_LISTED ? [`  ... and ${drills.length - MAX_LISTED} more`] : []),
-  ]
+  const lines = drills.map(({ drill, everyDays, days }) => {
+    const lastRun = days === undefined ? 'never' : `${days} days ago`
+    return truncate(`  ${drill}: ${lastRun}, every ${everyDays} days`, paint.columns)
+  })
+  return renderSection(`Drills overdue (${drills.length})`, limitLines(lines), paint)
 }
 
 function renderRecoveryAdvice(health: readonly ProductHealth[], paint: Paint): readonly string[] {

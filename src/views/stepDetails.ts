@@ -8,23 +8,20 @@ import { pluralize } from './layout.ts'
 import { isCheck } from './outline.ts'
 import type { PlanReport } from './text.ts'
 
-/** One piece of information below a step's title. The text is escaped for display. Commands and diffs may span lines. */
+/** A note, command or diff that is printed below a step's title. The text is already escaped for display. */
 export interface Detail {
   readonly type: 'note' | 'command' | 'diff'
   readonly text: string
 }
 
-/**
- * Lists what a reviewer has to see of a step: its goal, the commands from the playbook, and the changes to files.
- * @param withContext whether diffs keep the unchanged lines around a change
- */
+/** Lists what a reviewer needs to see of a step: its goal, the user-written commands, and the file diffs. */
 export function listChangeDetails(report: PlanReport, step: Step, withContext: boolean): readonly Detail[] {
   const commands = (report.describer?.playbookCommands(step) ?? []).map(({ label, command }): Detail => ({
     type: 'command',
     text: `${label} ${showCommand(command)}`,
   }))
   if (isCheck(step)) return commands
-  const files = listLastingFileChanges(report, step)
+  const files = listFinalFileChanges(report, step)
   const diffed = new Set(files.map(({ path }) => path))
   // For files that runbook generates itself, show only the name and not the content.
   const generated = isPlaybookAction(step)
@@ -44,21 +41,18 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
   ]
 }
 
-/** Matches the folders on the hosts that hold runbook's own marker files and temporary files. */
+/** The folder on each host that holds runbook's own marker files and temporary files. */
 const BOOKKEEPING_FOLDER = '/var/lib/runbook/'
 
-/**
- * Lists a step's file changes, keeping only the last write of each file.
- * A step may write a file twice, as when it drains and re-enables a host.
- */
-function listLastingFileChanges({ present = new Map() }: PlanReport, step: Step): readonly FileChange[] {
+/** Keeps only the last write of each file. A step may write a file twice, for example to drain and then re-enable a host. */
+function listFinalFileChanges({ present = new Map() }: PlanReport, step: Step): readonly FileChange[] {
   const files = listFileChanges(step, present)
   if (isPlaybookAction(step)) return files
   const lastByName = new Map(files.map(file => [`${file.host}:${file.path}`, file]))
   return [...lastByName.values()].filter(({ path }) => !path.startsWith(BOOKKEEPING_FOLDER))
 }
 
-/** Lists every operation of a step, and every file with its content. Shell programs go into `programs`. */
+/** Lists every command and file change of a step. Long shell scripts are collected in `programs`, to be printed once. */
 export function listAllDetails(report: PlanReport, step: Step, programs: ShellPrograms): readonly Detail[] {
   return [
     ...step.run.map((op): Detail => {
@@ -93,7 +87,7 @@ function nameWrittenFile(report: PlanReport, step: Step, file: FileChange): stri
   return `${nameFile(step, file)}${file.added > 1 ? ` (${file.added} lines)` : ''}`
 }
 
-/** True if the file counts as new only because an offline plan assumes bare hosts. The plan's last lines say so. */
+/** True if a file appears to be new only because the plan was made offline and assumes freshly installed hosts. */
 function isAssumedNew({ level, after }: PlanReport, { isNew }: FileChange): boolean {
   return isNew && level === 'offline' && after === undefined
 }
@@ -109,7 +103,7 @@ function describeFile(
       ? []
       : [file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`]
   const remarks = [...size, ...(file.note === undefined || isAssumedNew(report, file) ? [] : [file.note])]
-  // Hide unchanged files of built-in steps, which rewrite them along with the step's other files.
+  // A built-in step rewrites all its files even if only one changed, so its unchanged files are not shown.
   if (remarks.length === 0 && !isPlaybookAction(step)) return []
   const heading = note(`${nameFile(step, file)}: ${remarks.join(', ') || 'same text'}`)
   return file.diff === '' ? [heading] : [heading, { type: 'diff', text: trimDiff(file.diff, withContext) }]
@@ -148,14 +142,13 @@ export class ShellPrograms {
     return { ...op, exec: { ...op.exec, argv } }
   }
 
-  /** Returns the programs in the order of their first use, escaped for display. */
   list(): readonly ShellProgram[] {
     return [...this.#programs.values()]
   }
 
   #register(name: string, text: string): string {
-    const known = this.#programs.get(`${name} ${text}`)
-    if (known !== undefined) return known.name
+    const registered = this.#programs.get(`${name} ${text}`)
+    if (registered !== undefined) return registered.name
     const count = (this.#countsByName.get(name) ?? 0) + 1
     const unique = count === 1 ? name : `${name}.${count}`
     this.#countsByName.set(name, count)

@@ -3,16 +3,15 @@ import { isMajorityLost, type Margin } from '../plan/quorum.ts'
 import type { Plan, Step } from '../plan/step.ts'
 import type { Failure, StepResult } from '../run/event.ts'
 import type { Fidelity } from '../run/fidelity.ts'
-import type { Run, StepRun } from '../run/fold.ts'
+import type { Run } from '../run/fold.ts'
 import { describeTimeSpent } from './criticalPath.ts'
 import { formatPlanFidelity } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
 import { pluralize, formatDuration, noPaint, type Paint, alignColumns, wrapText } from './layout.ts'
-import { isMajorityUnknown, formatMembersUp, describeSpareMembers } from './quorumText.ts'
+import { isMajorityUnknown, formatQuorumRow } from './quorumText.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { WorkflowCommand } from './workflowCommand.ts'
 
-/** Data for the summary that is printed when a run ends. */
 export interface RunReport {
   readonly plan: Plan
   readonly run: Run
@@ -21,16 +20,11 @@ export interface RunReport {
   readonly quorums?: { readonly [name: string]: Margin }
   /** Returns the usual cause of a failure, if one is known. */
   readonly meaning?: (failure: Failure, step: Step) => string | undefined
-  /** Comparison of the executed steps with the planned steps. */
   readonly fidelity?: Fidelity
-  /** Suggested next command for the user. */
   readonly next: string
 }
 
-/** Counts the steps of a run by outcome. */
-export function tallySteps(run: Run): {
-  readonly [how in StepResult | 'failed' | 'in-doubt' | 'left']: number
-} {
+function tallySteps(run: Run): Record<StepResult | 'failed' | 'in-doubt' | 'left', number> {
   const tally = { changed: 0, already: 0, assumed: 0, failed: 0, 'in-doubt': 0, left: 0 }
   for (const step of run.steps.values()) {
     if (step.state === 'done') tally[step.how ?? 'changed'] += 1
@@ -40,13 +34,10 @@ export function tallySteps(run: Run): {
   return tally
 }
 
-/** Summarises a finished run: changes, failures, the state of the quorums and the next command. */
 export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
-  const { run, plan } = report
-  // If the run ended early, missing steps are expected.
-  // Report the comparison with the plan only if there were unplanned steps.
-  const { fidelity } = report
+  const { run, plan, fidelity } = report
+  // After a failure some planned steps never ran, so the run is compared with the plan only if it ran unplanned commands.
   const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
   const outcome = [...renderHeadline(report, paint), ...(showsFidelity ? [formatPlanFidelity(fidelity)] : [])]
   const remarks = [
@@ -66,26 +57,26 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
           ...outcome,
           ...remarks,
           ...renderQuorumSafety(report, paint),
-          ...listFailedSteps(report).flatMap(({ step, state, failure }) =>
-            renderFailure(step, state, failure, report, paint),
-          ),
+          ...listFailedSteps(report).flatMap(failed => renderFailure(failed, report, paint)),
         ]
   return `${[...lines, ...(report.next === '' ? [] : [`next: ${paint.bold(report.next)}`])].join('\n')}\n`
 }
 
-function listFailedSteps({
-  plan,
-  run,
-}: RunReport): readonly { readonly step: Step; readonly state: StepRun; readonly failure: Failure }[] {
+interface FailedStep {
+  readonly step: Step
+  readonly failure: Failure
+  readonly isInDoubt: boolean
+}
+
+function listFailedSteps({ plan, run }: RunReport): readonly FailedStep[] {
   return plan.steps.flatMap(step => {
-    const state = run.steps.get(step.id)
-    return state?.failure && (state.state === 'failed' || state.state === 'in-doubt')
-      ? [{ step, state, failure: state.failure }]
-      : []
+    const { state, failure } = run.steps.get(step.id) ?? {}
+    const isInDoubt = state === 'in-doubt'
+    return failure && (state === 'failed' || isInDoubt) ? [{ step, failure, isInDoubt }] : []
   })
 }
 
-/** Returns an annotation for each failed step, with the reason, the last line of output and its usual meaning. */
+/** Builds a GitHub Actions annotation for each failed step, with the reason, the last output lines and the likely cause. */
 export function annotateFailures(report: RunReport): readonly WorkflowCommand[] {
   return listFailedSteps(report).map(({ step, failure }) => {
     const meaning = report.meaning?.(failure, step)
@@ -114,18 +105,20 @@ function renderQuorumOverrides({ quorums }: Plan): readonly string[] {
 
 function renderExcludedHosts(plan: Plan, paint: Paint): readonly string[] {
   const hosts = listMissingHosts(plan)
-  const left = plan.without?.left ?? []
+  const skippedSteps = plan.without?.left ?? []
   if (hosts.length === 0) return []
   const skippedNote =
-    left.length === 0
+    skippedSteps.length === 0
       ? 'no step was skipped'
-      : `${pluralize(left.length, 'step')} skipped; an apply without --without does the rest`
+      : `${pluralize(skippedSteps.length, 'step')} skipped; an apply without --without does the rest`
   return wrapText(`left out: ${hosts.join(', ')}; ${skippedNote}`, paint.columns, '  ').map(paint.yellow)
 }
 
 function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
   const { changed, already, assumed, failed, left, 'in-doubt': doubt } = tallySteps(report.run)
-  const opaque = countOpaqueChanges(report)
+  const opaque = report.plan.steps.filter(
+    step => step.opaque && report.run.steps.get(step.id)?.how === 'changed',
+  ).length
   const parts = [
     `${pluralize(changed, 'change')}${opaque > 0 ? ` (${opaque} opaque)` : ''}`,
     ...(already > 0 ? [`${already} already so`] : []),
@@ -148,23 +141,12 @@ function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
   )
 }
 
-/** Counts the executed steps that have no check for being done. Such steps always count as changes. */
-function countOpaqueChanges({ plan, run }: RunReport): number {
-  return plan.steps.filter(step => step.opaque === true && run.steps.get(step.id)?.how === 'changed').length
-}
-
-function renderFailure(
-  step: Step,
-  state: StepRun,
-  failure: Failure,
-  report: RunReport,
-  paint: Paint,
-): readonly string[] {
+function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunReport, paint: Paint): string[] {
   const meaning = report.meaning?.(failure, step)
   const output = getFailureOutputTail(failure)
   return [
     '',
-    paint.red(`${state.state === 'in-doubt' ? 'in doubt' : 'failed'}: ${step.title} (${step.id})`),
+    paint.red(`${isInDoubt ? 'in doubt' : 'failed'}: ${step.title} (${step.id})`),
     ...wrapText(`  ${describeFailure(failure)}`, paint.columns, '  '),
     ...listFailureDetails(failure).flatMap(line => wrapText(`  ${line}`, paint.columns, '    ')),
     ...(output.length === 0
@@ -184,17 +166,10 @@ function renderQuorumSafety(report: RunReport, paint: Paint): readonly string[] 
   const namesWhere = (predicate: (margin: Margin) => boolean): string =>
     groups.flatMap(([name, margin]) => (predicate(margin) ? [name] : [])).join(', ')
   const [lost, unknown] = [namesWhere(isMajorityLost), namesWhere(isMajorityUnknown)]
-  const verdict =
-    lost !== ''
-      ? paint.red(`NO, majority lost: ${lost}`)
-      : unknown !== ''
-        ? paint.yellow(`Nobody could tell of ${unknown}; \`runbook status\` asks again.`)
-        : paint.green('yes, every group has its majority')
-  // Show only the quorums that are missing a member.
-  const rows = alignColumns(
-    groups
-      .filter(([, margin]) => margin.up < margin.members)
-      .map(([name, margin]) => ['', name, `${formatMembersUp(margin)} up`, describeSpareMembers(margin)]),
-  )
-  return [`Is the cluster safe? ${verdict}`, ...rows]
+  let verdict = paint.green('yes, every group has its majority')
+  if (unknown !== '')
+    verdict = paint.yellow(`Nobody could tell of ${unknown}; \`runbook status\` asks again.`)
+  if (lost !== '') verdict = paint.red(`NO, majority lost: ${lost}`)
+  const degradedGroups = groups.filter(([, margin]) => margin.up < margin.members)
+  return [`Is the cluster safe? ${verdict}`, ...alignColumns(degradedGroups.map(formatQuorumRow))]
 }

@@ -23,7 +23,7 @@ import { renderRuntimeValues } from './unknowns.ts'
 export interface PlacedFinding {
   readonly finding: Finding
   readonly place?: string
-  /** The playbook had the same finding before the change. */
+  /** True if the finding predates the playbook change under review. */
   readonly inherited?: true
 }
 
@@ -50,9 +50,8 @@ export interface PlanReport {
 }
 
 export interface TextOptions {
-  /** Shows every command, file and finding. */
   readonly commands?: boolean
-  /** The last line, which says how to see the commands. */
+  /** A closing line that tells the user which flag prints the full commands. */
   readonly hint?: string
 }
 
@@ -70,28 +69,23 @@ export function renderPlanText(
     commands ? listAllDetails(report, step, programs) : listChangeDetails(report, step, false)
   const layout = { plan: report.plan, paint, listDetails, isExact: commands }
   const wrap = (text: string): readonly string[] => (text === '' ? [] : wrapText(text, paint.columns, '  '))
+  const problems = findings.filter(({ severity }) => severity !== 'note')
+  const notes = findings.filter(({ severity }) => severity === 'note')
   return joinParagraphs([
     renderImpact(report, paint),
-    renderFindings(
-      findings.filter(({ severity }) => severity !== 'note'),
-      paint,
-    ),
+    renderFindings(problems, paint),
     ...(commands ? [renderQuorumTimeline(report, paint), renderRuntimeValues(report, paint)] : []),
     renderEntries(changes, layout),
     checks.length === 0
       ? []
       : [paint.bold('Checked on the way'), ...renderEntries(checks, { ...layout, areChecks: true })],
     describeDeferredWork(report).flatMap(wrap).map(paint.yellow),
-    renderFindings(
-      findings.filter(({ severity }) => severity === 'note'),
-      paint,
-      commands,
-    ),
+    renderFindings(notes, paint, commands),
     ...renderPrograms(programs, paint),
     [
       ...wrap([describeOtherSteps(report), commands ? '' : countInheritedFindings(report)].join(' ').trim()),
       ...wrap(commands ? describeCriticalPath(report) : ''),
-      ...wrap(`${identifyPlan(report)}${report.level === 'live' ? ', nothing was changed' : ''}`),
+      ...wrap(`${formatDigestAndSource(report)}${report.level === 'live' ? ', nothing was changed' : ''}`),
       ...wrap(commands || changes.length === 0 ? '' : (hint ?? '')),
     ].map(paint.dim),
   ])
@@ -104,21 +98,16 @@ export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint):
     ...renderImpact(report, paint),
     ...renderFindings(listFindings(report, false), paint),
     ...describeDeferredWork(report).flatMap(line => wrapText(line, paint.columns, '  ').map(paint.yellow)),
-    ...wrapText(identifyPlan(report), paint.columns, '  ').map(paint.dim),
+    ...wrapText(formatDigestAndSource(report), paint.columns, '  ').map(paint.dim),
   ].join('\n')
 }
 
-/** Renders only the plan's headline and impact. */
 export function renderPlanSummary(report: PlanReport, paint: Paint = noPaint): string {
   return renderImpact(escapeReportForDisplay(report), paint).join('\n')
 }
 
 /** Counts the steps that will run, are already satisfied (`hold`), or may run (`depend`). */
-export function countForecasts(outlooks: readonly StepForecast[]): {
-  readonly run: number
-  readonly hold: number
-  readonly depend: number
-} {
+export function countForecasts(outlooks: readonly StepForecast[]): Record<StepForecast['will'], number> {
   const countWith = (will: StepForecast['will']): number =>
     outlooks.filter(outlook => outlook.will === will).length
   return { run: countWith('run'), hold: countWith('hold'), depend: countWith('depend') }
@@ -139,14 +128,12 @@ function renderImpact(report: PlanReport, paint: Paint): readonly string[] {
   ]
 }
 
-function identifyPlan(report: PlanReport): string {
-  const source =
-    report.level === 'offline'
-      ? `no host was asked (taken as ${report.after === undefined ? 'bare' : `${report.after} leaves them`})`
-      : report.level === 'snapshot'
-        ? `no host was asked (as seen ${report.seenAt ?? 'earlier'})`
-        : `${pluralize(countQueriedHosts(report), 'host')} asked`
-  return `plan ${report.digest.slice(0, 12)}, ${formatOnlyFlag(report)}${source}`
+function formatDigestAndSource(report: PlanReport): string {
+  const prefix = `plan ${report.digest.slice(0, 12)}, ${formatOnlyFlag(report)}`
+  const assumedState = report.after === undefined ? 'bare' : `${report.after} leaves them`
+  if (report.level === 'offline') return `${prefix}no host was asked (taken as ${assumedState})`
+  if (report.level === 'snapshot') return `${prefix}no host was asked (as seen ${report.seenAt ?? 'earlier'})`
+  return `${prefix}${pluralize(countQueriedHosts(report), 'host')} asked`
 }
 
 function renderFindings(
@@ -157,17 +144,10 @@ function renderFindings(
   const colours = { error: paint.red, warning: paint.yellow, note: paint.cyan }
   return findings.flatMap(({ severity, code, message, where, help }) => {
     const head = `${severity}[${code}]`
-    const [first = '', ...rest] = wrapText(
-      `${head} ${message}${where === '' ? '' : ` (${where})`}`,
-      paint.columns,
-      '  ',
-    )
-    return [
-      first.replace(head, colours[severity](head)),
-      ...rest,
-      ...(help === undefined || (severity === 'note' && !withHelpForNotes)
-        ? []
-        : wrapText(`  = help: ${help}`, paint.columns, '          ')),
-    ]
+    const text = `${head} ${message}${where === '' ? '' : ` (${where})`}`
+    const [firstLine = '', ...moreLines] = wrapText(text, paint.columns, '  ')
+    const showsHelp = help !== undefined && (severity !== 'note' || withHelpForNotes)
+    const helpLines = showsHelp ? wrapText(`  = help: ${help}`, paint.columns, '          ') : []
+    return [firstLine.replace(head, colours[severity](head)), ...moreLines, ...helpLines]
   })
 }

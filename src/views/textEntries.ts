@@ -18,10 +18,9 @@ interface EntryLayout {
   readonly areChecks?: true
 }
 
-/** Shorter plans have no section headings, which would take as many lines as the changes. */
+/** Section headings are printed only from this many entries on. In a shorter plan they would only add clutter. */
 const MIN_ENTRIES_FOR_HEADINGS = 12
 
-/** Renders a line for each entry, with the entry's details below. */
 export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLayout): readonly string[] {
   const { plan, paint, listDetails, isExact, areChecks } = layout
   const numberWidth = entries.reduce((width, { numbers }) => Math.max(width, numbers.length), 2)
@@ -45,27 +44,24 @@ export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLay
   })
 }
 
-function chooseColour(
-  { marker, steps }: OutlineEntry,
-  { paint, areChecks }: EntryLayout,
-): (line: string) => string {
+function chooseColour({ marker, steps }: OutlineEntry, { paint, areChecks }: EntryLayout): Paint['red'] {
   if (areChecks || marker === '?') return line => line
   if (steps[0].risk === 'irreversible') return paint.red
   return steps[0].risk === 'interrupts' ? paint.yellow : paint.green
 }
 
-/** Puts the hosts and the duration at the right edge, on the title's last line if they fit there. */
+/** Wraps a step's title, and right-aligns its hosts and duration on the last line, or below if they do not fit. */
 function renderTitle(entry: OutlineEntry, prefix: string, columns: number): readonly string[] {
   const margin = ' '.repeat(prefix.length)
   const remarks = entry.remarks.length === 0 ? '' : ` [${entry.remarks.join('; ')}]`
   const lines = wrapText(entry.title + remarks, columns - prefix.length).map(
     (line, i) => (i === 0 ? prefix : margin) + line,
   )
-  const where = entry.duration === '' ? entry.hosts : `${entry.hosts}, ${entry.duration}`
-  const last = lines.at(-1) ?? ''
-  if (last.length + 2 + where.length <= columns)
-    return [...lines.slice(0, -1), last + where.padStart(columns - last.length)]
-  return [...lines, ...wrapText(where, columns - margin.length).map(line => line.padStart(columns))]
+  const rightColumn = entry.duration === '' ? entry.hosts : `${entry.hosts}, ${entry.duration}`
+  const lastLine = lines.at(-1) ?? ''
+  if (lastLine.length + 2 + rightColumn.length <= columns)
+    return [...lines.slice(0, -1), lastLine + rightColumn.padStart(columns - lastLine.length)]
+  return [...lines, ...wrapText(rightColumn, columns - margin.length).map(line => line.padStart(columns))]
 }
 
 function renderDetail({ type, text }: Detail, margin: string, paint: Paint): readonly string[] {
@@ -77,7 +73,6 @@ function renderDetail({ type, text }: Detail, margin: string, paint: Paint): rea
   return text.split('\n').map(colourLine)
 }
 
-/** Returns a paragraph for each shell program. */
 export function renderPrograms(programs: ShellPrograms, paint: Paint): readonly (readonly string[])[] {
   return programs
     .list()
@@ -87,10 +82,7 @@ export function renderPrograms(programs: ShellPrograms, paint: Paint): readonly 
     ])
 }
 
-/**
- * Renders one step with all its commands, files and conditions.
- * @param position the step's number, starting at 1
- */
+/** Renders one step with all its commands, files and conditions. `position` starts at 1. */
 export function renderStepText(rawReport: PlanReport, position: number, paint: Paint): string {
   const report = escapeReportForDisplay(rawReport)
   const step = report.plan.steps[position - 1]
@@ -109,7 +101,7 @@ export function renderStepText(rawReport: PlanReport, position: number, paint: P
   const lines = [
     ...wrapText(`${position} ${step.title}`, paint.columns, '  ').map(paint.bold),
     ...field(step.id, [status.filter(part => part !== '').join(', ')]),
-    ...field('after', [formatDependencies(report, step, String, String)]),
+    ...field('after', [formatDependencies(report, step)]),
     ...field('requires', step.requires.map(showCheck)),
     `  runs on ${step.host}:`,
     ...operations(step.run),

@@ -13,7 +13,7 @@ export function describeWhenKnown({ plan }: PlanReport, { step, when }: RuntimeV
   return when === 'after' ? `after step ${number}` : `while step ${number} runs`
 }
 
-/** Returns a name such as `docker.jointoken@m1 token`, which commands show as `fact://…/token`. */
+/** Names a value that is looked up at run time, for example 'docker.jointoken@m1 token'. */
 export function formatRuntimeValueName({ fact, host, pick }: RuntimeValue): string {
   return `${fact}@${host} ${pick}`
 }
@@ -21,21 +21,15 @@ export function formatRuntimeValueName({ fact, host, pick }: RuntimeValue): stri
 export function renderRuntimeValues(report: PlanReport, paint: Paint): readonly string[] {
   const values = listRuntimeValues(report)
   if (values.length === 0) return []
-  const rows = values.map(unknown => [
-    `  ${formatRuntimeValueName(unknown)}`,
-    describeWhenKnown(report, unknown),
-    unknown.step,
+  const rows = values.map(value => [
+    `  ${formatRuntimeValueName(value)}`,
+    describeWhenKnown(report, value),
+    value.step,
   ])
   const lines = alignColumns(rows)
   const shown = lines.every(line => line.length <= paint.columns)
     ? lines
     : rows.flatMap(row => wrapText(row.join('  '), paint.columns, '    '))
-  return [
-    ...wrapText(
-      `Known only later (${values.length}): asked just before use, and never stored`,
-      paint.columns,
-      '  ',
-    ).map(paint.bold),
-    ...shown,
-  ]
+  const heading = `Known only later (${values.length}): asked just before use, and never stored`
+  return [...wrapText(heading, paint.columns, '  ').map(paint.bold), ...shown]
 }

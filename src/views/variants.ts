@@ -2,10 +2,11 @@ import type { Plan, Step } from '../plan/step.ts'
 import { formatStepNumbers } from './groupSteps.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import type { Detail } from './stepDetails.ts'
+import { groupBy } from './lists.ts'
 
 /** The details (commands, diffs) that some steps of a group have in common. */
 export interface Variant {
-  /** 'on w1 to w9' or 'step 12'. Absent if the details apply to the whole group. */
+  /** The hosts or steps that these details apply to, such as 'on w1 to w9'. Absent if they apply to all steps of the group. */
   readonly scope?: string
   readonly details: readonly Detail[]
 }
@@ -15,10 +16,7 @@ interface DetailedStep {
   readonly details: readonly Detail[]
 }
 
-/**
- * Matches a word that may differ between hosts, such as a name, number or address.
- * The capture group makes `split` keep the word.
- */
+/** Matches a name, number or address that may differ between hosts. The capture group makes `split` keep each match. */
 const WORD = /(\w+(?:[.-]\w+)*)/
 const PLACEHOLDERS = ['«A»', '«B»', '«C»', '«D»', '«E»', '«F»']
 
@@ -46,28 +44,23 @@ export function mergeDetails(
   const detailed = steps.map(step => ({ step, details: listDetails(step) }))
   const versions = groupBy(detailed, ({ details }) => JSON.stringify(details))
   const shapes =
-    versions.length < minVariants ? versions.map(version => [version]) : groupBy(versions, getShape)
+    versions.length < minVariants ? versions.map(version => [version]) : groupBy(versions, getPunctuationKey)
   return shapes
     .flatMap(alike => {
       const merged = alike.length < minVariants ? undefined : insertPlaceholders(plan, alike.flat(), name)
       return merged === undefined
-        ? alike.map(members => toVariant(members, members[0]?.details ?? []))
+        ? alike.map(members => toVariant(members, members[0].details))
         : [toVariant(alike.flat(), merged)]
     })
     .filter(({ details }) => details.length > 0)
 }
 
-function getShape([member]: readonly DetailedStep[]): string {
-  return JSON.stringify(
-    member?.details.map(({ type, text }) => [type, text.split(WORD).filter((_, i) => i % 2 === 0)]),
-  )
+function getPunctuationKey([member]: readonly DetailedStep[]): string {
+  const getSeparators = (text: string): readonly string[] => text.split(WORD).filter((_, i) => i % 2 === 0)
+  return JSON.stringify(member?.details.map(({ type, text }) => [type, getSeparators(text)]))
 }
 
-/**
- * Merges similar details by replacing the differing words with placeholders.
- * Returns undefined if too many words differ.
- * All inputs must have the same structure.
- */
+/** Merges several hosts' commands by replacing the differing words with placeholders. Returns undefined if too many differ. */
 function insertPlaceholders(
   { hosts }: Plan,
   members: readonly DetailedStep[],
@@ -93,29 +86,19 @@ function insertPlaceholders(
     type,
     text: (words[0]?.[i] ?? [])
       .map((_, j) =>
-        placeholders.size > PLACEHOLDERS.length ? '' : mergeWord(words.map(own => own[i]?.[j] ?? '')),
+        placeholders.size > PLACEHOLDERS.length
+          ? ''
+          : mergeWord(words.map(memberWords => memberWords[i]?.[j] ?? '')),
       )
       .join(''),
   }))
   if (placeholders.size > PLACEHOLDERS.length) return undefined
   const legend = [...placeholders.values()].map((values, i): Detail => {
-    const byValue = groupBy([...members.entries()], ([j]) => values[j] ?? '')
-    const entries = byValue.map(
-      same => `${name(same.map(([, member]) => member))}=${values[same[0]?.[0] ?? 0] ?? ''}`,
+    const assignments = members.map((member, j) => ({ member, value: values[j] ?? '' }))
+    const entries = groupBy(assignments, ({ value }) => value).map(
+      group => `${name(group.map(({ member }) => member))}=${group[0].value}`,
     )
     return { type: 'note', text: `${PLACEHOLDERS[i] ?? ''}: ${entries.join('; ')}` }
   })
   return [...merged, ...legend]
-}
-
-/** Groups items by key, in the order in which the keys first occur. */
-export function groupBy<T>(items: readonly T[], getKey: (item: T) => string): readonly (readonly T[])[] {
-  const groups = new Map<string, T[]>()
-  for (const item of items) {
-    const key = getKey(item)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [item])
-    else group.push(item)
-  }
-  return [...groups.values()]
 }

@@ -8,7 +8,6 @@ export interface View {
   show(event: Event): void
   /** @param nowMs milliseconds since the epoch, from the same clock as `event.at` */
   tick(nowMs: number): void
-  /** Shows a one-line notice during the run. */
   say(text: string): void
   /** Releases the terminal immediately, for a prompt or an abrupt exit. */
   drop(): void

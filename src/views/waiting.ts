@@ -8,15 +8,15 @@ export type FactDescriptions = ReadonlyMap<string, Pick<Fact, 'subject' | 'reaso
 const MAX_MISMATCHES = 2
 
 /** Describes the awaited and the current state, as in 'waits for UCP on m2: nothing seen yet'. */
-export function describeWait(check: Check, actual: Json, subjects: FactDescriptions): string {
+export function describeWait(check: Check, actual: Json, descriptions: FactDescriptions): string {
   const subject =
-    subjects.get(check.fact)?.subject?.(check.args, check.host) ?? `${check.fact} on ${check.host}`
+    descriptions.get(check.fact)?.subject?.(check.args, check.host) ?? `${check.fact} on ${check.host}`
   // A reason reported by the host is more useful than a list of differing fields.
-  const reason = subjects.get(check.fact)?.reason?.(actual, check.host)
-  return `waits for ${subject}: ${reason ?? listMismatches(check.is, actual, '').slice(0, MAX_MISMATCHES).join(', ')}`
+  const reason = descriptions.get(check.fact)?.reason?.(actual, check.host)
+  const problem = reason ?? listMismatches(check.is, actual, '').slice(0, MAX_MISMATCHES).join(', ')
+  return `waits for ${subject}: ${problem}`
 }
 
-/** Describes each difference between the expected and the actual value. `field` names the value being compared. */
 function listMismatches(expected: Json, actual: Json, field: string): readonly string[] {
   const prefix = field === '' ? '' : `${field} `
   if (expected === null) return [`${prefix}still there`]
