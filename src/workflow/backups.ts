@@ -31,7 +31,6 @@ import {
 import { Quit } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
-/** A playbook together with its opened backup store. */
 export interface OpenBackups {
   readonly playbook: ValidPlaybook
   readonly spec: BackupSpec
@@ -40,7 +39,6 @@ export interface OpenBackups {
   readonly sessions: Sessions
 }
 
-/** Opens a playbook's backup store. @throws Quit if the playbook has no backup section, or secrets are missing */
 export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   const playbook = await loadValidPlaybook(file, io)
   const spec = requireBackupSpec(playbook)
@@ -62,7 +60,6 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   }
 }
 
-/** Returns the playbook's backup settings. @throws Quit if there are none, or if there is nothing to back up */
 export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
   const { backup, registry } = topology
   if (backup !== undefined && (getClusterSpec(topology) ?? registry) !== undefined) {
@@ -82,15 +79,11 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   )
 }
 
-/** Returns the products that plan the creation of a backup set with this name. */
-export function createBackupProducts({ path }: ValidPlaybook, set: string): readonly Product[] {
-  return productsForBackup(set, { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } })
+export function createBackupProducts({ path }: ValidPlaybook, setName: string): readonly Product[] {
+  return productsForBackup(setName, { playbook: { file: basename(path), sha256: hashPlaybookFile(path) } })
 }
 
-/**
- * Reads every file of a backup set and returns the problems found. A set without problems can be restored.
- * @param log receives one line per verified file
- */
+/** Reads every file of a backup set and returns the problems found. A set without problems can be restored. */
 export async function findSetProblems(
   { store, spec, secret }: Pick<OpenBackups, 'store' | 'spec' | 'secret'>,
   summary: SetSummary,
@@ -116,12 +109,8 @@ export async function findSetProblems(
     const path = `${name}/${file}`
     const record = await readRecord(store, path)
     const passphraseText = proof.passphrase === undefined ? undefined : secret(proof.passphrase.secret)
-    const result = await verifyArchive(store, {
-      name: path,
-      proof,
-      known: record,
-      ...(passphraseText !== undefined && { secret: passphraseText }),
-    })
+    const secretOption = passphraseText !== undefined && { secret: passphraseText }
+    const result = await verifyArchive(store, { name: path, proof, known: record, ...secretOption })
     const listed = sums.get(file)
     if (result.wrong.length === 0 && listed !== result.sha256)
       problems.push(`${path} is not the file that SHA256SUMS names`)
@@ -133,11 +122,7 @@ export async function findSetProblems(
   return problems
 }
 
-/**
- * Verifies a backup set for a restore.
- * @param name the set to use; defaults to the newest complete set
- * @throws Quit that lists the problems of the set
- */
+/** Verifies the named backup set, or else the newest complete one. Throws with the set's problems if it is unusable. */
 export async function verifySetForRestore(
   opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
   name: string | undefined,
@@ -168,48 +153,38 @@ export async function verifySetForRestore(
   }
 }
 
-/** Returns the named set, or else the newest complete set of this cluster. @throws Quit if there is no such set */
+/** Returns the named backup set. Without a name, prefers this cluster's newest complete set, then the newest of any. */
 export async function chooseBackupSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
 ): Promise<SetSummary> {
-  if (name !== undefined && !/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name))
-    throw new Quit('usage', `'${name}' is not a valid name for a backup set`, `runbook backup list ${file}`)
+  const listCommand = `runbook backup list ${file}`
   if (name !== undefined) {
-    const names = await store.folders()
-    if (names.includes(name)) return readSetSummary(store, name)
-    throw new Quit(
-      'usage',
-      `there is no backup set ${name}`,
-      `runbook backup list ${file} shows the existing sets`,
-    )
+    if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name))
+      throw new Quit('usage', `'${name}' is not a valid name for a backup set`, listCommand)
+    if ((await store.folders()).includes(name)) return readSetSummary(store, name)
+    throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }
-  const all = await listSetSummaries(store)
-  const found = listCompleteBackupsOwnHostsFirst(topology, all)[0] ?? all[0]
-  if (found) return found
-  throw new Quit(
-    'refused',
-    'the backup store contains no backup set',
-    `runbook backup create ${file} makes one`,
-  )
+  const allSets = await listSetSummaries(store)
+  const newest = listCompleteBackupsOwnHostsFirst(topology, allSets)[0] ?? allSets[0]
+  if (newest) return newest
+  const help = `runbook backup create ${file} makes one`
+  throw new Quit('refused', 'the backup store contains no backup set', help)
 }
 
 /**
- * Checks that the backup set that a plan relies on is still in the store. The records on the managers show only
- * that the set was once created. If the store cannot be read from this machine, prints a warning and leaves the
- * decision to the operator.
- * @throws Quit if the set is missing or incomplete
+ * Throws if the backup that an irreversible plan relies on is missing or incomplete in the backup store.
+ * If the store cannot be read from this machine, only prints a warning.
  */
 export async function requireSetInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
   const { store } = requireBackupSpec(playbook)
   const missing = await findMissingBackupParts(set, playbook, io).catch((error: unknown) => {
     if (!(error instanceof StoreError || (error instanceof Quit && error.exit === 'unanswered'))) throw error
-    return { untold: error.message }
+    return { unreadable: error.message }
   })
-  if ('untold' in missing) {
-    io.err(
-      sanitizeOutput(`whether backup ${set} is still there cannot be told here: ${missing.untold}`) + '\n',
-    )
+  if ('unreadable' in missing) {
+    const warning = `whether backup ${set} is still there cannot be told here: ${missing.unreadable}`
+    io.err(`${sanitizeOutput(warning)}\n`)
     return
   }
   if (missing.length === 0) return
@@ -220,17 +195,16 @@ export async function requireSetInStore(set: string, playbook: ValidPlaybook, io
   )
 }
 
-/** Lists what a set lacks in the store. @throws StoreError or Quit if the store cannot be read */
 async function findMissingBackupParts(
   setName: string,
   { path }: ValidPlaybook,
   io: Io,
-): Promise<readonly string[] | { readonly untold: string }> {
+): Promise<readonly string[] | { readonly unreadable: string }> {
   const { store, spec, sessions } = await openBackups(path, io)
   try {
     const names = await store.folders()
     if (names.length === 0 && 'directory' in spec.store)
-      return { untold: `${showStore(spec.store)} holds no set` }
+      return { unreadable: `${showStore(spec.store)} holds no set` }
     return names.includes(setName) ? (await readSetSummary(store, setName)).missing : ['it is not there']
   } finally {
     await sessions.closeAll()
@@ -247,9 +221,8 @@ export async function quitOnStoreError<T>(operation: Promise<T>): Promise<T> {
 }
 
 /**
- * Deletes the sets that are older than the newest `backup.keep` complete sets. Only sets of this very cluster are
- * deleted: other clusters may share the store and even the name, and their sets may be all that is left of them.
- * @param createdName the set that was just created
+ * Deletes the backup sets that are older than the newest `backup.keep` complete sets.
+ * Other clusters may share the store, so only sets of the same cluster as the new set are deleted.
  */
 export async function pruneBackups(file: string, createdName: string, io: Io): Promise<void> {
   const opened = await openBackups(file, io)

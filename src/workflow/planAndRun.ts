@@ -18,7 +18,7 @@ import type { Survey } from './reach/survey.ts'
 import { readRecentDurations } from './review/durations.ts'
 import { getPlanReport, saveDocument, buildSavedPlan } from './review/planFile.ts'
 import { readCurrentFiles } from './review/presentFiles.ts'
-import { createFreezePass, requireUnlocked, requireUnlockedInSnapshot } from './runs/lock.ts'
+import { createFreezeExemption, requireUnlocked, requireUnlockedInSnapshot } from './runs/lock.ts'
 import { requireNoRunningCommands } from './runs/mayResume.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from './runs/display.ts'
 import { createFailureAdvisor, listPinnedBranches } from './runs/outdated.ts'
@@ -39,55 +39,49 @@ import type { Io } from './terminal/io.ts'
 import type { OnFailure } from './terminal/options.ts'
 import { parseDurationFlag } from './terminal/seconds.ts'
 import { requireTrustedJob } from './terminal/trusted.ts'
+import { listPendingSteps } from '../views/overview.ts'
 
 /** Options shared by all commands that show a plan and run it. */
 export interface RunArgs extends DisplayFlags {
   readonly dryRun: boolean
   readonly parallel: number
-  /** Limits each batch to one step. */
+  /** Sends steps to a host one at a time instead of in batches. */
   readonly oneByOne?: boolean
   readonly runsDir: string
   /** How long to wait for hosts that another run holds. By default there is no wait. */
   readonly lockTimeout?: string
-  /** The operator's reason for running although the hosts are frozen. */
+  /** The operator's reason for running despite a change freeze on the hosts. */
   readonly despiteFreeze?: string
   readonly onFailure?: OnFailure
-  /** Ids of the runs that this run replaces. Their locks are taken over. */
+  /** Ids of the interrupted runs that this run replaces. This run takes over their host locks. */
   readonly continues?: readonly string[]
 }
 
-/** Help for an unreachable host, for commands that need all hosts. */
 const GONE_HOST_HELP = '; if a host is gone for good, remove it from `hosts` and list it under absent.nodes'
 
-/** Describes what a command wants planned, and how the plan is approved. */
 export interface PlanRequest {
   readonly playbook: ValidPlaybook
   readonly of: readonly Product[]
   /** The command that makes the plan, stored for `resume --replan`. Absent for `apply`. */
   readonly by?: PlanCommand
-  /** SSH host keys that the hosts must present. */
   readonly pins?: PinnedHostKeys
   /** Hosts that may be unreachable. If absent, all hosts must respond and `--without` is not suggested. */
   readonly maySilent?: readonly string[]
   /** If true, unreachable hosts are skipped, provided that no step needs them. */
   readonly withoutIdle?: true
-  /** Rewrites the text of a finding to suit the command. */
   readonly worded?: (finding: Finding) => Finding
-  /** Show only the plan's summary. */
   readonly brief?: boolean
   /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
   readonly undoStopped?: true
-  /** Called before the plan is shown. Return true to skip this plan, because another plan must run first. */
+  /** Called before the plan is shown. Returns true to skip this plan because another plan must run first. */
   readonly defer?: (seen: Survey) => boolean
-  /** Path at which to save the plan. */
   readonly out?: string
-  /** Called after the safety rules have passed, also in a dry run. @throws Quit if the plan is not the expected one */
+  /** Compares the new plan with a previously saved plan, and throws if they differ. Also called in a dry run. */
   readonly compare?: (current: SavedPlan, show: (text: string) => void) => void
-  /** Obtains approval for the plan. @throws Quit if the plan is not approved */
+  /** Asks for the plan's approval, and throws if it is not given. */
   readonly agree: (report: PlanReport, current: SavedPlan) => Promise<void> | void
 }
 
-/** Validates the flags and the CI context before anything is read. */
 export function requireValidArgs({ dryRun, parallel }: RunArgs, io: Io): void {
   if (!Number.isInteger(parallel) || parallel < 1)
     throw new Quit('usage', '--parallel takes a whole number of 1 or more')
@@ -127,16 +121,12 @@ export async function planAndRun(
   }
 }
 
-/**
- * Reads the hosts.
- * @throws Quit if a required host is unreachable, or still runs a command of the run being replaced
- */
+/** Reads the hosts. Throws if a required host is unreachable or is still running a command of an interrupted run. */
 async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
   const { playbook, maySilent } = request
   const hosts = await readHosts(playbook, request.of, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
-    // Check the backup store first, as `apply` does.
-    // A recovery that starts a registry on empty storage would hide the data loss.
+    // Like `apply`, `recover` checks the backup store first: starting a registry on empty storage would hide a data loss.
     const surveyed =
       request.by?.verb === 'recover'
         ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
@@ -161,16 +151,17 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   }
 }
 
-async function makePlan(
-  { playbook }: PlanRequest,
-  { seen, world, sessions, hostKeys }: HostsRead,
-  { runsDir }: RunArgs,
-  io: Io,
-): Promise<{ readonly saved: SavedPlan; readonly report: PlanReport }> {
-  const present = await readCurrentFiles(seen, world, sessions)
-  const at = new Date(io.clock.now()).toISOString()
+async function makePlan({ playbook }: PlanRequest, hosts: HostsRead, { runsDir }: RunArgs, io: Io) {
+  const { seen: survey, world, sessions, hostKeys } = hosts
+  const currentFiles = await readCurrentFiles(survey, world, sessions)
+  const now = new Date(io.clock.now()).toISOString()
   const durations = readRecentDurations(resolve(io.cwd, runsDir))
-  const saved = buildSavedPlan(playbook, seen, 'live', { present, at, hostKeys, paces: durations })
+  const saved = buildSavedPlan(playbook, survey, 'live', {
+    present: currentFiles,
+    at: now,
+    hostKeys,
+    paces: durations,
+  })
   return { saved, report: getPlanReport(saved) }
 }
 
@@ -179,42 +170,35 @@ function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) =
   return output === 'json' && !dryRun ? io.err : io.out
 }
 
-/**
- * Throws Quit if a safety rule rejects the plan.
- * If another run holds the hosts, reports that instead, since it may be the real cause.
- */
-async function enforceSafetyRules(
-  { by }: PlanRequest,
-  { seen, sessions }: HostsRead,
-  args: RunArgs,
-): Promise<void> {
+/** Throws if a safety rule rejects the plan. If another run has locked the hosts, reports that as the likely cause. */
+async function enforceSafetyRules(request: PlanRequest, hosts: HostsRead, args: RunArgs): Promise<void> {
+  const { seen: survey, sessions } = hosts
   try {
-    requireNoErrorFindings(seen)
+    requireNoErrorFindings(survey)
   } catch (error) {
-    const mayPass = createFreezePass({ ...args, backup: by?.verb === 'backup' })
-    if (!args.dryRun) await requireUnlocked(listHostsToLock(seen.plan), sessions, args.continues, mayPass)
+    const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: request.by?.verb === 'backup' })
+    if (!args.dryRun)
+      await requireUnlocked(listHostsToLock(survey.plan), sessions, args.continues, mayIgnoreFreeze)
     throw error
   }
 }
 
-/** Throws Quit if the plan makes an encrypted backup that the playbook's age identity could not decrypt. */
+/** Throws if the plan makes an encrypted backup that the playbook's decryption key could not decrypt. */
 async function requireReadableBackups(
   { topology, folder }: ValidPlaybook,
   { world }: HostsRead,
-  { plan, outlooks }: PlanReport,
+  report: PlanReport,
   { dryRun }: RunArgs,
   io: Io,
 ): Promise<void> {
   const age = topology.backup?.store.age
-  const makesBackup = plan.steps.some(
-    ({ kind }, i) => kind === 'backup.verify' && outlooks[i]?.will !== 'hold',
-  )
+  const makesBackup = listPendingSteps(report).some(({ kind }) => kind === 'backup.verify')
   if (age === undefined || !makesBackup) return
   try {
     const secret = dryRun ? await fetchSecrets([age.identity.secret], { env: io.env, folder }) : world.secret
     await requireWorkingIdentity(age, secret)
   } catch (error) {
-    // A dry run must work without the secrets that only the steps need.
+    // A dry run must work even if the decryption key is not on this machine, so a missing secret is only a warning.
     if (!dryRun || !(error instanceof Quit) || error.exit !== 'unanswered') throw error
     io.err(
       `the decryption key ${age.identity.secret} cannot be read on this machine, so decrypting backups was not tested\n`,
@@ -225,18 +209,20 @@ async function requireReadableBackups(
 /** Fails before asking for approval if the hosts are locked, the bundle is incomplete, or a required backup is gone. */
 async function requireReadyToRun(
   { playbook, by }: PlanRequest,
-  { seen }: HostsRead,
+  { seen: survey }: HostsRead,
   report: PlanReport,
   args: RunArgs,
   io: Io,
 ): Promise<void> {
-  const mayPass = createFreezePass({ ...args, backup: by?.verb === 'backup' })
-  if (io.interactive && countPendingSteps(report) > 0 && seen.before !== undefined && !hasLockTimeout(args))
-    requireUnlockedInSnapshot(listHostsToLock(seen.plan), seen.before, args.continues, mayPass)
+  const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: by?.verb === 'backup' })
+  const willPrompt = io.interactive && countPendingSteps(report) > 0
+  if (willPrompt && survey.before !== undefined && !hasLockTimeout(args))
+    requireUnlockedInSnapshot(listHostsToLock(survey.plan), survey.before, args.continues, mayIgnoreFreeze)
   if (playbook.topology.bundle)
     await (await import('./bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
-  const set = findReliedOnBackup(playbook.topology, seen)
-  if (set !== undefined) await (await import('./backups.ts')).requireSetInStore(set, playbook, io)
+  const backupName = findReliedOnBackup(playbook.topology, survey)
+  if (backupName !== undefined)
+    await (await import('./backups.ts')).requireSetInStore(backupName, playbook, io)
 }
 
 function createRun(
@@ -262,11 +248,8 @@ function createRun(
     by?.verb === 'migrate'
       ? undefined
       : { playbook: playbook.digest, branches: listPinnedBranches(seen.refs, seen.facts) }
-  return {
-    at: createRunFolder(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs),
-    plan,
-    origin,
-  }
+  const runFolder = createRunFolder(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs)
+  return { at: runFolder, plan, origin }
 }
 
 /** Creates the run, executes it under the lock, and rolls back after a failure if requested. Returns the exit code. */
@@ -280,56 +263,41 @@ async function runPlan(
   const { playbook, of, undoStopped } = request
   const { seen, world, sessions } = hosts
   const { at, plan, origin } = createRun(request, hosts, report, args, io)
-  const code = await lockAndRun(
-    playbook,
+  const job = {
+    plan,
+    at,
+    observed: { facts: seen.facts, refs: seen.refs, ...(seen.before && { before: seen.before }) },
+    world,
+    sessions,
+    output: args.output,
+    verbose: args.verbose === true,
     report,
-    { ...args, of },
-    {
-      plan,
-      at,
-      observed: { facts: seen.facts, refs: seen.refs, ...(seen.before && { before: seen.before }) },
-      world,
-      sessions,
-      output: args.output,
-      verbose: args.verbose === true,
-      report,
-      parallel: args.parallel,
-      ...(args.oneByOne && { oneByOne: true }),
-      next: {
-        done: suggestCommandAfterRun(origin),
-        resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
-        failed: createFailureAdvisor({ at, plan, origin }, io.cwd),
-      },
-      io,
+    parallel: args.parallel,
+    ...(args.oneByOne && { oneByOne: true }),
+    next: {
+      done: suggestCommandAfterRun(origin),
+      resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
+      failed: createFailureAdvisor({ at, plan, origin }, io.cwd),
     },
-  )
-  const isStopped = undoStopped === true && (code === exits.interrupted || code === exits.terminated)
-  const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
-  const finalCode = await rollBackIfRequested(
-    isStopped ? exits.failed : code,
-    args.onFailure,
-    at.id,
-    rollbackArgs,
     io,
-  )
-  return isStopped ? code : finalCode
+  }
+  const code = await lockAndRun(playbook, report, { ...args, of }, job)
+  const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
+  const isStopped = undoStopped === true && (code === exits.interrupted || code === exits.terminated)
+  if (!isStopped) return rollBackIfRequested(code, args.onFailure, at.id, rollbackArgs, io)
+  await rollBackIfRequested(exits.failed, args.onFailure, at.id, rollbackArgs, io)
+  return code
 }
 
 /** Turns a success into a failure if hosts were skipped because they were unreachable. Returns the exit code. */
-function reportSkippedHosts(
-  { playbook, by, withoutIdle }: PlanRequest,
-  { seen }: HostsRead,
-  code: number,
-  io: Io,
-): number {
-  const skipped = withoutIdle === true ? [] : listSkippedUnreachable(seen)
-  if (code !== exits.ok || skipped.length === 0) return code
-  const onlyHint =
-    by === undefined
-      ? `, or for them alone with --only ${quote(formatOnlyFlag(skipped, playbook.topology))}`
-      : ''
+function reportSkippedHosts(request: PlanRequest, hosts: HostsRead, exitCode: number, io: Io): number {
+  const skippedHosts = request.withoutIdle === true ? [] : listSkippedUnreachable(hosts.seen)
+  if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
+  const isApply = request.by === undefined
+  const onlyFlag = quote(formatOnlyFlag(skippedHosts, request.playbook.topology))
+  const onlyHint = isApply ? `, or for them alone with --only ${onlyFlag}` : ''
   io.err(
-    `${skipped.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,
+    `${skippedHosts.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,
   )
   return exits.failed
 }

@@ -15,11 +15,11 @@ export async function wakeThenRun(request: PlanRequest, args: RunArgs, io: Io): 
   const { topology, without: lost } = request.playbook
   const cluster = { isStopped: false }
   const defer = ({ findings, facts, plan }: Survey): boolean => {
-    // Joining a replica requires the current member list, because an unknown dead member would block the join.
-    const needsMembers =
+    // Before a DTR replica joins, the stopped cluster must run, because a dead replica that nobody noticed would block the join.
+    const needsRunningCluster =
       findings.some(({ code }) => STOPPED_CLUSTER_CODES.includes(code)) ||
       plan.steps.some(({ kind }) => kind === 'dtr.join')
-    cluster.isStopped = needsMembers && powerCut.applies({ topology, facts, lost }).length === 0
+    cluster.isStopped = needsRunningCluster && powerCut.applies({ topology, facts, lost }).length === 0
     return cluster.isStopped
   }
   const first = await planAndRun({ ...request, defer }, args, io)
@@ -27,9 +27,13 @@ export async function wakeThenRun(request: PlanRequest, args: RunArgs, io: Io): 
   io.err(
     `the cluster ${topology.name} is stopped. This plan only starts it; a second plan will then make the remaining changes.\n`,
   )
-  // The engines may have finished starting in the meantime, which leaves nothing to do (RB0862).
-  const isAwake = ({ findings }: Survey): boolean => findings.some(({ code }) => code === 'RB0862')
-  const woken = await planAndRun({ ...request, of: powerCut.products(lost), defer: isAwake }, args, io)
-  if (woken.code !== exits.ok || args.dryRun) return woken.code
+  // RB0862 means that the Docker Engines finished starting in the meantime, so the start-up plan can be skipped.
+  const isAlreadyRunning = ({ findings }: Survey): boolean => findings.some(({ code }) => code === 'RB0862')
+  const startup = await planAndRun(
+    { ...request, of: powerCut.products(lost), defer: isAlreadyRunning },
+    args,
+    io,
+  )
+  if (startup.code !== exits.ok || args.dryRun) return startup.code
   return (await planAndRun(request, args, io)).code
 }

@@ -4,7 +4,6 @@ import { PassThrough, type Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import type { ReadEntry } from 'tar'
 
-/** Returns the sha256 of a file, read as a stream. */
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256')
   for await (const chunk of createReadStream(path, { highWaterMark: 1024 * 1024 }) as AsyncIterable<Buffer>)
@@ -12,7 +11,6 @@ export async function hashFile(path: string): Promise<string> {
   return hash.digest('hex')
 }
 
-/** The images in an archive of `docker save`. */
 export interface SavedImages {
   readonly names: readonly string[]
   /** Disk space that the images take once loaded. A compressed layer counts twice: containerd keeps it beside its unpacked form. */
@@ -21,10 +19,10 @@ export interface SavedImages {
 
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b, 0x08])
 const ZSTD_MAGIC = Buffer.from([0x28, 0xb5, 0x2f, 0xfd])
-/** Node 20 cannot decompress zstd, so the size of such a layer is a generous estimate. */
+/** Assumed compression ratio of a zstd image layer. Node 20 cannot decompress zstd to measure the real size. */
 const ZSTD_RATIO = 4
 
-/** Reads a whole archive of images. Returns undefined if the file is damaged or is no such archive. */
+/** Reads a `docker save` archive. Returns undefined if the file is damaged or is not such an archive. */
 export async function readImageArchive(path: string): Promise<SavedImages | undefined> {
   const { Parser } = await import('tar')
   const sizes: Promise<number>[] = []
@@ -33,7 +31,7 @@ export async function readImageArchive(path: string): Promise<SavedImages | unde
     strict: true,
     onReadEntry(entry) {
       if (entry.path === 'manifest.json') manifest = entry.concat()
-      else sizes.push(measureEntry(entry).catch(() => Number.NaN))
+      else sizes.push(measureSizeOnDisk(entry).catch(() => Number.NaN))
     },
   })
   try {
@@ -52,8 +50,8 @@ export async function readImageArchive(path: string): Promise<SavedImages | unde
   }
 }
 
-/** Returns the size of an entry, plus its unpacked size if it is compressed, as layers are from Docker Engine 29 on. */
-async function measureEntry(entry: ReadEntry): Promise<number> {
+/** Returns a tar entry's size, plus its unpacked size if it is compressed. Docker Engine 29 and later compress layers. */
+async function measureSizeOnDisk(entry: ReadEntry): Promise<number> {
   const stream = entry.pipe(new PassThrough())
   const head = await peekStream(stream, ZSTD_MAGIC.length)
   if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) {
@@ -70,7 +68,7 @@ async function measureEntry(entry: ReadEntry): Promise<number> {
   return bytes
 }
 
-/** Returns the first bytes of a stream and leaves them in it. */
+/** Returns the first bytes of a stream without consuming them. */
 function peekStream(stream: Readable, count: number): Promise<Buffer> {
   return new Promise(resolve => {
     const finish = (head: Buffer): void => {

@@ -43,20 +43,19 @@ export async function makeBundle(
   const archives: Archive[] = []
   const findArchive = createArchiveFinder(folder, previousList)
   for (const release of releases) {
-    const found = await findArchive(release)
-    if (found) archives.push(found)
-    else {
+    let archive = await findArchive(release)
+    if (!archive) {
       const file = `${release.product}_images_${release.version}.tar.gz`
       io.err(`${file}: pulling the images of ${productDisplayNames[release.product]} ${release.version}\n`)
       await pullAndSaveImages(release, ucp, join(folder, file), io)
-      archives.push(await describeArchive(release, folder, file))
+      archive = await describeArchive(release, folder, file)
     }
-    const last = archives.at(-1)
-    if (last) io.err(`${last.file}: ${formatBytes(last.bytes)}, sha256 ${last.sha256.slice(0, 12)}\n`)
+    archives.push(archive)
+    io.err(`${archive.file}: ${formatBytes(archive.bytes)}, sha256 ${archive.sha256.slice(0, 12)}\n`)
   }
   const engines = [docker.version, ...(docker.through ?? []).map(hop => hop.version)]
   const packages = (await Promise.all(engines.map(engine => listEnginePackages(folder, engine)))).flat()
-  // Keep the entries of archives that other playbooks use.
+  // Other playbooks may share this bundle folder, so their archives stay in the list.
   const isUnlisted = (archive: Archive): boolean => !archives.some(({ file }) => file === archive.file)
   const others = (previousList?.archives ?? []).filter(
     archive => isUnlisted(archive) && existsSync(join(folder, archive.file)),
@@ -77,7 +76,7 @@ function readBundleList(folder: string): BundleList | undefined {
   return existsSync(path) ? parseBundleList(readFileSync(path, 'utf8')) : undefined
 }
 
-/** Returns a function that finds a release among the folder's archives by content. That function throws Quit for a damaged archive. */
+/** Returns a function that finds the archive with a release's images, by looking inside the folder's tar files. */
 function createArchiveFinder(
   folder: string,
   previousList: BundleList | undefined,
@@ -86,17 +85,12 @@ function createArchiveFinder(
   const imagesByFile = new Map<string, SavedImages>()
   return async release => {
     const { product, version } = release
-    const known = previousList?.archives.find(
-      archive => archive.product === product && archive.version === version,
+    const listed = previousList?.archives.find(
+      entry => entry.product === product && entry.version === version,
     )
-    // Earlier versions of runbook listed roughly the compressed size as `unpackedBytes`. Measure such archives again.
-    const isMeasured = known !== undefined && known.unpackedBytes > 1.1 * known.bytes
-    if (
-      isMeasured &&
-      files.includes(known.file) &&
-      (await hashFile(join(folder, known.file))) === known.sha256
-    )
-      return known
+    // Older versions of runbook recorded the compressed size as `unpackedBytes`, so such archives are measured again.
+    const isReusable = listed && listed.unpackedBytes > 1.1 * listed.bytes && files.includes(listed.file)
+    if (isReusable && (await hashFile(join(folder, listed.file))) === listed.sha256) return listed
     for (const file of files) {
       const saved = imagesByFile.get(file) ?? (await readImageArchive(join(folder, file)))
       if (!saved)
@@ -113,29 +107,26 @@ function createArchiveFinder(
   }
 }
 
-function findInstallerImage(
-  { product, version }: Release,
-  { names: imageNames }: SavedImages,
-): string | undefined {
-  return imageNames.find(name => name.endsWith(`/${product}:${version}`))
+function findInstallerImage({ product, version }: Release, images: SavedImages): string | undefined {
+  return images.names.find(name => name.endsWith(`/${product}:${version}`))
 }
 
 async function describeArchive(
   release: Release,
   folder: string,
   file: string,
-  known?: SavedImages,
+  knownImages?: SavedImages,
 ): Promise<Archive> {
   const { product, version } = release
   const path = join(folder, file)
-  const saved = known ?? (await readImageArchive(path))
-  const image = saved && findInstallerImage(release, saved)
-  if (!saved || image === undefined) throw createFetchFailedError(release, `${path} does not hold them`)
+  const images = knownImages ?? (await readImageArchive(path))
+  const image = images && findInstallerImage(release, images)
+  if (!images || image === undefined) throw createFetchFailedError(release, `${path} does not hold them`)
   const [sha256, { size: bytes }] = [await hashFile(path), statSync(path)]
-  return { file, product, version, image, sha256, bytes, unpackedBytes: saved.unpackedBytes }
+  return { file, product, version, image, sha256, bytes, unpackedBytes: images.unpackedBytes }
 }
 
-/** Lists the packages that the user has put into the folder `engine-VERSION`. */
+/** Lists the Docker Engine packages (.deb, .rpm) that the user has put into the bundle's `engine-VERSION` folder. */
 async function listEnginePackages(folder: string, engine: string): Promise<readonly Package[]> {
   const subfolder = `engine-${engine}`
   if (!existsSync(join(folder, subfolder))) return []
@@ -143,12 +134,8 @@ async function listEnginePackages(folder: string, engine: string): Promise<reado
   return Promise.all(
     files.sort().map(async name => {
       const path = join(folder, subfolder, name)
-      return {
-        file: `${subfolder}/${name}`,
-        engine,
-        sha256: await hashFile(path),
-        bytes: statSync(path).size,
-      }
+      const sha256 = await hashFile(path)
+      return { file: `${subfolder}/${name}`, engine, sha256, bytes: statSync(path).size }
     }),
   )
 }
@@ -161,17 +148,14 @@ async function pullAndSaveImages(
   io: Pick<Io, 'err'>,
 ): Promise<void> {
   const list = listImagesCommand(release, ucp)
-  const printLine = (line: string): void => {
-    io.err(`  ${line}\n`)
-  }
-  await runLocally(
-    release,
-    ['sh', '-c', pullScript, 'runbook-images-pull', release.image, release.mirror ?? '', ...list],
-    printLine,
-  )
-  const found: string[] = []
-  await runLocally(release, list, line => found.push(line.trim()))
-  const images = new Set([...found.filter(name => /^[^ =]+\/[^ =]+:[^ /=]+$/.test(name)), release.image])
+  const pull = ['sh', '-c', pullScript, 'runbook-images-pull', release.image, release.mirror ?? '', ...list]
+  await runLocally(release, pull, line => io.err(`  ${line}\n`))
+  const listedNames: string[] = []
+  await runLocally(release, list, line => listedNames.push(line.trim()))
+  const images = new Set([
+    ...listedNames.filter(name => /^[^ =]+\/[^ =]+:[^ /=]+$/.test(name)),
+    release.image,
+  ])
   const child = spawn('docker', ['save', ...images], { stdio: ['ignore', 'pipe', 'inherit'] })
   const ended = new Promise<number | null>(resolve => child.once('close', resolve))
   await pipeline(child.stdout, createGzip({ level: 1 }), createWriteStream(`${path}.part`))
@@ -182,7 +166,6 @@ async function pullAndSaveImages(
   renameSync(`${path}.part`, path)
 }
 
-/** Runs a command on the controller. @throws Quit if it fails */
 async function runLocally(
   release: Release,
   [program = '', ...args]: readonly string[],
@@ -193,9 +176,7 @@ async function runLocally(
   createInterface({ input: child.stdout }).on('line', onLine)
   createInterface({ input: child.stderr }).on('line', text => errorLines.push(text))
   const code = await new Promise<number | null>(resolve => {
-    child.once('error', () => {
-      resolve(127)
-    })
+    child.once('error', () => resolve(127))
     child.once('close', resolve)
   })
   if (code !== 0)

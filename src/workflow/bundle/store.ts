@@ -7,7 +7,7 @@ import { formatBytes } from '../../plan/size.ts'
 import type { StoreAddress } from '../../plan/step.ts'
 import { BUNDLE_LIST, parseBundleList } from '../../playbook/resolveBundle.ts'
 import type { BundledFile, BundleSpec } from '../../playbook/topology.ts'
-import type { Bytes, Store } from '../../run/store.ts'
+import type { Bytes } from '../../run/store.ts'
 import { openSessions } from '../../run/world.ts'
 import { quitOnStoreError } from '../backups.ts'
 import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
@@ -16,7 +16,7 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { currentProcessId } from '../terminal/thisProcess.ts'
 
-/** Downloads the bundle files that are missing locally, each atomically. @throws Quit if a file is unavailable or damaged */
+/** Downloads the offline bundle's missing files from its store, and verifies each file's checksum. */
 export async function fetchMissingBundleFiles(
   files: readonly BundledFile[],
   bundle: BundleSpec,
@@ -57,8 +57,8 @@ export async function fetchMissingBundleFiles(
 }
 
 /**
- * Opens the bucket early, so that wrong credentials fail before the bundle is built. Returns a function that uploads the
- * missing files and then the list. @throws Quit
+ * Opens the S3 bucket before the offline bundle is built, so that wrong credentials fail early.
+ * Returns a function that uploads the bundle.
  */
 export async function openBucket(
   address: StoreAddress,
@@ -68,12 +68,8 @@ export async function openBucket(
   const location = showStore(address)
   const store = await openBundleStore(address, folder, io)
   const remoteList = parseBundleList((await quitOnStoreError(store.text(BUNDLE_LIST))) ?? '')
-  const remoteDigests = new Map(
-    [...(remoteList?.archives ?? []), ...(remoteList?.packages ?? [])].map(entry => [
-      entry.file,
-      entry.sha256,
-    ]),
-  )
+  const remoteFiles = [...(remoteList?.archives ?? []), ...(remoteList?.packages ?? [])]
+  const remoteDigests = new Map(remoteFiles.map(({ file, sha256 }) => [file, sha256]))
   return async (files, from) => {
     for (const { file, sha256, bytes } of files) {
       if (remoteDigests.get(file) === sha256) continue
@@ -84,11 +80,7 @@ export async function openBucket(
   }
 }
 
-async function openBundleStore(
-  store: StoreAddress,
-  folder: string,
-  { env }: Pick<Io, 'env'>,
-): Promise<Store> {
+async function openBundleStore(store: StoreAddress, folder: string, { env }: Pick<Io, 'env'>) {
   const secret = await fetchSecrets(listSecretReferences([store]), { env, folder })
   const sessions = openSessions({}, () => Promise.reject(new Error('a bucket is on no host')))
   return openStore(store, { folder, secret, sessions, env })

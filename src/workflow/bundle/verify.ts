@@ -1,33 +1,24 @@
 import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
 import { formatBytes } from '../../plan/size.ts'
-import type { BundledFile } from '../../playbook/topology.ts'
 import type { PlanReport } from '../../views/text.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { hashFile } from './archive.ts'
+import { listPendingSteps } from '../../views/overview.ts'
 
-/**
- * Verifies the digest of every bundle file that the plan will upload, before any host is changed. Missing files are first
- * fetched from the bundle's store. @throws Quit if a file is damaged
- */
+/** Verifies the checksum of every bundle file that the plan will upload, before any host is changed. */
 export async function verifyBundleFiles(
   { topology, folder, file }: ValidPlaybook,
-  { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
+  report: Pick<PlanReport, 'plan' | 'outlooks'>,
   io: Pick<Io, 'err' | 'env'>,
 ): Promise<void> {
   const { bundle } = topology
   if (!bundle) return
-  const held = new Set(outlooks.filter(forecast => forecast.will === 'hold').map(entry => entry.step))
-  const sent = new Set(
-    plan.steps
-      .filter(step => !held.has(step.id))
-      .flatMap(step => step.run.flatMap(op => ('send' in op ? [op.send] : []))),
-  )
-  const files: readonly BundledFile[] = [...bundle.archives, ...bundle.packages].filter(entry =>
-    sent.has(entry.file),
-  )
+  const pendingOps = listPendingSteps(report).flatMap(step => step.run)
+  const uploads = new Set(pendingOps.flatMap(op => ('send' in op ? [op.send] : [])))
+  const files = [...bundle.archives, ...bundle.packages].filter(entry => uploads.has(entry.file))
   if (files.length === 0) return
   if (bundle.store) await (await import('./store.ts')).fetchMissingBundleFiles(files, bundle, folder, io)
   const bytes = files.reduce((sum, entry) => sum + entry.bytes, 0)

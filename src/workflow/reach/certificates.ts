@@ -10,14 +10,9 @@ import type { Topology } from '../../playbook/topology.ts'
 import { listSecretReferences } from './secrets.ts'
 import type { Survey } from './survey.ts'
 
-/** Playbook sections that can have a custom certificate. */
 const CERTIFICATE_SECTIONS = ['ucp', 'dtr', 'registry'] as const
 
-/**
- * Checks the custom certificates of a playbook without contacting hosts. Reads no secrets except key files.
- * @param folder the playbook's folder
- * @param lookUpSecret returns secrets that were already read
- */
+/** Checks the playbook's TLS certificates without contacting hosts. Reads no secrets except private key files. */
 export function checkCustomCertificates(
   topology: Topology,
   folder: string,
@@ -36,9 +31,8 @@ export function checkCustomCertificates(
 }
 
 /**
- * Adds the certificate findings to the planning result. Errors become warnings if no step installs the
- * certificate, so that a certificate that is already in use does not block a repair. A new manager that UCP's
- * certificate does not cover remains an error.
+ * Adds certificate problems to the plan's findings. An error is downgraded to a warning if no step installs the
+ * certificate, so that it does not block a repair. A new UCP manager that the certificate does not cover stays an error.
  */
 export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,
@@ -50,8 +44,8 @@ export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' |
     availableSecrets.has(reference) ? secret?.(reference) : undefined,
   )
   if (findings.length === 0) return surveyed
-  const outlooks = forecastPlan(surveyed.plan, surveyed.facts)
-  const pendingSteps = surveyed.plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold')
+  const forecasts = forecastPlan(surveyed.plan, surveyed.facts)
+  const pendingSteps = surveyed.plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
   const pendingText = JSON.stringify(pendingSteps)
   const beforeJoins = checkCustomCertificates(
     withoutJoiningManagers(topology, surveyed.facts, pendingSteps),
@@ -70,7 +64,7 @@ export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' |
   return { ...surveyed, findings: [...surveyed.findings, ...adjusted] }
 }
 
-/** Removes the UCP managers that these steps add to the cluster. A rebuilt manager is not new, and stays. */
+/** Returns the topology without the UCP managers that join the cluster for the first time in these steps. */
 function withoutJoiningManagers(topology: Topology, facts: Facts, steps: readonly Step[]): Topology {
   const { ucp } = topology
   if (!ucp) return topology

@@ -18,13 +18,12 @@ import { requireTrustedJob } from '../terminal/trusted.ts'
 import { streamFileRange } from './fileParts.ts'
 import { buildSshOptions } from './sshOptions.ts'
 import { openStore } from './store/open.ts'
+import { getProperty } from '../../catalog/os/text.ts'
 
 export interface WorldOptions {
   readonly hosts: Plan['hosts']
-  /** Hosts to which no connection is made. */
   readonly without?: readonly HostName[]
   readonly ssh: SshSpec
-  /** The playbook's folder. */
   readonly folder: string
   readonly products: readonly Product[]
   readonly secret: (reference: string) => string
@@ -37,16 +36,8 @@ export interface WorldOptions {
  * Creates a run's real environment: SSH connections, the clock, and this machine's secrets and files.
  * @throws Quit if changes are requested from an untrusted CI job
  */
-export function connectWorld({
-  hosts,
-  without = [],
-  ssh,
-  folder,
-  products,
-  secret,
-  may,
-  io,
-}: WorldOptions): World {
+export function connectWorld(options: WorldOptions): World {
+  const { hosts, without = [], ssh, folder, products, secret, may, io } = options
   if (may === 'change' && io.detour === undefined) requireTrustedJob(io.env)
   const redact = createRedact()
   const masked = (reference: string): string => {
@@ -58,17 +49,11 @@ export function connectWorld({
   const direct = io.simulation?.connect ?? connectSsh(buildSshOptions(hosts, ssh, masked, io))
   const pathOf = (file: string): string => (isAbsolute(file) ? file : join(folder, file))
   const connectToHost: Connect = detour === undefined ? direct : host => direct(detour.at(host))
-  const connect: Connect = host =>
-    without.includes(host.name)
-      ? Promise.reject(
-          new Unreachable(
-            host.name,
-            'lost',
-            `${host.name} is left out`,
-            'when the host is back, run the command again without --without',
-          ),
-        )
-      : connectToHost(host)
+  const connect: Connect = host => {
+    if (!without.includes(host.name)) return connectToHost(host)
+    const help = 'when the host is back, run the command again without --without'
+    return Promise.reject(new Unreachable(host.name, 'lost', `${host.name} is left out`, help))
+  }
   return {
     hosts,
     connect: may === 'look' ? connectReadOnly(connect) : connect,
@@ -80,10 +65,8 @@ export function connectWorld({
     clock: io.clock,
     redact,
     openStore: (store, sessions) => openStore(store, { folder, secret: masked, sessions, env: io.env }),
-    copyImages: async (what, options) => {
-      const { createImageCopier: imageCopier } = await import('../images/copyImages.ts')
-      return imageCopier(io.clock)(what, options)
-    },
+    copyImages: async (...args) =>
+      (await import('../images/copyImages.ts')).createImageCopier(io.clock)(...args),
   }
 }
 
@@ -91,43 +74,30 @@ export function indexFactDefinitions(products: readonly Product[]): ReadonlyMap<
   return new Map(products.flatMap(product => product.facts).map(fact => [fact.name, fact]))
 }
 
-function readPinnedFile(path: string, named: string, sha256: Digest): string {
+function readPinnedFile(path: string, displayName: string, sha256: Digest): string {
   const content = readFileSync(path)
   const text = findPinnedText(content, sha256)
   if (text !== undefined) return text
-  const actual = createHash('sha256').update(content).digest('hex')
+  const actualSha256 = createHash('sha256').update(content).digest('hex')
   throw new Quit(
     'stale',
-    `${named} was changed since the plan was made (sha256 ${actual.slice(0, 12)}, was ${sha256.slice(0, 12)})`,
+    `${displayName} was changed since the plan was made (sha256 ${actualSha256.slice(0, 12)}, was ${sha256.slice(0, 12)})`,
     'restore the original file, or make a new plan',
   )
 }
 
-/**
- * Prompts the operator. Repeats the prompt until the answer fits an `enum` or boolean schema. Other schemas accept
- * any text.
- */
-async function promptOperator(
-  question: string,
-  answer: Json,
-  io: Io,
-): Promise<{ readonly by: string; readonly answer: Json }> {
+/** Prompts the operator, and repeats the prompt until the answer is one of the choices that the JSON schema allows. */
+async function promptOperator(question: string, schema: Json, io: Io): ReturnType<World['ask']> {
   const by = localUserName()
-  const schema =
-    typeof answer === 'object' && answer !== null && !Array.isArray(answer)
-      ? (answer as { readonly [key: string]: Json })
-      : {}
-  const choices = Array.isArray(schema['enum'])
-    ? schema['enum'].map(String)
-    : schema['type'] === 'boolean'
-      ? ['yes', 'no']
-      : undefined
+  const isBoolean = getProperty(schema, 'type') === 'boolean'
+  const enumValues = getProperty(schema, 'enum')
+  const booleanChoices = isBoolean ? ['yes', 'no'] : undefined
+  const choices = Array.isArray(enumValues) ? enumValues.map(String) : booleanChoices
+  const choicesHint = choices === undefined ? '' : ` (${choices.join(' / ')})`
   for (;;) {
-    const given = (
-      await io.question(`${question}${choices === undefined ? '' : ` (${choices.join(' / ')})`} `)
-    ).trim()
+    const given = (await io.question(`${question}${choicesHint} `)).trim()
     if (choices === undefined) return { by, answer: given }
-    if (choices.includes(given)) return { by, answer: schema['type'] === 'boolean' ? given === 'yes' : given }
+    if (choices.includes(given)) return { by, answer: isBoolean ? given === 'yes' : given }
     io.err(`answer with ${choices.join(' or ')}, or press Ctrl-C to stop; the run can be resumed later\n`)
   }
 }

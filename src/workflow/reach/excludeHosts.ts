@@ -17,13 +17,9 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
     const siteHosts = Object.values(hosts).filter(host => host.site === name)
     if (siteHosts.length > 0) return siteHosts.map(host => host.name)
     const suggestion = findClosestMatch(name, [...Object.keys(hosts), ...sites])
-    throw new Quit(
-      'usage',
-      `--without: the playbook has no host and no site '${name}'`,
-      suggestion === undefined
-        ? `its hosts: ${Object.keys(hosts).join(', ')}`
-        : `did you mean ${suggestion}?`,
-    )
+    const help =
+      suggestion === undefined ? `its hosts: ${Object.keys(hosts).join(', ')}` : `did you mean ${suggestion}?`
+    throw new Quit('usage', `--without: the playbook has no host and no site '${name}'`, help)
   })
   if (Object.keys(hosts).every(name => excluded.includes(name)))
     throw new Quit('usage', '--without leaves no host', 'remove at least one host or site from --without')
@@ -71,7 +67,7 @@ export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings
     ...surveyed,
     plan,
     refs: surveyed.refs.filter(ref => !excluded.includes(ref.host)),
-    // Missing facts of excluded hosts do not matter, and hosts that `--only` did not select need no warning.
+    // An excluded host is not queried, so drop the findings that complain about its missing answers.
     findings: [
       ...surveyed.findings.filter(({ code, host }) => code !== UNDECIDED || !excluded.includes(host ?? '')),
       ...(missingHosts.length + dropped.length === 0 ? [] : [summary]),
@@ -80,7 +76,7 @@ export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings
   }
 }
 
-/** Excludes the unreachable hosts, but only if no step has to be dropped for that. */
+/** Excludes the unreachable hosts from the plan, provided that none of the plan's steps needs them. */
 export function excludeUnneededUnreachable(surveyed: Survey): Survey {
   const reduced = excludeHosts(surveyed, [...surveyed.unreachable.keys()].sort())
   return reduced.plan.without?.left.length === 0 ? reduced : surveyed

@@ -2,18 +2,11 @@ import { createReadStream } from 'node:fs'
 import { type Bytes, StoreError } from '../../run/store.ts'
 import type { FileRange } from '../../run/world.ts'
 
-/**
- * Chunk size for reading files.
- * Each host reads the file separately, because sharing chunks between hosts costs more in garbage collection.
- */
+/** Each upload reads the file separately in chunks of this size. Sharing chunks between hosts costs more garbage collection. */
 const PIECE_BYTES = 128 * 1024
 
-/** Streams a byte range of a file. @throws StoreError if the file is unreadable or too short */
-export async function* streamFileRange({
-  file,
-  from,
-  length,
-}: Pick<FileRange, 'file' | 'from' | 'length'>): Bytes {
+export async function* streamFileRange(range: Pick<FileRange, 'file' | 'from' | 'length'>): Bytes {
+  const { file, from, length } = range
   if (length === 0) return
   let sent = 0
   const parts = createReadStream(file, { start: from, end: from + length - 1, highWaterMark: PIECE_BYTES })

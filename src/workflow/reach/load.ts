@@ -27,22 +27,16 @@ export interface ValidPlaybook {
   readonly folder: string
   readonly topology: Topology
   readonly digest: Digest
-  /** Values of `--set`, as 'NAME=VALUE'. */
   readonly set: readonly string[]
   /** Sorted list of the excluded hosts, which are neither queried nor changed. */
   readonly without: readonly HostName[]
   /** The warnings and notes that `validate` reports, except those about certificates. */
   readonly findings?: readonly Finding[]
-  /** Adds the file position to each finding. */
+  /** Adds to each finding its file, line and column in the playbook. */
   readonly place: (findings: readonly Finding[]) => readonly PlacedFinding[]
 }
 
-/**
- * Loads and validates a playbook. Warnings are not printed here.
- * @param without value of `--without`
- * @param only value of `--only`
- * @throws Quit after printing all diagnostics, if there are errors
- */
+/** Loads a playbook and applies `--prune`, `--without` and `--only`. Prints the diagnostics and throws if it has errors. */
 export async function loadValidPlaybook(
   file: string,
   io: Io,
@@ -53,8 +47,10 @@ export async function loadValidPlaybook(
   const path = resolve(io.cwd, file)
   const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetValues(path)
   rememberSetValues(path, file, set)
-  // Skip the certificate checks here. They run with the plan, which shows whether a certificate gets installed.
-  const loaded = await loadAndCheckPlaybookFile(io.cwd === workingFolder() ? file : path, () => [], set)
+  // Certificates are checked later, with the plan, because only the plan shows whether a certificate gets installed.
+  const loaded = await loadWithAllRules(rules =>
+    loadPlaybook(io.cwd === workingFolder() ? file : path, rules, set),
+  )
   const { diagnostics, digest } = loaded
   // Show file names relative to the playbook's path as the user typed it.
   const displayName = (name: string): string =>
@@ -102,37 +98,22 @@ export function hashPlaybookFile(path: string): string {
     .digest('hex')
 }
 
-/** Loads a playbook and runs all rules on it and on the files that it names. */
 export function checkPlaybook(path: string, setValues: readonly string[] = []): Promise<LoadedPlaybook> {
-  return loadAndCheckPlaybookFile(
-    path,
-    topology => checkCustomCertificates(topology, dirname(path)),
-    setValues,
-  )
+  const checkCertificates: Rules = topology => checkCustomCertificates(topology, dirname(path))
+  return loadWithAllRules(rules => loadPlaybook(path, rules, setValues), checkCertificates)
 }
 
-/** Validates playbook text that has no file. Files that the text names count as missing. */
+/** Validates a playbook that is given as text. Any file that it refers to is reported as missing. */
 export function checkPlaybookText(text: string): Promise<LoadedPlaybook> {
-  return loadWithAllRules(
-    rules => readPlaybook(text, 'text', () => 'missing', rules),
-    () => [],
-  )
+  return loadWithAllRules(rules => readPlaybook(text, 'text', () => 'missing', rules))
 }
 
 type Rules = (topology: Topology) => readonly Finding[]
 
-function loadAndCheckPlaybookFile(
-  path: string,
-  checkFiles: Rules,
-  setValues: readonly string[],
-): Promise<LoadedPlaybook> {
-  return loadWithAllRules(rules => loadPlaybook(path, rules, setValues), checkFiles)
-}
-
-/** Loads a playbook with all rules. The template engines and the catalog are imported only if it has custom steps. */
+/** Loads and validates a playbook. The slow-loading template engines are imported only if it has custom steps. */
 export async function loadWithAllRules(
   read: (rules: Rules) => LoadedPlaybook,
-  checkFiles: Rules,
+  checkFiles: Rules = () => [],
 ): Promise<LoadedPlaybook> {
   let loadedTopology: Topology | undefined
   const loaded = read(topology => {

@@ -14,10 +14,7 @@ export function applyMayFail(playbook: ValidPlaybook, mayFail: number | undefine
   return { ...playbook, topology: { ...playbook.topology, mayFail } }
 }
 
-/**
- * Excludes the unreachable hosts if all their pending steps are allowed to fail (`mayFail`). Otherwise changes
- * nothing.
- */
+/** Excludes the unreachable hosts from the plan, provided that `mayFail` allows all their pending steps to fail. */
 export function excludeTolerableUnreachable(surveyed: Survey): Survey {
   const unreachable = [...surveyed.unreachable.keys()].sort()
   const failing = new FailedHosts()
@@ -27,12 +24,7 @@ export function excludeTolerableUnreachable(surveyed: Survey): Survey {
       !step.barrier &&
       (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, surveyed.facts))),
   )
-  if (
-    unreachable.length === 0 ||
-    pendingSteps.length === 0 ||
-    !pendingSteps.every(step => failing.tolerates(step))
-  )
-    return surveyed
+  if (pendingSteps.length === 0 || !pendingSteps.every(step => failing.tolerates(step))) return surveyed
   const reduced = excludeHosts(surveyed, unreachable)
   return {
     ...reduced,
@@ -47,10 +39,6 @@ export function excludeTolerableUnreachable(surveyed: Survey): Survey {
   }
 }
 
-/** Lists the hosts that were excluded because they were unreachable. */
-export function listSkippedUnreachable({
-  plan,
-  unreachable,
-}: Pick<Survey, 'plan' | 'unreachable'>): readonly HostName[] {
-  return (plan.without?.hosts ?? []).filter(host => unreachable.has(host))
+export function listSkippedUnreachable(survey: Pick<Survey, 'plan' | 'unreachable'>): readonly HostName[] {
+  return (survey.plan.without?.hosts ?? []).filter(host => survey.unreachable.has(host))
 }

@@ -6,7 +6,7 @@ import type { StepSpec } from '../../playbook/steps.ts'
 import type { SelectedScope, Topology } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
 
-/** The parsed `--only` selection, and the hosts that the selection does not involve. */
+/** The parsed `--only` flag. `out` lists the hosts that need not be contacted. */
 export interface OnlySelection {
   readonly only: SelectedScope
   readonly out: readonly HostName[]
@@ -19,11 +19,8 @@ type OnlyTerm = { readonly word: string } & (
 )
 
 /**
- * Parses `--only`, such as 'web,db1' or 'Time service'. Hosts and roles select where to run, and step names
- * select what to run.
- * Other hosts stay involved if the selected steps need them.
- * If hosts are named, these are only load balancers and a rebooting host's quorum peers.
- * @throws Quit for an unknown or ambiguous term
+ * Parses `--only`, such as 'web,db1' or 'Time service'. Hosts and roles select where to run; step names select what to run.
+ * Hosts that the selected steps depend on, such as load balancers, are still contacted.
  */
 export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
   const terms = splitOnlyFlagIntoTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
@@ -49,23 +46,21 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
   return { only, out: all.filter(host => !involved.has(host)) }
 }
 
-/** Lists the other hosts that the selected custom steps need. */
+/** Lists the hosts that the steps selected by `--only` depend on, such as load balancers and quorum peers. */
 async function findSupportingHosts(
   only: SelectedScope,
   topology: Topology,
   isDrainOnly: boolean,
 ): Promise<readonly HostName[]> {
   if ((topology.steps ?? []).length === 0) return []
-  const [{ expandSteps: makeSteps }, { products }] = await Promise.all([
-    import('../../steps/expand.ts'),
-    import('../../catalog/index.ts'),
-  ])
+  const { expandSteps } = await import('../../steps/expand.ts')
+  const { products } = await import('../../catalog/index.ts')
   const { hosts } = topology
-  const making = makeSteps({ ...topology, only }, new Map())
-  const made = making.made.flatMap(({ steps }) => steps)
-  const steps = isDrainOnly ? made.filter(({ kind }) => kind === 'steps.drain') : made
+  const expansion = expandSteps({ ...topology, only }, new Map())
+  const allSteps = expansion.made.flatMap(({ steps }) => steps)
+  const steps = isDrainOnly ? allSteps.filter(({ kind }) => kind === 'steps.drain') : allSteps
   // A reboot needs the other members of the host's quorums, to check that the host can be spared.
-  const rebooting = new Set(made.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))
+  const rebooting = new Set(allSteps.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))
   const quorums =
     rebooting.size === 0
       ? []
@@ -75,8 +70,8 @@ async function findSupportingHosts(
           .filter(quorum =>
             listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => rebooting.has(host)),
           )
-  // Include the hosts that provide `facts` for steps on other hosts.
-  return [...listInvolvedHosts({ hosts, steps, quorums }), ...making.undecided.map(({ asked }) => asked)]
+  // Also include the hosts that are queried on behalf of steps that run on other hosts.
+  return [...listInvolvedHosts({ hosts, steps, quorums }), ...expansion.undecided.map(({ asked }) => asked)]
 }
 
 /** Returns the `--without` and `--only` values that reproduce the scope of this plan. */
@@ -102,22 +97,22 @@ export function formatOnlyFlag(names: readonly HostName[], topology: Topology): 
 /** Splits `--only` at commas, except for commas inside a known name. */
 function splitOnlyFlagIntoTerms(text: string, topology: Topology): readonly string[] {
   const parts = text.split(',')
-  const words: string[] = []
+  const terms: string[] = []
   for (let start = 0; start < parts.length;) {
-    const joined = (to: number): string => parts.slice(start, to).join(',').trim()
+    const joinUpTo = (to: number): string => parts.slice(start, to).join(',').trim()
     let end = parts.length
-    while (end > start + 1 && !isHostRoleOrStepName(joined(end), topology)) end -= 1
-    words.push(joined(end))
+    while (end > start + 1 && !isHostRoleOrStepName(joinUpTo(end), topology)) end -= 1
+    terms.push(joinUpTo(end))
     start = end
   }
-  return words.filter(word => word !== '')
+  return terms.filter(term => term !== '')
 }
 
-function isHostRoleOrStepName(word: string, topology: Topology): boolean {
-  const [, kind, name = word] = /^(host|step):(.*)$/.exec(word) ?? []
+function isHostRoleOrStepName(term: string, topology: Topology): boolean {
+  const [, prefix, name = term] = /^(host|step):(.*)$/.exec(term) ?? []
   return (
-    (kind !== 'step' && resolveHostOrRole(name, topology) !== undefined) ||
-    (kind !== 'host' && collectStepNames(topology.steps ?? []).has(name))
+    (prefix !== 'step' && resolveHostOrRole(name, topology) !== undefined) ||
+    (prefix !== 'host' && collectStepNames(topology.steps ?? []).has(name))
   )
 }
 
@@ -139,18 +134,19 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
   }
   const [, kind, rest = ''] = /^(host|step):(.*)$/.exec(word) ?? []
   // Try the whole term first, because a step's name may itself start with 'host:' or 'step:'.
-  const found = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
-  if (found !== undefined) return found
-  const known = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]
-  const what = kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
+  const term = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
+  if (term !== undefined) return term
+  const candidates = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]
+  const subject =
+    kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
   const name = kind === undefined ? word : rest.trim()
-  // Plans show a step's name followed by its item or host, so also match by prefix.
+  // The user may have copied a title from a plan, where the item or host follows the step's name, so also match by prefix.
   const suggestion =
-    findClosestMatch(name, known) ?? known.find(candidate => name.startsWith(`${candidate} `))
+    findClosestMatch(name, candidates) ?? candidates.find(candidate => name.startsWith(`${candidate} `))
   throw new Quit(
     'usage',
-    `--only: ${what} called '${name}'`,
-    suggestion === undefined ? `there are ${known.join(', ')}` : `did you mean '${suggestion}'?`,
+    `--only: ${subject} called '${name}'`,
+    suggestion === undefined ? `there are ${candidates.join(', ')}` : `did you mean '${suggestion}'?`,
   )
 }
 
@@ -160,14 +156,12 @@ function resolveHostOrRole(name: string, { hosts, roles }: Topology): readonly H
   return role !== undefined && role.length > 0 ? role : undefined
 }
 
-/** Collects the names of all custom steps and groups, at any depth. */
-function collectStepNames(specs: readonly StepSpec[]): ReadonlySet<string> {
-  return new Set(specs.flatMap(({ name, steps = [] }) => [name, ...collectStepNames(steps)]))
+function collectStepNames(stepSpecs: readonly StepSpec[]): ReadonlySet<string> {
+  return new Set(stepSpecs.flatMap(({ name, steps = [] }) => [name, ...collectStepNames(steps)]))
 }
 
-/** Lists the hosts on which the named steps run. */
-function listStepHosts(names: readonly string[], specs: readonly StepSpec[]): readonly HostName[] {
-  return specs.flatMap(({ name, hosts, steps = [] }) =>
+function listStepHosts(names: readonly string[], stepSpecs: readonly StepSpec[]): readonly HostName[] {
+  return stepSpecs.flatMap(({ name, hosts, steps = [] }) =>
     names.includes(name) ? hosts : listStepHosts(names, steps),
   )
 }

@@ -29,12 +29,6 @@ export function guardQuorums<S extends Pick<Survey, 'plan' | 'facts' | 'findings
     })),
   )
   const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []
-  return {
-    ...reduced,
-    findings: [
-      ...reduced.findings,
-      ...applyAcceptances(topology, majorityPages, quorumFindings),
-      ...backupFindings,
-    ],
-  }
+  const afterAcceptances = applyAcceptances(topology, majorityPages, quorumFindings)
+  return { ...reduced, findings: [...reduced.findings, ...afterAcceptances, ...backupFindings] }
 }

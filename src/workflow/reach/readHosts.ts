@@ -1,6 +1,5 @@
 import { products as whole } from '../../catalog/index.ts'
 import type { Product } from '../../catalog/product.ts'
-import type { Unreachable } from '../../hosts/session.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import { insertPlaybookPath } from '../../plan/quote.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
@@ -17,8 +16,8 @@ import { fetchSecrets, listSecretReferences } from './secrets.ts'
 import { reportSlowHostsDuring } from './slowHosts.ts'
 import { surveyOffline, type Survey, surveyHosts } from './survey.ts'
 import { connectWorld, indexFactDefinitions } from './connect.ts'
+import { groupBy } from '../../views/lists.ts'
 
-/** The result of reading the hosts, together with the open sessions. */
 export interface HostsRead {
   readonly world: World
   readonly sessions: Sessions
@@ -28,12 +27,8 @@ export interface HostsRead {
 }
 
 /**
- * Connects to the hosts, reads their facts and compiles the plan. Changes nothing.
- * @param access 'look' opens read-only sessions; 'change' also reads the steps' secrets, so that none is missing
- * midway
- * @param pins SSH host keys that the hosts must present
- * @param alsoNeeded a value whose secret references must be read too
- * @throws Quit if secrets are missing
+ * Connects to the hosts, reads their state and compiles the plan. Changes nothing.
+ * @param access 'look' opens read-only sessions; 'change' also reads the steps' secrets, so that none is missing midway
  */
 export async function readHosts(
   playbook: ValidPlaybook,
@@ -43,26 +38,15 @@ export async function readHosts(
   pins?: PinnedHostKeys,
   alsoNeeded?: unknown,
 ): Promise<HostsRead> {
-  const { topology, folder } = playbook
-  const offlineSurvey = excludeHosts(surveyOffline(topology, playbook.digest, products), playbook.without)
+  const { topology, folder, without } = playbook
+  const { hosts } = topology
+  const offlineSurvey = excludeHosts(surveyOffline(topology, playbook.digest, products), without)
   const definitions = indexFactDefinitions(products)
   const queries = offlineSurvey.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
-  const secret = await fetchSecrets(
-    listSecretReferences([
-      topology.hosts,
-      offlineSurvey.refs,
-      queries,
-      access === 'change' ? offlineSurvey.plan.steps : [],
-      alsoNeeded,
-    ]),
-    {
-      env: io.env,
-      folder,
-    },
-  )
-  const { hosts } = topology
+  const steps = access === 'change' ? offlineSurvey.plan.steps : []
+  const secretReferences = listSecretReferences([hosts, offlineSurvey.refs, queries, steps, alsoNeeded])
+  const secret = await fetchSecrets(secretReferences, { env: io.env, folder })
   const ssh = { ...topology.ssh, ...(pins !== undefined && { pins }) }
-  const { without } = playbook
   const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: access, io })
   const sessions = openSessions(hosts, world.connect)
   // Start connecting now, while the plan is still being compiled.
@@ -78,22 +62,15 @@ export async function readHosts(
   )
   const checked =
     products === whole ? await checkForRestorableData(playbook, guarded, { world, sessions }, io) : guarded
-  // Fill the playbook's path into the help texts, because error messages repeat them and their commands must be
-  // ready to type.
+  // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = checked.findings.map(finding =>
     finding.help === undefined
       ? finding
       : { ...finding, help: insertPlaybookPath(finding.help, playbook.file) },
   )
-  return {
-    world,
-    sessions,
-    seen: { ...checked, findings },
-    hostKeys: await collectHostKeys(seen, sessions),
-  }
+  return { world, sessions, seen: { ...checked, findings }, hostKeys: await collectHostKeys(seen, sessions) }
 }
 
-/** Returns the SSH host keys of all queried hosts, sorted by host name. */
 async function collectHostKeys({ refs, unreachable }: Survey, sessions: Sessions): Promise<PinnedHostKeys> {
   const queriedHosts = [...new Set(refs.map(ref => ref.host))].filter(host => !unreachable.has(host)).sort()
   const keys = await Promise.all(
@@ -105,12 +82,7 @@ async function collectHostKeys({ refs, unreachable }: Survey, sessions: Sessions
   return Object.fromEntries(keys.flatMap(([host, key]) => (key === undefined ? [] : [[host, key]])))
 }
 
-/**
- * Throws Quit that lists the unreachable hosts, each with advice.
- * @param tolerated hosts that may be unreachable
- * @param playbook if given, the help suggests `--without`, provided that a host would remain
- * @param fallbackHelp advice to add when `--without` is not suggested
- */
+/** Throws an error that lists the unreachable hosts, except the tolerated ones. Suggests `--without` if a host would remain. */
 export function requireReachable(
   seen: Pick<Survey, 'unreachable'>,
   tolerated: readonly string[] = [],
@@ -120,25 +92,21 @@ export function requireReachable(
   const errors = [...seen.unreachable.values()].filter(({ host }) => !tolerated.includes(host))
   if (errors.length === 0) return
   // Group identical errors, such as those of all hosts behind one failing jump host.
-  const byMessage = new Map<string, { readonly error: Unreachable; readonly hosts: string[] }>()
-  for (const [name, error] of seen.unreachable) {
-    if (!errors.includes(error)) continue
-    const group = byMessage.get(`${error.message}\n${error.help}`)
-    if (group === undefined) byMessage.set(`${error.message}\n${error.help}`, { error, hosts: [name] })
-    else group.hosts.push(name)
-  }
-  const list = [...byMessage.values()]
-    .flatMap(({ error, hosts }) => [
-      `  ${prefixWithHost(error.host, sanitizeOutput(error.message))}`,
-      ...(hosts.length > 1 ? [`    the same applies to ${hosts.join(', ')}`] : []),
-      `    = help: ${sanitizeOutput(error.help)}`,
+  const failures = [...seen.unreachable].flatMap(([host, error]) =>
+    errors.includes(error) ? { host, error } : [],
+  )
+  const list = groupBy(failures, ({ error }) => `${error.message}\n${error.help}`)
+    .flatMap(group => [
+      `  ${prefixWithHost(group[0].error.host, sanitizeOutput(group[0].error.message))}`,
+      ...(group.length > 1 ? [`    the same applies to ${group.map(({ host }) => host).join(', ')}`] : []),
+      `    = help: ${sanitizeOutput(group[0].error.help)}`,
     ])
     .join('\n')
   const excluded = [...(playbook?.without ?? []), ...errors.map(error => error.host)]
   const hasHostsLeft =
     playbook !== undefined && Object.keys(playbook.topology.hosts).some(host => !excluded.includes(host))
   const only = playbook?.topology.only
-  // Omit hosts that `--only` already excludes.
+  // The suggested `--without` list need not name the hosts that `--only` already excludes.
   const suggested =
     only === undefined
       ? excluded
@@ -150,12 +118,9 @@ export function requireReachable(
   )
 }
 
-/** Maximum number of blocking findings that are repeated after the plan. */
 const MAX_REPEATED_FINDINGS = 10
 
-/**
- * Throws Quit if any finding is an error. Repeats those findings, because the plan may have scrolled off the screen.
- */
+/** Throws if any finding is an error. The message repeats the errors, because the plan may have scrolled off the screen. */
 export function requireNoErrorFindings(surveyed: Pick<Survey, 'findings'>): void {
   const errors = surveyed.findings.filter(finding => finding.severity === 'error')
   if (errors.length === 0) return

@@ -37,11 +37,7 @@ interface Connection {
   readonly sessions: Sessions
 }
 
-/**
- * Checks whether the plan would install an empty component whose data is in the backup store.
- * Makes no request for a healthy cluster.
- * @returns undefined if nothing is missing, or if no complete backup contains the missing data
- */
+/** Detects that the plan would install an empty cluster or registry although the backup store still has its data. */
 async function findRestorable(
   playbook: ValidPlaybook,
   survey: Survey,
@@ -49,27 +45,23 @@ async function findRestorable(
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
-  // A cluster that still runs on former managers is not lost.
+  // RB1210 means that the cluster still runs on managers that the playbook no longer lists, so no data is lost.
   const runsElsewhere = survey.findings.some(
     ({ code, severity }) => code === 'RB1210' && severity === 'error',
   )
   if (topology.backup === undefined || runsElsewhere) return undefined
-  const questions = listLossQueries(topology, survey).filter(
+  const queries = listLossQueries(topology, survey).filter(
     ({ host }) => !survey.unreachable.has(host) && !without.includes(host),
   )
-  const facts = new Map([...survey.facts, ...(await readFactsFromHosts(questions, world, sessions)).facts])
+  const facts = new Map([...survey.facts, ...(await readFactsFromHosts(queries, world, sessions)).facts])
   const losses = findLosses(topology, { plan: survey.plan, facts }, without)
   if (losses.length === 0) return undefined
 
   const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
-  const answers = losses.flatMap(loss => judgeLoss(loss, sets, playbook) ?? [])
-  return answers.find(({ next }) => next !== undefined) ?? answers[0]
+  const verdicts = losses.flatMap(loss => judgeLoss(loss, sets, playbook) ?? [])
+  return verdicts.find(({ next }) => next !== undefined) ?? verdicts[0]
 }
 
-/**
- * Adds the finding from the backup store.
- * It replaces any finding with the same code, which was based only on the managers' backup records.
- */
 export function prependOrReplaceFinding<F extends Pick<Finding, 'code'>>(
   findings: readonly F[],
   finding: F,
@@ -77,7 +69,6 @@ export function prependOrReplaceFinding<F extends Pick<Finding, 'code'>>(
   return [finding, ...findings.filter(({ code }) => code !== finding.code)]
 }
 
-/** Checks the backup store for lost data, and adds the result to the planning result. */
 export async function checkForRestorableData(
   playbook: ValidPlaybook,
   survey: Survey,
@@ -86,12 +77,13 @@ export async function checkForRestorableData(
 ): Promise<Survey> {
   const restorable = await findRestorable(playbook, survey, connection, io)
   if (restorable === undefined) return survey
-  // Drop RB0869, which asks for a new backup, because lost data cannot be backed up.
-  const otherFindings = survey.findings.filter(
-    ({ code }) => restorable.recipe === undefined || code !== 'RB0869',
-  )
+  // If a restore is advised, drop the finding that asks for a new backup: lost data cannot be backed up.
+  const isRestoreAdvised = restorable.recipe !== undefined
+  const otherFindings = survey.findings.filter(({ code }) => !isRestoreAdvised || code !== BACKUP_REQUIRED)
   return { ...survey, restorable, findings: prependOrReplaceFinding(otherFindings, restorable.finding) }
 }
+
+const BACKUP_REQUIRED = 'RB0869'
 
 type Listing = readonly SetSummary[] | { readonly unreadable: string }
 
@@ -102,11 +94,9 @@ async function listSets(
   { env }: Io,
 ): Promise<Listing> {
   try {
-    // Listing decrypts nothing, so the age identity is not read.
-    const secret = await fetchSecrets(listSecretReferences('s3' in address ? address.s3 : []), {
-      env,
-      folder,
-    })
+    // Listing backups decrypts nothing, so only the S3 credentials are read, not the decryption key.
+    const references = listSecretReferences('s3' in address ? address.s3 : [])
+    const secret = await fetchSecrets(references, { env, folder })
     const masked = (reference: string): string => {
       world.redact.add(secret(reference))
       return secret(reference)
@@ -120,17 +110,14 @@ async function listSets(
 }
 
 function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook): Restorable | undefined {
-  const unlessAccepted = (found: Required<Pick<Restorable, 'finding' | 'next'>> & Restorable): Restorable => {
-    const [finding = found.finding] = applyAcceptances(
-      topology,
-      [...lossPages, ...dtrFindingPages],
-      [found.finding],
-    )
-    return finding.severity === 'error' ? found : { finding }
+  const unlessAccepted = (restorable: Restorable): Restorable => {
+    const pages = [...lossPages, ...dtrFindingPages]
+    const [finding = restorable.finding] = applyAcceptances(topology, pages, [restorable.finding])
+    return finding.severity === 'error' ? restorable : { finding }
   }
   if ('unreadable' in sets) {
     if (loss.code === 'RB1122') return undefined
-    // The playbook accepts an empty cluster, so the store's contents do not matter.
+    // The playbook explicitly accepts starting with an empty cluster, so an unreadable backup store does not matter.
     if (topology.accepts?.some(({ code }) => code === loss.code)) return undefined
     const next = `runbook backup list ${quote(file)}`
     return unlessAccepted({ finding: reportUnreadableBackupStore(loss, sets.unreadable, next), next })

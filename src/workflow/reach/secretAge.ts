@@ -2,10 +2,10 @@ import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { userFolder } from '../../hosts/login/home.ts'
 import { decodeText, toUtf8 } from '../../plan/encoding.ts'
-import { checkSecretFileMode } from './secretFileMode.ts'
+import { checkSecretFileMode, describeReadError } from './secretFileMode.ts'
 import type { SecretResult, SecretSources } from './secrets.ts'
 
-/** Variable with the paths of age identity files, separated by ':'. A playbook cannot set it. */
+/** Environment variable with the paths of `age` private key files, separated by ':'. A playbook cannot set it. */
 const IDENTITIES_VARIABLE = 'RUNBOOK_AGE_IDENTITIES'
 const ARMOR = '-----BEGIN AGE ENCRYPTED FILE-----'
 const MAX_SECRET_BYTES = 1024 * 1024
@@ -21,8 +21,7 @@ export async function readSecretAge(path: string, { env, folder }: SecretSources
     if (statSync(file).size > MAX_SECRET_BYTES) return { wrong: `${file} is too big for a secret` }
     bytes = toUtf8(readFileSync(file))
   } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code ?? String(error)
-    return { wrong: code === 'ENOENT' ? `there is no file ${file}` : `${file} cannot be read (${code})` }
+    return { wrong: describeReadError(file, error) }
   }
   const identities = readIdentities(env)
   if ('wrong' in identities) return identities

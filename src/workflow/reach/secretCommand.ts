@@ -4,7 +4,7 @@ import type { SecretResult, SecretSources } from './secrets.ts'
 
 /** Password managers that a playbook may call. Other programs are refused, since the playbook may be untrusted. */
 const PASSWORD_MANAGERS = ['age', 'bw', 'gopass', 'op', 'pass', 'secret-tool', 'security', 'sops', 'vault']
-/** Variable that allows more programs, separated by commas. A playbook cannot set it. */
+/** Environment variable that allows more programs to supply secrets, separated by commas. A playbook cannot set it. */
 const EXTRA_COMMANDS_VARIABLE = 'RUNBOOK_SECRET_COMMANDS'
 const TIMEOUT_MS = 60_000
 const MAX_SECRET_BYTES = 1024 * 1024
@@ -65,8 +65,7 @@ export function splitWords(text: string): readonly string[] | undefined {
   const words: string[] = []
   let word: string | undefined
   let quote = ''
-  for (let at = 0; at < text.length; at++) {
-    const char = text[at] ?? ''
+  for (const char of text) {
     if (quote !== '') {
       if (char === quote) quote = ''
       else word = (word ?? '') + char

@@ -9,10 +9,15 @@ export function checkSecretFileMode(path: string, chmod: typeof chmodSync = chmo
   const mode = statSync(path).mode & 0o777
   if ((mode & 0o077) === 0) return undefined
   try {
-    // Setting the same mode changes nothing, but fails on a read-only file system.
+    // Setting the current mode again is harmless, and reveals a read-only file system by failing with EROFS.
     chmod(path, mode)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EROFS') return undefined
   }
   return `${path} is open to others (mode ${mode.toString(8).padStart(4, '0')}); chmod 0600 it`
+}
+
+export function describeReadError(path: string, error: unknown): string {
+  const code = (error as NodeJS.ErrnoException).code ?? String(error)
+  return code === 'ENOENT' ? `there is no file ${path}` : `${path} cannot be read (${code})`
 }

@@ -3,35 +3,31 @@ import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { Quit } from '../terminal/exit.ts'
-import { checkSecretFileMode } from './secretFileMode.ts'
+import { checkSecretFileMode, describeReadError } from './secretFileMode.ts'
 import { readSecretAge } from './secretAge.ts'
 import { readSecretCommand, readSecretPrompt } from './secretCommand.ts'
 
 /** Returns all `{secret: …}` references nested in a value, sorted and without duplicates. */
 export function listSecretReferences(value: unknown): readonly string[] {
-  const found = new Set<string>()
+  const references = new Set<string>()
   const visit = (node: unknown): void => {
     if (Array.isArray(node)) node.forEach(visit)
     else if (typeof node === 'object' && node !== null) {
-      if ('secret' in node && typeof node.secret === 'string') found.add(node.secret)
+      if ('secret' in node && typeof node.secret === 'string') references.add(node.secret)
       Object.values(node).forEach(visit)
     }
   }
   visit(value)
-  return [...found].sort()
+  return [...references].sort()
 }
 
-/** Context for resolving secret references. */
 export interface SecretSources {
   readonly env: NodeJS.ProcessEnv
   /** The playbook's folder. `file:` paths are relative to it, and `cmd:` commands run in it. */
   readonly folder: string
 }
 
-/**
- * Reads all secrets up front, including `age:` secrets, and returns a lookup function.
- * @throws Quit that lists every secret that could not be read
- */
+/** Reads all secrets before the run starts and returns a lookup function. Throws with a list of the unreadable secrets. */
 export async function fetchSecrets(
   references: readonly string[],
   sources: SecretSources,
@@ -46,11 +42,7 @@ export async function fetchSecrets(
 
 export type SecretResult = { readonly value: string } | { readonly wrong: string }
 
-/**
- * Reads all secrets up front and returns a lookup function.
- * @param decrypted results for the secrets that had to be read asynchronously
- * @throws Quit that lists every secret that is missing, empty or readable by other users
- */
+/** Synchronous part of `fetchSecrets`. Encrypted secrets need asynchronous code, so they arrive already `decrypted`. */
 export function readSecrets(
   references: readonly string[],
   sources: SecretSources,
@@ -82,21 +74,20 @@ export function readSecrets(
 }
 
 function readSecret(reference: string, { env, folder }: SecretSources): SecretResult {
-  const [, kind, rest = ''] = /^(env|file|cmd|prompt):(.+)$/s.exec(reference) ?? []
+  const [, kind, target = ''] = /^(env|file|cmd|prompt):(.+)$/s.exec(reference) ?? []
   if (kind === 'env') {
-    const value = env[rest]
-    if (value === undefined) return { wrong: `the environment variable ${rest} is not set` }
-    return value === '' ? { wrong: `the environment variable ${rest} is empty` } : { value }
+    const value = env[target]
+    if (value === undefined) return { wrong: `the environment variable ${target} is not set` }
+    return value === '' ? { wrong: `the environment variable ${target} is empty` } : { value }
   }
-  if (kind === 'file') return readSecretFile(isAbsolute(rest) ? rest : join(folder, rest))
-  if (kind === 'cmd') return readSecretCommand(rest, { env, folder })
-  if (kind === 'prompt') return readSecretPrompt(rest, env)
+  if (kind === 'file') return readSecretFile(isAbsolute(target) ? target : join(folder, target))
+  if (kind === 'cmd') return readSecretCommand(target, { env, folder })
+  if (kind === 'prompt') return readSecretPrompt(target, env)
   if (reference.startsWith('age:'))
     return { wrong: 'it is not read at this point; use another kind of reference' }
   return { wrong: 'a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
 }
 
-/** Reads a secret file without its final newline. Refuses a file that other users can access. */
 function readSecretFile(path: string): SecretResult {
   try {
     const stat = statSync(path)
@@ -110,7 +101,6 @@ function readSecretFile(path: string): SecretResult {
       return { wrong: `${path} is neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8` }
     return value === '' ? { wrong: `${path} is empty` } : { value }
   } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code ?? String(error)
-    return { wrong: code === 'ENOENT' ? `there is no file ${path}` : `${path} cannot be read (${code})` }
+    return { wrong: describeReadError(path, error) }
   }
 }

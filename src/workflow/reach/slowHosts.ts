@@ -2,15 +2,12 @@ import type { Session } from '../../hosts/session.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Sessions } from '../../run/world.ts'
 
-/** Delay before slow hosts are reported. A dead host times out only after 20 s. */
+/** Hosts that have not answered after this delay are named, because the connection timeout takes much longer. */
 const REPORT_AFTER_MS = 3_000
 /** Above this number, only the count of slow hosts is shown. */
 const MAX_LISTED_HOSTS = 5
 
-/**
- * Runs `work` and periodically prints which hosts have not responded yet.
- * @param work receives the monitored sessions to use
- */
+/** Runs `work` and periodically prints which hosts have not responded yet. */
 export async function reportSlowHostsDuring<T>(
   sessions: Sessions,
   print: (text: string) => void,
@@ -44,14 +41,8 @@ export async function reportSlowHostsDuring<T>(
     lastReported = names
   }, patienceMs)
   try {
-    return await work({
-      ...sessions,
-      to: host =>
-        track(
-          host,
-          sessions.to(host).then(session => watched(host, session)),
-        ),
-    })
+    const to = (host: HostName) => sessions.to(host).then(session => watched(host, session))
+    return await work({ ...sessions, to: host => track(host, to(host)) })
   } finally {
     clearInterval(timer)
   }

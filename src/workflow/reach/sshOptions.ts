@@ -6,10 +6,7 @@ import type { SshSpec } from '../../playbook/topology.ts'
 import type { Io } from '../terminal/io.ts'
 import { readSecretPrompt } from './secretCommand.ts'
 
-/**
- * Builds the SSH options from the playbook, with this machine's OpenSSH configuration as the fallback. Simulated
- * hosts bring their own options and keys.
- */
+/** Builds the SSH options from the playbook, with the user's OpenSSH configuration as the fallback. */
 export function buildSshOptions(
   hosts: Plan['hosts'],
   ssh: SshSpec,
@@ -28,10 +25,7 @@ export function buildSshOptions(
   }
 }
 
-/**
- * Returns a key's passphrase from the playbook's secret, or by prompting. Returns undefined if prompting is
- * impossible.
- */
+/** Returns an SSH key's passphrase from the playbook's secret, or else by prompting if the session is interactive. */
 function readKeyPassphrase(
   file: string,
   reference: string | undefined,
@@ -40,6 +34,6 @@ function readKeyPassphrase(
 ): string | undefined {
   if (reference !== undefined) return secret(reference)
   if (!interactive) return undefined
-  const read = readSecretPrompt(`Passphrase of ${file}`, env)
-  return 'value' in read ? read.value : undefined
+  const answer = readSecretPrompt(`Passphrase of ${file}`, env)
+  return 'value' in answer ? answer.value : undefined
 }

@@ -15,23 +15,19 @@ import type { Restorable } from './restorable.ts'
 export interface Survey {
   readonly plan: Plan
   readonly facts: Facts
-  /** All facts that were queried. */
   readonly refs: readonly FactRef[]
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
   readonly findings: readonly Finding[]
   /** The state of the hosts' locks at the time of the first query. */
   readonly before?: LeaseSnapshot
-  /** Set if part of the cluster is missing and the backup store either has it or is unreadable. */
+  /** Set if cluster data is missing on the hosts, and the backup store has that data or could not be read. */
   readonly restorable?: Restorable
 }
 
-/** Maximum rounds of host queries. One answer can require further queries, but exceeding this limit indicates a bug. */
+/** An answer from a host can lead to further queries. Needing more rounds than this indicates a bug. */
 const MAX_ROUNDS = 4
 
-/**
- * Reads facts and compiles the plan, repeating until the plan needs no further facts. Each round is one round trip.
- * @param without hosts that are not queried
- */
+/** Queries the hosts and compiles the plan, repeating until the plan needs no further information. */
 export async function surveyHosts(
   topology: Topology,
   playbook: Digest,
@@ -49,14 +45,8 @@ export async function surveyHosts(
     const plan = compilePlan(topology, playbook, products, facts)
     const unread = listRequiredFacts(topology, products, plan).filter(ref => !asked.has(factKey(ref)))
     if (unread.length === 0) {
-      return {
-        plan,
-        facts,
-        refs: [...asked.values()],
-        unreachable,
-        findings: collectFindings(topology, products, facts),
-        before,
-      }
+      const findings = collectFindings(topology, products, facts)
+      return { plan, facts, refs: [...asked.values()], unreachable, findings, before }
     }
     for (const ref of unread) asked.set(factKey(ref), ref)
     const observed = await readFactsFromHosts(
@@ -78,9 +68,9 @@ export function surveyOffline(
   topology: Topology,
   playbook: Digest,
   products: readonly Product[],
-  known: Facts = new Map(),
+  knownFacts: Facts = new Map(),
 ): Survey {
-  const facts = new Map<string, Json>(known)
+  const facts = new Map<string, Json>(knownFacts)
   for (let round = 0; round < MAX_ROUNDS; round++) {
     const plan = compilePlan(topology, playbook, products, facts)
     const refs = listRequiredFacts(topology, products, plan)

@@ -33,7 +33,6 @@ import type { Io } from '../terminal/io.ts'
 import { fetchSecrets } from '../reach/secrets.ts'
 import { connectWorld } from '../reach/connect.ts'
 
-/** The address and credentials from which an existing cluster is discovered. */
 export interface AdoptOptions {
   readonly address: string
   readonly ssh: SshDefaults
@@ -47,13 +46,11 @@ export interface AdoptOptions {
   readonly head: readonly string[]
 }
 
-/** Creates the connections to a set of real or simulated hosts. */
 export type WorldFactory = (
   topology: Pick<Topology, 'hosts' | 'ssh'>,
   secret: (reference: string) => string,
 ) => World
 
-/** Returns a factory for read-only connections to real hosts. */
 export function createReadOnlyWorldFactory(folder: string, io: Io): WorldFactory {
   return ({ hosts, ssh }, secret) => connectWorld({ hosts, ssh, folder, products, secret, may: 'look', io })
 }
@@ -65,13 +62,14 @@ export function createReadOnlyWorldFactory(folder: string, io: Io): WorldFactory
 export async function adoptCluster(options: AdoptOptions, createWorld: WorldFactory, io: Io): Promise<Draft> {
   const login = await readAdminSecret(options, io)
   await loadSettingsReader()
-  const only = resolveHosts({ [options.address]: { address: options.address } }, options.ssh)
-  const questions = [...listFirstQueries(options.address), ...listRegistryQueries(options.address)]
-  const first = await gatherFacts(only, questions, createWorld, login.secret, async sessions =>
+  const firstHost = resolveHosts({ [options.address]: { address: options.address } }, options.ssh)
+  const queries = [...listFirstQueries(options.address), ...listRegistryQueries(options.address)]
+  const first = await gatherFacts(firstHost, queries, createWorld, login.secret, async sessions =>
     findNameInAuditLog(await (await sessions.to(options.address)).audit?.(AUDIT_LOG_LINES)),
   )
-  const [unreachable] = Object.values(first.unreachable)
-  if (unreachable !== undefined) throw new Quit('unreachable', unreachable.message, unreachable.help)
+  const [unreachable] = first.unreachable.values()
+  if (unreachable !== undefined)
+    throw new Quit('unreachable', sanitizeOutput(unreachable.message), sanitizeOutput(unreachable.help))
   const nodes = listSwarmNodes(options.address, first.facts)
   if (nodes === undefined) {
     const hasRegistry = hasOpenRegistry(options.address, first.facts)
@@ -89,7 +87,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
     'nodeId',
   )
   // Keep the given address for the first manager; use the swarm's addresses for the other nodes.
-  const reached = nodes
+  const nodeHosts = nodes
     .filter(node => node.os.toLowerCase() !== 'windows')
     .map((node): [HostName, HostSpec] => [
       node.hostname,
@@ -97,20 +95,23 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
     ])
   const balancers = Object.entries(options.balancers ?? {})
   const balancerHosts = balancers.map(([name, address]): [HostName, HostSpec] => [name, { address }])
-  const all = resolveHosts(Object.fromEntries([...reached, ...balancerHosts]), options.ssh)
-  const names = reached.map(([name]) => name)
-  const world = createWorld(all, login.secret)
-  const sessions = openSessions(all.hosts, world.connect)
+  const allHosts = resolveHosts(Object.fromEntries([...nodeHosts, ...balancerHosts]), options.ssh)
+  const names = nodeHosts.map(([name]) => name)
+  const world = createWorld(allHosts, login.secret)
+  const sessions = openSessions(allHosts.hosts, world.connect)
   try {
-    const seen = await readFactsFromHosts(
+    const nodeState = await readFactsFromHosts(
       [...listNodeQueries(names), ...listBalancerConfigQueries(balancers.map(([name]) => name))],
       world,
       sessions,
     )
-    const asked = names.filter(name => !seen.unreachable.has(name))
+    const reachableNames = names.filter(name => !nodeState.unreachable.has(name))
     const admin = login.why === undefined ? options.admin : undefined
-    const more = await readFactsFromHosts(
-      [...listProductQueries(asked, seen.facts, admin), ...listQueriesForSwarmWithoutUcp(asked, seen.facts)],
+    const productState = await readFactsFromHosts(
+      [
+        ...listProductQueries(reachableNames, nodeState.facts, admin),
+        ...listQueriesForSwarmWithoutUcp(reachableNames, nodeState.facts),
+      ],
       world,
       sessions,
     )
@@ -120,11 +121,11 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
       nodes,
       balancers: options.balancers ?? {},
       unreachable: Object.fromEntries(
-        [...seen.unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
+        [...nodeState.unreachable].map(([host, error]) => [host, sanitizeOutput(error.message)]),
       ),
       admin: options.admin,
       ...(login.why !== undefined && { noLogin: login.why }),
-      facts: new Map([...first.facts, ...seen.facts, ...more.facts]),
+      facts: new Map([...first.facts, ...nodeState.facts, ...productState.facts]),
       publicRepository: getPublicRepository,
       head: options.head,
     })
@@ -133,7 +134,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
   }
 }
 
-/** Drafts the playbook of an open registry from one member and its load balancers. */
+/** Drafts the playbook of a running open-source registry, by querying one of its hosts and its load balancers. */
 async function adoptRegistry(
   options: AdoptOptions,
   first: GatheredFacts<string | undefined>,
@@ -141,16 +142,12 @@ async function adoptRegistry(
   secret: (reference: string) => string,
 ): Promise<Draft> {
   const { address, balancers = {} } = options
-  const balancerHosts = Object.entries(balancers).map(([name, at]): [HostName, HostSpec] => [
-    name,
-    { address: at },
-  ])
+  const balancerHosts = Object.entries(balancers).map(([name, ip]) => [name, { address: ip }] as const)
   const asked = await gatherFacts(
     resolveHosts({ [address]: { address }, ...Object.fromEntries(balancerHosts) }, options.ssh),
     [...listFolderQueries(address, first.facts), ...listBalancerConfigQueries(Object.keys(balancers))],
     createWorld,
     secret,
-    () => Promise.resolve(undefined),
   )
   return draftRegistryPlaybook({
     ...choosePlaybookName(options, first.extra),
@@ -162,7 +159,6 @@ async function adoptRegistry(
   })
 }
 
-/** @param nameInAuditLog the playbook name in the host's audit log */
 function choosePlaybookName(
   { name, address }: AdoptOptions,
   nameInAuditLog: string | undefined,
@@ -178,7 +174,7 @@ function choosePlaybookName(
 
 const AUDIT_LOG_LINES = 50
 
-/** Reads the administrator's password if available. Otherwise `why` explains why no login is possible. */
+/** Reads the administrator's password. If that fails, discovery continues without a login, and `why` gives the reason. */
 async function readAdminSecret(
   { admin, folder }: AdoptOptions,
   io: Io,
@@ -192,7 +188,6 @@ async function readAdminSecret(
   }
 }
 
-/** Completes the hosts and SSH settings with the playbook defaults. */
 function resolveHosts(
   hosts: { readonly [name: HostName]: HostSpec },
   ssh: SshDefaults,
@@ -205,7 +200,7 @@ function resolveHosts(
 
 interface GatheredFacts<T> {
   readonly facts: Facts
-  readonly unreachable: { readonly [host: HostName]: { readonly message: string; readonly help: string } }
+  readonly unreachable: ReadonlyMap<HostName, { readonly message: string; readonly help: string }>
   readonly extra: T | undefined
 }
 
@@ -214,34 +209,21 @@ async function gatherFacts<T>(
   refs: readonly FactRef[],
   createWorld: WorldFactory,
   secret: (reference: string) => string,
-  extra: (sessions: Sessions) => Promise<T>,
+  readExtra?: (sessions: Sessions) => Promise<T>,
 ): Promise<GatheredFacts<T>> {
   const world = createWorld(topology, secret)
   const sessions = openSessions(topology.hosts, world.connect)
   try {
     const { facts, unreachable } = await readFactsFromHosts(refs, world, sessions)
-    const failures = [...unreachable].map(([host, error]): [string, { message: string; help: string }] => [
-      host,
-      { message: sanitizeOutput(error.message), help: sanitizeOutput(error.help) },
-    ])
-    return {
-      facts,
-      unreachable: Object.fromEntries(failures),
-      extra: unreachable.size > 0 ? undefined : await extra(sessions),
-    }
+    return { facts, unreachable, extra: unreachable.size > 0 ? undefined : await readExtra?.(sessions) }
   } finally {
     await sessions.closeAll()
   }
 }
 
-/** Returns the most recent cluster name in a host's audit log. */
-function findNameInAuditLog(log: string | undefined): string | undefined {
-  const lines = (log ?? '').split('\n').reverse()
-  for (const line of lines) {
-    const found = /"name":"([A-Za-z0-9][A-Za-z0-9._-]*)"/.exec(line)?.[1]
-    if (found !== undefined) return found
-  }
-  return undefined
+function findNameInAuditLog(log = ''): string | undefined {
+  const clusterNames = log.split('\n').map(line => /"name":"([A-Za-z0-9][A-Za-z0-9._-]*)"/.exec(line)?.[1])
+  return clusterNames.findLast(name => name !== undefined)
 }
 
 function createNotManagerError(address: string, facts: Facts): Quit {

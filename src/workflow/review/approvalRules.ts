@@ -17,7 +17,7 @@ export type AccountName = string | number
 type Keys = string | readonly string[]
 type Identities = { readonly ssh?: Keys } & { readonly [forge in ReviewingForge]?: AccountName }
 
-/** The approvals that a plan needs before CI may apply it. Read from the base branch to prevent self-approval. */
+/** The approvals that a plan needs before CI may apply it. Read from the base branch, so a pull request cannot weaken them. */
 export interface ApprovalRules {
   readonly people: { readonly [name: string]: Keys | Identities }
   /** Required approvals by risk level. The `changes` rule applies to every plan that changes anything. */
@@ -28,7 +28,7 @@ export interface ApprovalRules {
   readonly selfApproval?: boolean
 }
 
-/** Reads the approval rules from the base branch; undefined if it has none. @throws Quit on a read error */
+/** Reads approvals.yml from the base branch. Returns undefined if the branch has no such file. */
 export function readApprovalRules(
   base: string,
   playbook: string,
@@ -46,21 +46,20 @@ export function readApprovalRules(
   return text === undefined ? undefined : parseApprovalRules(text, `${base}:${RULES_FILE}`)
 }
 
-/** Validates strictly, so that a typo cannot silently disable a rule. @throws Quit */
-export function parseApprovalRules(text: string, where: string): ApprovalRules {
+/** Parses approvals.yml strictly, so that a typo cannot silently disable a rule. */
+export function parseApprovalRules(text: string, fileName: string): ApprovalRules {
   const parsed = parseForeignYaml(text)
-  if ('message' in parsed) throw new Quit('invalid', `${where}:${parsed.line}: ${parsed.message}`)
-  const given: unknown = parsed.root?.value
-  const problem = findRulesProblem(given)
-  if (problem === undefined) return given as ApprovalRules
-  throw new Quit('invalid', `${where}: ${problem}`, 'docs/approvals.md has an example of approvals.yml')
+  if ('message' in parsed) throw new Quit('invalid', `${fileName}:${parsed.line}: ${parsed.message}`)
+  const content: unknown = parsed.root?.value
+  const problem = findRulesProblem(content)
+  if (problem === undefined) return content as ApprovalRules
+  throw new Quit('invalid', `${fileName}: ${problem}`, 'docs/approvals.md has an example of approvals.yml')
 }
 
 export function listPublicKeys(rules: ApprovalRules, person: string): readonly string[] {
   return [identitiesOf(rules, person).ssh ?? []].flat()
 }
 
-/** Returns the people whose account at the code hosting service has one of the given names. */
 export function findPeopleByAccount(
   rules: ApprovalRules,
   forge: ReviewingForge,
@@ -78,7 +77,7 @@ export function namesAccounts(rules: ApprovalRules): boolean {
   )
 }
 
-/** True if two names are equal, or share a key or an account. */
+/** True if two entries in approvals.yml are the same person, because they share an SSH key or an account. */
 export function isSamePerson(rules: ApprovalRules, a: string, b: string): boolean {
   const listIdentities = (person: string): readonly string[] => [
     ...listPublicKeys(rules, person).map(key => key.split(' ', 2).join(' ')),
@@ -90,7 +89,7 @@ export function isSamePerson(rules: ApprovalRules, a: string, b: string): boolea
   return a === b || listIdentities(a).some(identity => listIdentities(b).includes(identity))
 }
 
-/** Keeps numbers as they are, so that an account named '42' is not taken for the account with the id 42. */
+/** Lower-cases account names. Numeric ids stay numbers, so that an account named '42' is not mistaken for id 42. */
 const ignoreCase = (name: AccountName): AccountName => (typeof name === 'string' ? name.toLowerCase() : name)
 
 function identitiesOf({ people }: ApprovalRules, person: string): Identities {
@@ -101,11 +100,11 @@ function toIdentities(entry: unknown): { readonly [kind: string]: unknown } {
   return isObject(entry) ? entry : { ssh: entry }
 }
 
-function findRulesProblem(given: unknown): string | undefined {
-  if (!isObject(given)) return "expected a mapping with the keys 'people' and 'approvals'"
-  const { people, approvals, selfApproval = false, ...others } = given
-  const [unknown] = Object.keys(others)
-  if (unknown !== undefined) return `unknown key '${unknown}'`
+function findRulesProblem(content: unknown): string | undefined {
+  if (!isObject(content)) return "expected a mapping with the keys 'people' and 'approvals'"
+  const { people, approvals, selfApproval = false, ...others } = content
+  const [unknownKey] = Object.keys(others)
+  if (unknownKey !== undefined) return `unknown key '${unknownKey}'`
   if (!isObject(people) || !isObject(approvals)) return "it needs 'people' and 'approvals'"
   if (typeof selfApproval !== 'boolean') return "'selfApproval' must be true or false"
   return [
@@ -132,11 +131,12 @@ function findPersonProblem(name: string, entry: unknown): string | undefined {
 
 function findRuleProblem(name: string, rule: unknown, people: object): string | undefined {
   if (!ruleNames.some(known => known === name)) return `unknown rule '${name}'`
-  const { of, count } = isObject(rule) ? rule : { of: undefined, count: undefined }
-  if (!Array.isArray(of) || !of.every(person => typeof person === 'string' && Object.hasOwn(people, person)))
+  const { of: approvers, count } = isObject(rule) ? rule : { of: undefined, count: undefined }
+  const isListedPerson = (person: unknown) => typeof person === 'string' && Object.hasOwn(people, person)
+  if (!Array.isArray(approvers) || !approvers.every(isListedPerson))
     return `'of' of ${name} must name people of this file`
-  if (!Number.isInteger(count) || (count as number) < 1 || (count as number) > new Set(of).size)
-    return `'count' of ${name} must be from 1 to ${of.length}`
+  if (!Number.isInteger(count) || (count as number) < 1 || (count as number) > new Set(approvers).size)
+    return `'count' of ${name} must be from 1 to ${approvers.length}`
   return undefined
 }
 

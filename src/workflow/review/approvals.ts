@@ -18,8 +18,8 @@ import {
 } from './approvalRules.ts'
 import { getPlanReport, readIfSavedPlan } from './planFile.ts'
 import { runSshKeygen } from './sshKeygen.ts'
+import { isCi } from '../terminal/interactive.ts'
 
-/** The signatures collected for one plan digest. */
 interface Approvals {
   readonly format: 'runbook.approvals/1'
   readonly digest: Digest
@@ -29,7 +29,7 @@ interface Approvals {
 /** SSH signature namespace, which prevents the reuse of a plan signature for another purpose. */
 const SIGNATURE_NAMESPACE = 'runbook-plan'
 
-export function textToSign(digest: Digest): string {
+function textToSign(digest: Digest): string {
   return `runbook plan ${digest}\n`
 }
 
@@ -38,46 +38,39 @@ export function approvalsPath(plan: string): string {
   return `${plan}.approvals.json`
 }
 
-/** Signs a plan with an SSH key (or the agent, given a public key) and stores the signature. @throws Quit */
-export function approvePlan(plan: string, saved: SavedPlan, signer: string, key: string, io: Io): void {
+/** Signs a plan with an SSH key and stores the signature beside the plan. Given a public key, uses the SSH agent. */
+export function approvePlan(planFile: string, saved: SavedPlan, signer: string, key: string, io: Io): void {
   const signature = signPlan(saved.digest, key, io)
-  const path = resolve(io.cwd, approvalsPath(plan))
-  const before = existsSync(path) ? readApprovals(path, saved.digest) : []
+  const path = resolve(io.cwd, approvalsPath(planFile))
+  const existing = existsSync(path) ? readApprovals(path, saved.digest) : []
   const approvals: Approvals = {
     format: 'runbook.approvals/1',
     digest: saved.digest,
-    approvals: [...before.filter(approval => approval.by !== signer), { by: signer, signature }],
+    approvals: [...existing.filter(approval => approval.by !== signer), { by: signer, signature }],
   }
   writeFileSync(path, `${JSON.stringify(approvals, null, 1)}\n`)
 }
 
-/** Returns the signature of a plan without storing it. @throws Quit */
 export function signPlan(digest: Digest, key: string, io: Pick<Io, 'cwd'>): string {
   return signText(textToSign(digest), key, SIGNATURE_NAMESPACE, io)
 }
 
-/** Signs a text with an SSH key in the given namespace. @throws Quit if ssh-keygen fails */
 export function signText(text: string, key: string, namespace: string, io: Pick<Io, 'cwd'>): string {
-  // ssh-keygen prompts for the passphrase on the terminal.
+  // If the key has a passphrase, ssh-keygen asks for it on the terminal.
   const signed = runSshKeygen(['-Y', 'sign', '-f', key, '-n', namespace], text, io.cwd)
   if (signed.ok) return signed.stdout
   const reason = signed.stderr.trim()
   throw new Quit('unanswered', `not signed: ${reason}`, 'pass your SSH key with --key; nothing was written')
 }
 
-/** The reviewers and requesters of a plan, which affect its approval count. People are named as in the approval rules. */
 export interface ApprovalContext {
   /** People whose review in a pull request approves the plan. */
   readonly reviewers?: readonly string[]
-  /** The person who asked for the change, under all of their names. */
+  /** All names under which the author of the change appears in approvals.yml. */
   readonly requesters?: readonly string[]
 }
 
-/**
- * Counts the approvals of a plan.
- * @param planFile the saved plan, beside which the signatures are stored
- * @returns the people who approved, and one line for each rule that is not met
- */
+/** Returns the people who approved a plan, and one message for each approval rule that is not met yet. */
 export function countApprovals(
   rules: ApprovalRules,
   planFile: string | undefined,
@@ -87,7 +80,7 @@ export function countApprovals(
 ): { readonly approvers: readonly string[]; readonly unmet: readonly string[] } {
   const changingSteps = listPendingSteps(getPlanReport(saved))
   if (changingSteps.length === 0) return { approvers: [], unmet: [] }
-  const when: RuleName[] = [
+  const applicableRules: RuleName[] = [
     'changes',
     ...(changingSteps.some(step => step.risk !== 'none') ? ['interrupts' as const] : []),
     ...(changingSteps.some(step => step.risk === 'irreversible') ? ['irreversible' as const] : []),
@@ -98,7 +91,7 @@ export function countApprovals(
     .map(approval => approval.by)
   const approvers = [...new Set([...signers, ...reviewers])].sort()
   const isRequester = (person: string): boolean => requesters.some(name => isSamePerson(rules, name, person))
-  const unmet = when.flatMap(name => {
+  const unmet = applicableRules.flatMap(name => {
     const rule = rules.approvals[name]
     if (rule === undefined) return []
     const people = approvers
@@ -124,29 +117,32 @@ function verifySignature(rules: ApprovalRules, signer: string, signature: string
   if (keys.length === 0) return false
   const folder = mkdtempSync(join(tmpdir(), 'runbook-approval-'))
   try {
-    const [allowed, signed] = [join(folder, 'allowed'), join(folder, 'signature')]
-    writeFileSync(allowed, keys.map(key => `${signer} namespaces="${SIGNATURE_NAMESPACE}" ${key}\n`).join(''))
-    writeFileSync(signed, signature)
-    const argv = ['-Y', 'verify', '-f', allowed, '-I', signer, '-n', SIGNATURE_NAMESPACE, '-s', signed]
-    return runSshKeygen(argv, textToSign(digest)).ok
+    const [signersFile, signatureFile] = [join(folder, 'allowed'), join(folder, 'signature')]
+    writeFileSync(
+      signersFile,
+      keys.map(key => `${signer} namespaces="${SIGNATURE_NAMESPACE}" ${key}\n`).join(''),
+    )
+    writeFileSync(signatureFile, signature)
+    const signerArgs = ['-f', signersFile, '-I', signer, '-n', SIGNATURE_NAMESPACE]
+    return runSshKeygen(['-Y', 'verify', ...signerArgs, '-s', signatureFile], textToSign(digest)).ok
   } finally {
     rmSync(folder, { recursive: true })
   }
 }
 
 function readApprovals(path: string, digest: Digest): Approvals['approvals'] {
-  let given: Partial<Approvals>
+  let content: Partial<Approvals>
   try {
-    given = JSON.parse(decodeText(readFileSync(path))) as Partial<Approvals>
+    content = JSON.parse(decodeText(readFileSync(path))) as Partial<Approvals>
   } catch (error) {
     throw new Quit('unanswered', `${path} cannot be read: ${(error as Error).message}`)
   }
-  if (given.format !== 'runbook.approvals/1' || !Array.isArray(given.approvals))
+  if (content.format !== 'runbook.approvals/1' || !Array.isArray(content.approvals))
     throw new Quit('unanswered', `${path} is not an approvals file (format runbook.approvals/1)`)
   // Signatures for a different plan do not count.
-  if (given.digest !== digest) return []
-  const all: readonly unknown[] = given.approvals
-  return all.filter(
+  if (content.digest !== digest) return []
+  const entries: readonly unknown[] = content.approvals
+  return entries.filter(
     (approval): approval is Approvals['approvals'][number] =>
       isObject(approval) && typeof approval['by'] === 'string' && typeof approval['signature'] === 'string',
   )
@@ -158,7 +154,6 @@ export interface ApprovalArgs {
   readonly approvalsFrom?: string
 }
 
-/** The approval rules that a command must meet, with the locations of the rules and of the signatures. */
 export interface RequiredApprovals {
   readonly rules: ApprovalRules
   readonly branch: string
@@ -176,8 +171,7 @@ export function findRequiredApprovals(
 ): RequiredApprovals | undefined {
   const branch = args.approvalsFrom ?? (io.env['RUNBOOK_APPROVALS_FROM'] || undefined)
   if (branch === undefined) {
-    const isCi = (io.env['CI'] ?? '') !== '' && io.env['CI'] !== 'false'
-    if (!isCi || !existsSync(join(dirname(resolve(io.cwd, playbook)), RULES_FILE))) return undefined
+    if (!isCi(io.env) || !existsSync(join(dirname(resolve(io.cwd, playbook)), RULES_FILE))) return undefined
     throw new Quit(
       'unanswered',
       `there are rules in ${RULES_FILE}, and nobody said of which branch they hold`,
@@ -191,13 +185,11 @@ export function findRequiredApprovals(
   return { rules, branch, planFile }
 }
 
-/** Checks a plan's signatures, if any are needed. @throws Quit 'unanswered' if some are missing */
 export function requireApprovals(args: ApprovalArgs, playbook: string, currentPlan: SavedPlan, io: Io): void {
   const required = findRequiredApprovals(args, playbook, io)
   if (required !== undefined) requireSignatures(required, currentPlan, io)
 }
 
-/** @throws Quit if fewer people have signed this plan than the rules require */
 export function requireSignatures({ rules, planFile }: RequiredApprovals, saved: SavedPlan, io: Io): void {
   const { unmet } = countApprovals(rules, planFile, saved, io)
   if (unmet.length === 0) return

@@ -2,11 +2,7 @@ import type { VirtualClock } from '../../twin/clock.ts'
 
 /** A demo clock that runs `factor` times faster than real time and stands still unless a sleep is pending. */
 export function createDemoClock(startMs: number, factor: number): VirtualClock {
-  interface Sleeper {
-    readonly atMs: number
-    readonly wake: () => void
-  }
-  const sleepers: Sleeper[] = []
+  const sleepers: { readonly atMs: number; readonly wake: () => void }[] = []
   let baseMs = startMs
   let realBaseMs = performance.now()
   let timer: NodeJS.Timeout | undefined

@@ -6,14 +6,11 @@ import { loadRun, listRunIds } from '../runs/runFolder.ts'
 
 /** Number of recent runs from which step durations are estimated. */
 const MAX_RUNS = 10
-
 /** Larger journals are skipped, because reading them would take longer than planning. */
 const MAX_JOURNAL_BYTES = 8 * 1024 * 1024
-
 /** Older runs are ignored once this many journal bytes have been read. */
 const ENOUGH_BYTES = 512 * 1024
 
-/** Returns the step durations of the most recent stored runs. Unreadable runs are skipped. */
 export function readRecentDurations(runsDir: string): Paces {
   const samples: DurationSample[] = []
   let bytes = 0

@@ -7,13 +7,12 @@ export function readGit(folder: string, argv: readonly string[]): string | undef
   const result = spawnSync('git', argv, { cwd: folder })
   if (result.error !== undefined) throw new Quit('usage', `git cannot be run: ${result.error.message}`)
   const complaint = result.stderr.toString().trim()
-  // In containers the checkout often belongs to another user. Git's message explains the fix.
+  // In containers the checkout often belongs to another user, which git refuses. Pass on git's message, which has the fix.
   if (/dubious ownership|not a git repository/.test(complaint))
     throw new Quit('usage', `git cannot read ${folder}: ${complaint}`)
   return result.status === 0 ? decodeText(result.stdout) : undefined
 }
 
-/** Returns the full hash of a branch or commit, or undefined if the checkout does not have it. */
 export function resolveCommit(folder: string, name: string): string | undefined {
   return readGit(folder, ['rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`])?.trim()
 }

@@ -13,41 +13,36 @@ export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: st
   const states = report.health.map(({ state }) => state)
   // `apply` is refused without a majority, so the recovery commands come first.
   if (states.includes('lost')) return [...recoveries, ...suggestPlanCommands(report, file + withoutFlag)]
+  const isDegraded = states.includes('degraded')
   const isBackedUp = !report.rows.some(({ item, state }) => item === 'backup' && state === 'degraded')
   const isApplyRefused = report.findings.some(({ severity }) => severity === 'error')
   const first = recipes.filter(name => isApplyRefused || findRecipeByName(name)?.beyondApply).map(commandOf)
   const commands = [
     ...first,
     ...suggestPlanCommands(report, file + withoutFlag),
-    ...(states.includes('degraded')
-      ? recoveries.filter(command => !first.includes(command))
-      : isBackedUp
-        ? []
-        : [`runbook backup create ${file}`]),
+    ...(isDegraded ? recoveries.filter(command => !first.includes(command)) : []),
+    ...(isDegraded || isBackedUp ? [] : [`runbook backup create ${file}`]),
   ]
   const [overdueDrill] = report.overdue ?? []
-  // Suggest an overdue drill only for a healthy cluster, and only its harmless preview command.
+  // An overdue recovery drill is suggested only if the cluster is healthy, and only as a harmless `drill plan`.
   return commands.length === 0 && overdueDrill !== undefined && getOverallState(report) === 'ok'
     ? [`runbook drill plan ${overdueDrill.file} --mode live`]
     : commands
 }
 
 function suggestPlanCommands(report: Omit<StatusReport, 'next'>, target: string): readonly string[] {
-  const errorCodes = report.findings
-    .filter(finding => finding.severity === 'error')
-    .map(finding => finding.code)
+  const errorCodes = report.findings.flatMap(({ severity, code }) => (severity === 'error' ? code : []))
   // An error would also block `plan`, so suggest the error's help page first.
   if (errorCodes.length > 0) return [...new Set(errorCodes)].map(code => `runbook explain ${code}`)
   if (hasWorkForApply(report)) return [`runbook plan ${target}`, `runbook apply ${target}`]
   return []
 }
 
-/** False if all drift is on unreachable hosts or is unknown, because `apply --without` would then do nothing. */
+/** True if `apply` could change something. Differences on unreachable hosts do not count, since `apply` must skip those hosts. */
 function hasWorkForApply({ drift, unreachable }: Omit<StatusReport, 'next'>): boolean {
   if (Object.keys(unreachable).length === 0) return drift.length > 0
-  return drift.some(
-    ({ step, will }) => will === 'run' && !((/@([^:]+)/.exec(step)?.[1] ?? '') in unreachable),
-  )
+  const getHost = (stepId: string): string => /@([^:]+)/.exec(stepId)?.[1] ?? ''
+  return drift.some(({ step, will }) => will === 'run' && !(getHost(step) in unreachable))
 }
 
 /** Puts DTR's recipes last while the managers have no quorum, because DTR's installer must log in to UCP. */

@@ -3,12 +3,12 @@ import type { Plan, Step, Value } from '../../plan/step.ts'
 import type { Estate, CommandModel } from '../../twin/estate.ts'
 import type { CommandLine } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
+import { getProperty } from '../../catalog/os/text.ts'
 
-/** Simulates the playbook's user-written commands that no built-in simulation understands. */
 export interface CustomCommandSimulation {
   /** Ids of the steps whose commands are assumed to succeed. */
   readonly taken: readonly string[]
-  /** The simulator for these commands. It must be tried before the products' simulators. */
+  /** Simulates the user-written commands. Must be tried before the simulators of the built-in products. */
   readonly model: CommandModel
 }
 
@@ -23,10 +23,7 @@ export function simulateCustomCommands(
 ): CustomCommandSimulation {
   const taken: string[] = []
   const runs = new Map<string, { readonly step: Step; readonly isModelled: boolean }>()
-  const goalChecks = new Map<
-    string,
-    { readonly step: Step; readonly exit: number; readonly output: string }
-  >()
+  const goalChecks = new Map<string, { step: Step; exit: number; output: string }>()
   const copy = structuredClone(estate)
   const isKnown = (host: string, argv: readonly string[]): boolean =>
     runFirstMatchingModel(models, { argv, env: {} }, host, copy) !== undefined
@@ -34,11 +31,8 @@ export function simulateCustomCommands(
     if (step.kind !== 'step.command') continue
     const isModelled = listCommandLines(step).every(argv => isKnown(step.host, argv))
     const unmodelledGoals = step.goal.flatMap(({ host, args, is }) => {
-      const [words, exit, output] = [
-        getProperty(args, 'argv'),
-        getProperty(is, 'exit'),
-        getProperty(is, 'output'),
-      ]
+      const words = getProperty(args, 'argv')
+      const [exit, output] = [getProperty(is, 'exit'), getProperty(is, 'output')]
       if (!isStringArray(words) || typeof exit !== 'number' || (isModelled && isKnown(host, words))) return []
       return [{ key: commandKey(host, words), exit, output: typeof output === 'string' ? output : '' }]
     })
@@ -99,12 +93,6 @@ function listCommandLines(step: Step): readonly (readonly string[])[] {
 
 function isStringArray(words: unknown): words is readonly string[] {
   return Array.isArray(words) && (words as readonly Value[]).every(word => typeof word === 'string')
-}
-
-function getProperty(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null
-    ? (value as { readonly [name: string]: unknown })[name]
-    : undefined
 }
 
 function commandKey(host: string, argv: readonly string[]): string {

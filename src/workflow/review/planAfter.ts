@@ -33,27 +33,26 @@ export async function planAfter(
   const world = createSimulatedWorld(playbook, estate)
   const sessions = openSessions(topology.hosts, world.connect)
   const observed = await surveyHosts(topology, digest, products, world, sessions, without)
-  const asked = new Set(observed.refs.map(factKey))
-  const corrections = assumed.filter(check => asked.has(factKey(check)))
+  const queriedKeys = new Set(observed.refs.map(factKey))
+  const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
   const facts = new Map(observed.facts)
   assumeChecksInPlace(facts, corrections)
   const before = addPlaybookFindings(surveyOffline(earlier.topology, earlier.digest, products), earlier)
-  const unknown = listNewDeletions(observed.plan, before.plan).filter(check => checkHolds(check, facts))
-  for (const check of unknown) facts.delete(factKey(check))
-  const isCorrected = corrections.length + unknown.length > 0
+  const unverifiable = listNewDeletions(observed.plan, before.plan).filter(check => checkHolds(check, facts))
+  for (const check of unverifiable) facts.delete(factKey(check))
+  const isCorrected = corrections.length + unverifiable.length > 0
   const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan
   const seen = excludeHosts({ ...observed, facts, plan }, without)
   return { seen, present: await readCurrentFiles(seen, world, sessions), earlierFindings: before.findings }
 }
 
 /**
- * Returns the checks of irreversible steps that are new since the earlier plan.
- * Simulated hosts contain only what a playbook created, so they cannot show whether such a step would delete
- * something on real hosts.
+ * Returns the goals of the user-defined irreversible steps that the earlier plan lacks. Simulated hosts hold no real
+ * data, so they cannot show whether such a step would delete something.
  */
 function listNewDeletions(plan: Plan, earlier: Plan): readonly Check[] {
   const listGoals = ({ steps }: Plan): readonly Check[] =>
     steps.flatMap(step => (isPlaybookAction(step) && step.risk === 'irreversible' ? step.goal : []))
-  const known = new Set(listGoals(earlier).map(check => canonicalJson(check)))
-  return listGoals(plan).filter(check => !known.has(canonicalJson(check)))
+  const earlierGoals = new Set(listGoals(earlier).map(check => canonicalJson(check)))
+  return listGoals(plan).filter(check => !earlierGoals.has(canonicalJson(check)))
 }

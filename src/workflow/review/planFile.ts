@@ -95,15 +95,11 @@ function buildPlanReport(saved: SavedPlan): PlanReport {
   }
 }
 
-/** The flags that choose how much of a plan is shown. */
 export interface PlanDetailFlags {
-  /** Shows every command. */
   readonly commands?: boolean
-  /** Shows only the step with this number. */
   readonly step?: number
 }
 
-/** @throws Quit if `--step` names no step, or is combined with a format other than text */
 export async function renderPlan(
   saved: SavedPlan,
   format: PlanFormat,
@@ -160,23 +156,15 @@ function requireStepNumber({ plan }: SavedPlan, step: number, format: PlanFormat
   )
 }
 
-/** Returns the file's text if the file is a saved plan, otherwise undefined. */
 export function readIfSavedPlan(path: string): string | undefined {
-  let text: string
   try {
-    text = decodeText(readFileSync(path))
-  } catch {
-    return undefined
-  }
-  if (!text.startsWith('{')) return undefined
-  try {
-    return isSavedPlan(JSON.parse(text)) ? text : undefined
+    const text = decodeText(readFileSync(path))
+    return text.startsWith('{') && isSavedPlan(JSON.parse(text)) ? text : undefined
   } catch {
     return undefined
   }
 }
 
-/** Reads a saved plan. @throws Quit when it cannot be read, or was tampered with */
 export function loadSavedPlan(file: string, io: Io): SavedPlan {
   let text: string
   try {
@@ -196,7 +184,6 @@ export function loadSavedPlan(file: string, io: Io): SavedPlan {
   }
 }
 
-/** Writes a result file. @throws Quit when it cannot be written */
 export function writeOutputFile(file: string, text: string, io: Io): void {
   try {
     writeFileSync(resolve(io.cwd, file), text)
@@ -209,10 +196,10 @@ export function writeOutputFile(file: string, text: string, io: Io): void {
   }
 }
 
-/** Writes a plan or snapshot. @throws Quit instead of overwriting a non-JSON file, such as the playbook */
+/** Writes a plan or snapshot. Refuses to overwrite a file that is not JSON, such as the playbook itself. */
 export function saveDocument(file: string, text: string, io: Io): void {
-  const path = resolve(io.cwd, file)
-  if (!/^(\{|$)/.test(readFirstCharacter(path)))
+  const firstCharacter = readFirstCharacter(resolve(io.cwd, file))
+  if (firstCharacter !== '' && firstCharacter !== '{')
     throw new Quit(
       'usage',
       `${file} is there already, and is neither a saved plan nor a snapshot`,

@@ -24,12 +24,12 @@ import { simulateCustomCommands } from './ownCommands.ts'
 import { createBareEstate } from '../../catalog/os/bareHost.ts'
 import { type Survey, surveyHosts } from '../reach/survey.ts'
 import { indexFactDefinitions } from '../reach/connect.ts'
+import { getProperty } from '../../catalog/os/text.ts'
 
 /** The date on simulated hosts. It is fixed so that plans and rehearsals are reproducible. */
 const SIMULATED_DATE_MS = Date.UTC(2026, 0, 1)
 const MAX_PARALLEL_STEPS = 10
 
-/** The state of simulated hosts, with a description of its origin. */
 export interface SimulatedHosts {
   readonly from: string
   readonly estate: Estate
@@ -40,7 +40,7 @@ export interface SimulatedHosts {
 export interface FaultSampling {
   /** Maximum number of failures to inject; 0 means all. */
   readonly most: number
-  /** Number of failure pairs to inject in addition; the second failure hits the resumed run. */
+  /** Number of extra test cases with two failures, where the second failure hits the resumed run. */
   readonly pairs?: number
   readonly seed: number
   /** Progress callback, called with the number of finished cases and the total. */
@@ -49,7 +49,6 @@ export interface FaultSampling {
 
 const PROGRESS_INTERVAL_MS = 10_000
 
-/** Returns a callback that prints the rehearsal's progress every ten seconds. */
 export function createProgressPrinter(io: Pick<Io, 'err'>): NonNullable<FaultSampling['tell']> {
   let lastPrintMs = performance.now()
   return (finished, total) => {
@@ -59,10 +58,7 @@ export function createProgressPrinter(io: Pick<Io, 'err'>): NonNullable<FaultSam
   }
 }
 
-/**
- * Creates simulated hosts, either freshly installed or with the playbook `after` applied.
- * @throws Quit if `after` cannot be applied to them
- */
+/** Creates simulated hosts that are freshly installed or, if an earlier playbook is given, have that playbook applied. */
 export async function createSimulatedHosts(
   playbook: ValidPlaybook,
   earlierPlaybook?: ValidPlaybook,
@@ -103,7 +99,7 @@ async function applyEarlierPlaybook(
       {},
     )
     estate = ended.estate
-    // Clear finished jobs, because the next run uses different job names.
+    // Delete the records of finished commands from the simulated hosts, so that the next run does not reuse their results.
     for (const host of Object.values(estate.hosts)) host.jobs = {}
     if (ended.run.outcome === 'done')
       return {
@@ -114,24 +110,22 @@ async function applyEarlierPlaybook(
     const failed = plan.steps.filter(step => failureOf(step) !== undefined)
     const fatal = failed.find(step => !/^steps?\./.test(step.kind) || isSkipped(step))
     const failure = fatal && failureOf(fatal)
-    if (fatal !== undefined || failed.length === 0)
-      throw new Quit(
-        'refused',
-        `${playbook.file} could not be applied to pretended hosts: ${
-          failure === undefined
-            ? `the run ${ended.run.outcome ?? 'did not end'}`
-            : [
-                `step "${fatal?.title ?? ''}" failed: ${describeFailure(failure)}`,
-                ...getFailureOutputTail(failure),
-              ].join('\n')
-        }`,
-        'plan without --after, or against a snapshot of the real hosts: runbook inspect, then --from',
-      )
+    if (fatal !== undefined || failed.length === 0) {
+      const reason = failure
+        ? [
+            `step "${fatal.title}" failed: ${describeFailure(failure)}`,
+            ...getFailureOutputTail(failure),
+          ].join('\n')
+        : `the run ${ended.run.outcome ?? 'did not end'}`
+      const help =
+        'plan without --after, or against a snapshot of the real hosts: runbook inspect, then --from'
+      throw new Quit('refused', `${playbook.file} could not be applied to pretended hosts: ${reason}`, help)
+    }
     for (const step of failed) skipped.add(withoutHost(step))
   }
 }
 
-/** Returns an environment that lets planning read a copy of the simulated hosts. */
+/** Returns an environment in which the planner queries a copy of the simulated hosts instead of real hosts. */
 export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
   const stage = createSimulationStage(playbook, estate)
   const clock = createVirtualClock(estate.clockMs)
@@ -145,10 +139,8 @@ export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): 
   const { topology, without } = playbook
   const world = createSimulatedWorld(playbook, estate)
   const sessions = openSessions(topology.hosts, world.connect)
-  return excludeHosts(
-    await surveyHosts(topology, playbook.digest, products, world, sessions, without),
-    without,
-  )
+  const survey = await surveyHosts(topology, playbook.digest, products, world, sessions, without)
+  return excludeHosts(survey, without)
 }
 
 /**
@@ -161,15 +153,17 @@ export async function rehearsePlan(
   { from, estate }: SimulatedHosts,
   sampling: FaultSampling,
 ): Promise<RehearsalResult> {
-  const { plan, facts } = await surveySimulated(playbook, estate)
-  const { more, less } = compareSimulatedAndRealPendingSteps(plan, facts, planned)
+  const simulated = await surveySimulated(playbook, estate)
+  const { plan } = simulated
+  const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
+  const extraIds = simulatedIds.filter(id => !realIds.includes(id))
+  const missingIds = realIds.filter(id => !simulatedIds.includes(id))
   // An offline plan assumes empty hosts, so it is fine if the simulated hosts need only some of its steps.
-  const held = planned.level === 'offline' && more.length === 0 ? less.length : 0
-  const other = held > 0 || more.length + less.length === 0 ? undefined : describeStepDifference(more, less)
-  if (other !== undefined)
+  const held = planned.level === 'offline' && extraIds.length === 0 ? missingIds.length : 0
+  if (held === 0 && extraIds.length + missingIds.length > 0)
     throw new Quit(
       'refused',
-      `this plan cannot be rehearsed from ${from}: there, ${other}`,
+      `this plan cannot be rehearsed from ${from}: there, ${describeStepDifference(extraIds, missingIds)}`,
       'name the playbook that was last applied to these hosts: --after OLD.yml',
     )
   const { stage, taken } = addCustomCommandModel(plan, createSimulationStage(playbook, estate))
@@ -183,18 +177,12 @@ export async function rehearsePlan(
       total = (sampling.most === 0 ? faults : Math.min(faults, sampling.most)) + pairs
       return isDrawn(fault, calls)
     }
-    const tell = (): void => sampling.tell?.(++finished, total)
-    const result = await rehearse(plan, stage, wanted, tell)
+    const reportProgress = (): void => sampling.tell?.(++finished, total)
+    const result = await rehearse(plan, stage, wanted, reportProgress)
     const { calls } = result
-    const twice =
-      pairs === 0
-        ? undefined
-        : await playFaultCases(
-            plan,
-            stage,
-            all => drawFaultPairs(all, pairs, mulberry32(sampling.seed)),
-            tell,
-          )
+    const drawPairs: Parameters<typeof playFaultCases>[2] = all =>
+      drawFaultPairs(all, pairs, mulberry32(sampling.seed))
+    const twice = pairs === 0 ? undefined : await playFaultCases(plan, stage, drawPairs, reportProgress)
     const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {
       from,
@@ -226,17 +214,8 @@ export async function rehearsePlan(
   }
 }
 
-/** Compares the steps that would run on the simulated hosts with the steps of the real plan. */
-function compareSimulatedAndRealPendingSteps(plan: Plan, facts: Survey['facts'], planned: Survey) {
-  const changingStepIds = (candidate: Plan, hostFacts: Survey['facts']): readonly string[] =>
-    forecastPlan(candidate, hostFacts)
-      .filter(outlook => outlook.will !== 'hold')
-      .map(outlook => outlook.step)
-  const [simulated, real] = [changingStepIds(plan, facts), changingStepIds(planned.plan, planned.facts)]
-  return {
-    more: simulated.filter(id => !real.includes(id)),
-    less: real.filter(id => !simulated.includes(id)),
-  }
+function listPendingStepIds({ plan, facts }: Survey): readonly string[] {
+  return forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : step))
 }
 
 function describeStepDifference(extraSteps: readonly string[], missingSteps: readonly string[]): string {
@@ -254,7 +233,7 @@ export function createSimulationStage({ folder }: ValidPlaybook, estate: Estate)
     estate,
     models: products.map(product => product.model),
     facts: indexFactDefinitions(products),
-    // A long fake secret with characters that need escaping, so that leaks are detected.
+    // The fake secret contains characters that need escaping, so that leaks of an escaped form are detected too.
     secret: reference => `pretended "&<'$/+ secret of ${reference}`,
     file: (file, sha256) => readPinnedFile(isAbsolute(file) ? file : join(folder, file), sha256),
     width: MAX_PARALLEL_STEPS,
@@ -262,11 +241,7 @@ export function createSimulationStage({ folder }: ValidPlaybook, estate: Estate)
   }
 }
 
-/** Adds the simulation of custom commands, and counts the steps that rely on it. */
-function addCustomCommandModel(
-  plan: Plan,
-  stage: SimulationSetup,
-): { readonly stage: SimulationSetup; readonly taken: number } {
+function addCustomCommandModel(plan: Plan, stage: SimulationSetup) {
   const { taken, model } = simulateCustomCommands(plan, stage.models, stage.estate)
   return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
 }
@@ -282,37 +257,36 @@ function readPinnedFile(path: string, sha256: Digest): string {
 }
 
 function pickAffirmativeAnswer(schema: Json): Json {
-  if (typeof schema !== 'object' || schema === null || Array.isArray(schema)) return 'yes'
-  const { enum: choices, type } = schema as { readonly [key: string]: Json }
+  const choices = getProperty(schema, 'enum')
   if (Array.isArray(choices)) return (choices as readonly Json[])[0] ?? 'yes'
-  return type === 'boolean' ? true : 'yes'
+  return getProperty(schema, 'type') === 'boolean' ? true : 'yes'
 }
 
-/** Returns a filter that selects up to `most` faults (all if undefined). The same seed selects the same faults. */
+/** Returns a filter that picks up to `maxCount` faults to inject, or all if undefined. The same seed picks the same faults. */
 export function createFaultSampler(
   maxCount: number | undefined,
   seed: number,
 ): (fault: Fault, callCount: number) => boolean {
   let sampledIndexes: ReadonlySet<number> | undefined
-  return ({ at, kind }, callCount) => {
+  return ({ at: callIndex, kind }, callCount) => {
     if (maxCount === undefined) return true
     sampledIndexes ??= sampleIntegers(callCount * faultKinds.length, maxCount, seed)
-    return sampledIndexes.has(at * faultKinds.length + faultKinds.indexOf(kind))
+    return sampledIndexes.has(callIndex * faultKinds.length + faultKinds.indexOf(kind))
   }
 }
 
-/** Returns up to `most` distinct random integers less than `below`, determined by the seed. */
+/** Returns up to `maxCount` distinct random integers below `limit`. The same seed gives the same integers. */
 export function sampleIntegers(limit: number, maxCount: number, seed: number): ReadonlySet<number> {
-  const all = Array.from({ length: limit }, (_, i) => i)
+  const shuffled = Array.from({ length: limit }, (_, i) => i)
   const random = mulberry32(seed)
-  for (let i = all.length - 1; i > 0; i--) {
+  for (let i = shuffled.length - 1; i > 0; i--) {
     const j = Math.floor(random() * (i + 1))
-    ;[all[i], all[j]] = [all[j] ?? 0, all[i] ?? 0]
+    ;[shuffled[i], shuffled[j]] = [shuffled[j] ?? 0, shuffled[i] ?? 0]
   }
-  return new Set(all.slice(0, maxCount))
+  return new Set(shuffled.slice(0, maxCount))
 }
 
-/** Returns a seeded random generator for [0, 1). Algorithm by Tommy Ettinger, public domain. */
+/** Returns a seeded random generator for [0, 1). The algorithm is Mulberry32 by Tommy Ettinger, public domain. */
 export function mulberry32(seed: number): () => number {
   let state = seed
   return () => {

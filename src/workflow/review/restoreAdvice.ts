@@ -1,17 +1,13 @@
 import type { StatusReport } from '../../views/status.ts'
 import { prependOrReplaceFinding, type Restorable } from '../reach/restorable.ts'
 
-/** Adds a restorable backup to a status report, and advises restoring it unless the loss is accepted. */
+/** Adds to a status report that a backup of the lost data exists, and suggests restoring it instead of reinstalling. */
 export function adviseRestore(report: StatusReport, restorable: Restorable | undefined): StatusReport {
   if (restorable === undefined) return report
   const { next, recipe } = restorable
   const { code, severity, message, help } = restorable.finding
-  const findings = prependOrReplaceFinding(report.findings, {
-    code,
-    severity,
-    message,
-    ...(help && { help }),
-  })
+  const finding = { code, severity, message, ...(help && { help }) }
+  const findings = prependOrReplaceFinding(report.findings, finding)
   if (next === undefined) return { ...report, findings }
   const { recipes: _, ...rest } = report
   return {

@@ -11,7 +11,7 @@ import { createBareEstate } from '../../catalog/os/bareHost.ts'
 
 /** A simulated cluster that is served over real SSH on this machine. */
 export interface SimulatedCluster {
-  /** I/O for commands, with the simulated clock and hosts. */
+  /** The environment to run commands in, so that they use the simulated clock and hosts. */
   readonly io: Io
   readonly estate: Estate
   readonly close: () => Promise<void>
@@ -32,12 +32,9 @@ export async function simulateCluster(
 ): Promise<SimulatedCluster> {
   const clock = createDemoClock(Date.now(), options.faster)
   const estate = { ...createBareEstate(topology), clockMs: clock.now() }
-  const twin = connectTwin(
-    estate,
-    products.map(product => product.model),
-    clock,
-  )
-  const served = await serveTwin(options.spoil?.(twin) ?? twin, Object.values(topology.hosts))
+  const models = products.map(product => product.model)
+  const connect = connectTwin(estate, models, clock)
+  const served = await serveTwin(options.spoil?.(connect) ?? connect, Object.values(topology.hosts))
   const detour = {
     // A caller that does not know the host names yet connects by address.
     at: (host: Host) =>

@@ -21,18 +21,17 @@ export interface Snapshot {
   readonly perHost: { readonly [host: HostName]: Digest }
   /** Hosts that could not be reached. Their state is unknown, not empty. */
   readonly unreachable: readonly HostName[]
-  /** Time of the snapshot, in RFC 3339 format (UTC). */
   readonly seen: { readonly at: string }
 }
 
 export function serializeSnapshot(survey: Survey, at: string): string {
   const facts = stableFacts(products, survey.facts)
-  const plain = Object.fromEntries(facts)
+  const factsByKey = Object.fromEntries(facts)
   const snapshot: Snapshot = {
     format: 'runbook.facts/1',
-    digest: digest(plain),
+    digest: digest(factsByKey),
     name: survey.plan.name,
-    facts: plain,
+    facts: factsByKey,
     perHost: digestFactsPerHost(facts),
     unreachable: [...survey.unreachable.keys()].sort(),
     seen: { at },
@@ -40,7 +39,6 @@ export function serializeSnapshot(survey: Survey, at: string): string {
   return `${canonicalJson(snapshot)}\n`
 }
 
-/** @throws Quit if the file cannot be read or was modified */
 export function readSnapshot(file: string, io: Io): Snapshot {
   const usageError = (problem: string): Quit =>
     new Quit('usage', `${file} ${problem}`, 'create a snapshot with: runbook inspect FILE --out SNAPSHOT')
@@ -64,18 +62,12 @@ export function readSnapshot(file: string, io: Io): Snapshot {
 export function surveyFromSnapshot(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
   const facts = new Map(Object.entries(snapshot.facts))
   const plan = compilePlan(topology, playbook, products, facts)
-  return {
-    plan,
-    facts,
-    refs: listRequiredFacts(topology, products, plan),
-    unreachable: new Map(),
-    findings: collectFindings(topology, products, facts),
-  }
+  const refs = listRequiredFacts(topology, products, plan)
+  return { plan, facts, refs, unreachable: new Map(), findings: collectFindings(topology, products, facts) }
 }
 
-/** Formats the time since `at`, such as '4 min', '3 h' or '2 days'. */
-export function formatAge(at: string, nowMs: number): string {
-  const minutes = Math.max(0, Math.round((nowMs - Date.parse(at)) / 60_000))
+export function formatAge(timestamp: string, nowMs: number): string {
+  const minutes = Math.max(0, Math.round((nowMs - Date.parse(timestamp)) / 60_000))
   if (minutes < 120) return `${minutes} min`
   const hours = Math.round(minutes / 60)
   return hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`

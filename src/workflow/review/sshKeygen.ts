@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process'
 import { Quit } from '../terminal/exit.ts'
 
 export interface KeygenResult {
-  /** True if ssh-keygen exited with status 0. */
   readonly ok: boolean
   readonly stdout: string
   readonly stderr: string
@@ -11,7 +10,7 @@ export interface KeygenResult {
 /** Errors that mean ssh-keygen cannot work at all: a user id without an account, or a version before 8.1. */
 const UNUSABLE_PATTERN = /no user exists|you don't exist|(unknown|illegal|invalid) option|^usage:/im
 
-/** Runs the local `ssh-keygen`. @throws Quit if it cannot run, which must not look like an invalid signature */
+/** Runs `ssh-keygen`. Throws if the program is missing or unusable, so that this is not mistaken for an invalid signature. */
 export function runSshKeygen(args: readonly string[], input: string, cwd?: string): KeygenResult {
   const { error, status, stdout, stderr } = spawnSync('ssh-keygen', args, {
     input,
@@ -20,12 +19,8 @@ export function runSshKeygen(args: readonly string[], input: string, cwd?: strin
   })
   // EPIPE means that ssh-keygen exited before reading its input; its stderr has the reason.
   const hasRun = error === undefined || (error as NodeJS.ErrnoException).code === 'EPIPE'
-  const failure = hasRun
-    ? status !== 0 && UNUSABLE_PATTERN.test(stderr)
-      ? stderr.trim()
-      : undefined
-    : error.message
-  if (failure === undefined) return { ok: status === 0, stdout, stderr }
+  if (hasRun && (status === 0 || !UNUSABLE_PATTERN.test(stderr))) return { ok: status === 0, stdout, stderr }
+  const failure = hasRun ? stderr.trim() : error.message
   throw new Quit(
     'unanswered',
     `ssh-keygen cannot run here, so signatures can be neither made nor checked: ${failure.split('\n')[0] ?? ''}`,

@@ -11,13 +11,11 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { loadSavedPlan, readIfSavedPlan } from './planFile.ts'
 
-/** The playbook to apply, and the saved plan that the new plan must match. */
 export interface ApplyInput {
   readonly playbook: string
   readonly saved?: SavedPlan
 }
 
-/** Resolves the playbook and saved plan from `apply`'s arguments. @throws Quit if a file is missing or modified */
 export function resolveApplyInput(
   args: { readonly file: string; readonly plan?: string },
   io: Io,
@@ -31,9 +29,9 @@ export function resolveApplyInput(
         `runbook apply ${args.file}`,
       )
     // Try the path recorded in the plan first, then the same path relative to the plan file.
-    const beside = join(dirname(args.file), saved.playbook)
-    const found = [saved.playbook, beside].find(path => existsSync(resolve(io.cwd, path)))
-    if (found !== undefined) return { playbook: found, saved }
+    const besidePlan = join(dirname(args.file), saved.playbook)
+    const playbook = [saved.playbook, besidePlan].find(path => existsSync(resolve(io.cwd, path)))
+    if (playbook !== undefined) return { playbook, saved }
     throw new Quit(
       'usage',
       `the playbook of the saved plan, ${saved.playbook}, is not there`,
@@ -43,10 +41,7 @@ export function resolveApplyInput(
   return { playbook: args.file, ...(args.plan !== undefined && { saved: loadSavedPlan(args.plan, io) }) }
 }
 
-/**
- * Checks that a freshly computed plan equals the saved plan, so that a plan file cannot add actions.
- * @throws Quit 'stale' with a list of the differences
- */
+/** Throws with a list of differences unless the fresh plan equals the saved plan, so an edited plan file cannot add actions. */
 export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
   if (saved.digest === current.digest) return
   if (saved.level === 'offline') {
@@ -69,7 +64,7 @@ function formatSelection({ plan: { only } }: SavedPlan): string {
 
 /** Describes how the hosts, the playbook and the steps have changed since the plan was saved. */
 export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint: Paint): string {
-  const hosts = Object.keys({ ...saved.perHost, ...current.perHost })
+  const changedHosts = Object.keys({ ...saved.perHost, ...current.perHost })
     .filter(host => saved.perHost[host] !== current.perHost[host])
     .sort()
   const stepChanges = comparePlans(saved.plan, current.plan)
@@ -78,7 +73,7 @@ export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint:
     ...(formatSelection(saved) === formatSelection(current)
       ? []
       : [`chosen with --only: ${formatSelection(saved)} then, ${formatSelection(current)} now`]),
-    ...(hosts.length === 0 ? [] : [`moved since: ${hosts.join(', ')}`]),
+    ...(changedHosts.length === 0 ? [] : [`moved since: ${changedHosts.join(', ')}`]),
     ...formatChangedFacts(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
     ...(arePlansEqual(stepChanges) ? [] : [renderPlanDiffText(stepChanges, paint).trimEnd()]),
     ...(saved.tool === current.tool ? [] : [`it was made by runbook ${saved.tool}, this is ${current.tool}`]),

@@ -23,7 +23,6 @@ export function statusExitCode(report: StatusReport): number {
   return Object.keys(report.unreachable).length > 0 ? exits.unreachable : exits.unsteady
 }
 
-/** Gathers the facts that only `status` needs and builds the status report. */
 export async function buildStatusReport(
   topology: Topology,
   { plan, facts: planned, unreachable }: Survey,
@@ -64,7 +63,7 @@ export async function buildStatusReport(
     quorums: computeMargins(plan.quorums, facts),
     drift: forecastPlan(plan, planned).flatMap(({ step: id, will, changedBy, because }) => {
       const step = steps.get(id)
-      // Steps that always run, or that only follow another change, are not drift.
+      // Steps that always run, or that only react to another step's change, do not mean that a host differs from the playbook.
       const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
       return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
     }),

@@ -10,7 +10,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { SupportedProduct, Topology } from '../../playbook/topology.ts'
 import { DAY_MS, daysUntil, describeExpiry } from '../../views/expiry.ts'
 
-/** Days before the end of support from which `status` shows a note; enough to plan a cluster upgrade. */
+/** `status` mentions the end of support this many days ahead, which leaves time to plan a cluster upgrade. */
 const NOTE_DAYS = 180
 const WARNING_DAYS = 30
 
@@ -20,7 +20,7 @@ const sectionByProduct: { readonly [product: string]: SupportedProduct } = {
   DTR: 'dtr',
 }
 
-/** Reports end-of-support dates. They are never errors, so that monitoring does not start failing on that date. */
+/** Reports when the vendor's support ends. This is never an error, so that monitoring does not start failing on that date. */
 export function reportSupportDates(
   topology: Topology,
   health: readonly ProductHealth[],
@@ -33,7 +33,7 @@ export function reportSupportDates(
     if (section === undefined) continue
     const ends = versions.map(version => findEndOfSupport(section, version, topology.support))
     for (const end of new Map(ends.map(entry => [entry.line, entry])).values()) {
-      // Without UCP this may be the community engine, to which only the playbook's dates apply.
+      // Without UCP the host may run Docker's community engine, which has no vendor dates. Report only dates set in the playbook.
       const hasOverride = topology.support?.some(own => own.product === section && own.line === end.line)
       if (section === 'docker' && !topology.ucp && hasOverride !== true) continue
       rows.push(buildEndOfSupportRow(product, end, nowMs))
@@ -45,17 +45,17 @@ export function reportSupportDates(
 
 function buildEndOfSupportRow(
   product: string,
-  { line, ends, source, later }: SupportEnd,
+  { line: release, ends: endDate, source, later: laterRelease }: SupportEnd,
   nowMs: number,
 ): StatusRow {
   const row = { item: `${product} support`, state: 'ok' } as const
-  if (ends === undefined || source === undefined) {
-    const laterLineNote = later === undefined ? '' : `; that of ${later.line} is ${later.ends}`
-    return { ...row, detail: `${line}: no date published${laterLineNote}` }
+  if (endDate === undefined || source === undefined) {
+    const laterNote = laterRelease ? `; that of ${laterRelease.line} is ${laterRelease.ends}` : ''
+    return { ...row, detail: `${release}: no date published${laterNote}` }
   }
-  const days = daysUntil(ends, nowMs)
-  const detail = `${line} ends ${ends}${days >= NOTE_DAYS ? '' : `: ${describeExpiry(days)}`}`
-  return { ...row, detail, endsAt: `${ends}T00:00:00Z`, source }
+  const daysLeft = daysUntil(endDate, nowMs)
+  const detail = `${release} ends ${endDate}${daysLeft >= NOTE_DAYS ? '' : `: ${describeExpiry(daysLeft)}`}`
+  return { ...row, detail, endsAt: `${endDate}T00:00:00Z`, source }
 }
 
 function checkSupportEnd(

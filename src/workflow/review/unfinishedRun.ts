@@ -7,10 +7,7 @@ import type { StatusReport } from '../../views/status.ts'
 import type { Survey } from '../reach/survey.ts'
 import { isExecId, hasHolderExited } from '../runs/lock.ts'
 
-/**
- * Adds the run that locks the hosts to the report. If that run was interrupted, resuming it is the only advice.
- * @param runsDir the folder of the runs started on this machine
- */
+/** Adds the run that holds the host locks to a status report. If that run was interrupted, suggests only resuming it. */
 export function addUnfinishedRun(
   report: StatusReport,
   { before }: Pick<Survey, 'before'>,
@@ -31,10 +28,9 @@ export function addUnfinishedRun(
     since: sanitizeOutput(holder.since),
   }
   if (!interrupted) return { ...report, run, next: [] }
-  const next = holder.drill
-    ? `runbook drill resume ${quote(id)}`
-    : existsSync(join(runsDir, id))
-      ? `runbook resume ${quote(id)}`
-      : `runbook resume --from-host ${host} ${quote(file)}`
-  return { ...report, run, next: [next] }
+  let resume = existsSync(join(runsDir, id))
+    ? `resume ${quote(id)}`
+    : `resume --from-host ${host} ${quote(file)}`
+  if (holder.drill) resume = `drill resume ${quote(id)}`
+  return { ...report, run, next: [`runbook ${resume}`] }
 }

@@ -1,12 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { getOverallState, renderStatusLine, type StatusReport, renderStatusText } from '../../views/status.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 
 interface WatchOptions {
   readonly everySeconds: number
-  /** Print one JSON document per line instead of text. */
   readonly json: boolean
-  /** Aborted by Ctrl-C to stop watching. */
   readonly signal: AbortSignal
 }
 
@@ -14,6 +13,7 @@ const ESC = '\u001B['
 /** Switches to the alternate screen, hides the cursor and disables line wrapping, which would cause scrolling. */
 const ENTER_SCREEN = `${ESC}?1049h${ESC}?25l${ESC}?7l`
 const LEAVE_SCREEN = `${ESC}?7h${ESC}?1049l${ESC}?25h`
+const [CURSOR_HOME, ERASE_TO_LINE_END, ERASE_BELOW] = [`${ESC}H`, `${ESC}K`, `${ESC}J`]
 
 /** Polls the status until Ctrl-C and returns the last report. Redraws a terminal, or prints one line per poll. */
 export async function watchStatus(
@@ -39,7 +39,7 @@ export async function watchStatus(
         )
       else if (screen === undefined) io.out(`${renderStatusLine(report)}\n`)
       else screen.write(renderStatusWatchFrame(report, everySeconds, screen.rows, io))
-      await sleepUnlessAborted(everySeconds, signal)
+      await sleep(everySeconds * 1000, undefined, { signal }).catch(() => undefined)
       if (signal.aborted) return report
     }
   } finally {
@@ -48,7 +48,6 @@ export async function watchStatus(
   }
 }
 
-/** Renders the report to fit the screen, erasing the previous frame. */
 function renderStatusWatchFrame(report: StatusReport, everySeconds: number, rows: number, io: Io): string {
   const paint = io.terminal?.paint ?? io.errPaint
   const head = paint.dim(`${report.at.slice(0, 19)}Z, every ${everySeconds} s, Ctrl-C ends`)
@@ -58,7 +57,7 @@ function renderStatusWatchFrame(report: StatusReport, everySeconds: number, rows
     lines.length <= maxLines
       ? lines
       : [...lines.slice(0, maxLines - 1), paint.dim(`... ${lines.length - maxLines + 1} more lines`)]
-  return `${ESC}H${shown.map(line => `${line}${ESC}K\n`).join('')}${ESC}J`
+  return `${CURSOR_HOME}${shown.map(line => `${line}${ERASE_TO_LINE_END}\n`).join('')}${ERASE_BELOW}`
 }
 
 /** Returns the promise's result, or undefined if the signal is aborted first. */
@@ -66,9 +65,7 @@ async function raceWithAbort<T>(promise: Promise<T>, signal: AbortSignal): Promi
   promise.catch(() => undefined)
   let finish = (): void => undefined
   const aborted = new Promise<undefined>(resolve => {
-    finish = () => {
-      resolve(undefined)
-    }
+    finish = () => resolve(undefined)
     if (signal.aborted) finish()
     signal.addEventListener('abort', finish)
   })
@@ -77,17 +74,4 @@ async function raceWithAbort<T>(promise: Promise<T>, signal: AbortSignal): Promi
   } finally {
     signal.removeEventListener('abort', finish)
   }
-}
-
-async function sleepUnlessAborted(seconds: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return
-  await new Promise<void>(resolve => {
-    const finish = (): void => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', finish)
-      resolve()
-    }
-    const timer = setTimeout(finish, seconds * 1000)
-    signal.addEventListener('abort', finish)
-  })
 }

@@ -27,7 +27,6 @@ export interface Display {
   close(): Promise<string | undefined>
 }
 
-/** The flags that choose how much of a plan and its run is shown. */
 export interface DisplayFlags {
   readonly output: OutputKind
   readonly verbose?: boolean
@@ -41,10 +40,7 @@ const TICK_MS = 100
 /** The file in a run's folder that holds the complete log, including the details that the short log omits. */
 const FULL_LOG = 'output.log'
 
-/**
- * Renders the plan that is about to run.
- * In an unattended run the steps are omitted, because the log lists them as they finish.
- */
+/** Renders the plan that is about to run. An unattended run gets only the summary, because its log lists the steps anyway. */
 export function renderPlanBeforeRun(
   report: PlanReport,
   flags: DisplayFlags & { readonly brief?: boolean },
@@ -72,7 +68,7 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
   const view = withHangHints(await chooseView(job, safely), plan, formatRunArgument(at, io.cwd), reattached)
   const timer = setInterval(() => safely(() => view.tick(world.clock.now())), TICK_MS)
   return {
-    // Mask again after cleaning, because removing escape sequences can join the parts of a secret.
+    // Redact secrets again after sanitizing, because removing escape sequences can join the pieces of a secret.
     show: event => safely(() => view.show(world.redact.event(sanitizeEvent(event)))),
     say: text => safely(() => view.say(text)),
     suspend: () => view.drop(),
@@ -86,19 +82,21 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
   }
 }
 
-async function chooseView(job: JournaledRun, safely: (action: () => void) => void): Promise<View> {
+async function chooseView(job: JournaledRun, catchErrors: (action: () => void) => void): Promise<View> {
   const { plan, past, output, world, io } = job
   if (output === 'json')
     return createJsonLinesView(
-      coalesceWrites(text => safely(() => io.out(text))),
+      coalesceWrites(text => catchErrors(() => io.out(text))),
       io.err,
     )
   if (output === 'plain' || io.terminal === undefined) {
-    const write = coalesceWrites(text => safely(() => io.err(text)))
-    return job.verbose === true ? createLogView(plan, write, world.facts) : openShortLog(job, write, safely)
+    const write = coalesceWrites(text => catchErrors(() => io.err(text)))
+    return job.verbose === true
+      ? createLogView(plan, write, world.facts)
+      : openShortLog(job, write, catchErrors)
   }
-  const { createProgressView: progress } = await import('../../views/progress.ts')
-  return progress(plan, io.terminal, past?.events, world.facts)
+  const { createProgressView } = await import('../../views/progress.ts')
+  return createProgressView(plan, io.terminal, past?.events, world.facts)
 }
 
 /** Prints the short log, and writes the plan and the verbose log to the run's folder. */
@@ -131,7 +129,7 @@ function openShortLog(
   }
 }
 
-/** Joins consecutive synchronous writes into one, because a batch reports many steps at once. */
+/** Joins the writes of one event-loop tick into a single write, because many steps can finish at once. */
 function coalesceWrites(write: (text: string) => void): (text: string) => void {
   let buffered = ''
   const flush = (): void => {

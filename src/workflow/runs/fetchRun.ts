@@ -1,18 +1,16 @@
-import { products } from '../../catalog/index.ts'
 import { lockableHosts } from '../../catalog/usedHosts.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Plan } from '../../plan/step.ts'
 import { fetchReplica, listReplicas } from '../../run/replicate.ts'
 import { readLeases } from '../../run/leaseState.ts'
-import { openSessions, type Sessions } from '../../run/world.ts'
+import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../reach/load.ts'
 import { isExecId } from './lock.ts'
 import { storeFetchedRun, type RunOrigin } from './runFolder.ts'
-import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
-import { connectWorld } from '../reach/connect.ts'
+import { connectForChanges } from './reconnect.ts'
 
 /** Loads a playbook and opens sessions to its hosts, without reading any facts. */
 export async function connectToPlaybookHosts(
@@ -20,14 +18,11 @@ export async function connectToPlaybookHosts(
   io: Io,
 ): Promise<{ readonly playbook: ValidPlaybook; readonly sessions: Sessions }> {
   const playbook = await loadValidPlaybook(file, io)
-  const { topology, folder } = playbook
-  const { hosts, ssh } = topology
-  const secret = await fetchSecrets(listSecretReferences([hosts]), { env: io.env, folder })
-  const world = connectWorld({ hosts, ssh, folder, products, secret, may: 'change', io })
-  return { playbook, sessions: openSessions(hosts, world.connect) }
+  const { sessions } = await connectForChanges(playbook.topology, playbook.folder, io)
+  return { playbook, sessions }
 }
 
-/** Lists candidates as host and run id, best first. An unfinished run locks all hosts, but only two have its copy. */
+/** Yields the hosts and run ids under which a copy of a run's journal may be stored, most likely first. */
 async function* listCopies(
   host: string,
   { topology }: ValidPlaybook,
@@ -42,16 +37,12 @@ async function* listCopies(
     for (const { host: reachable } of (await readLeases(others, sessions)).seen) yield [reachable, run]
     return
   }
-  // Prefer the host's last holder, because run ids are timestamps from different machines' clocks.
+  // Try the run that last locked this host first. Sorting by id is unreliable, since ids come from different machines' clocks.
   const ids = [...(await listReplicas(host, sessions))].reverse()
   for (const id of ids.sort((a, b) => Number(b === run) - Number(a === run))) yield [host, id]
 }
 
-/**
- * Downloads the run that last held a host, or else the host's newest run of this playbook.
- * @returns the id of the run
- * @throws Quit if the host has no such run
- */
+/** Downloads the run that last locked a host, or else the host's newest run of this playbook. Returns the run's id. */
 export async function fetchRun(named: string, file: string, runsDir: string, io: Io): Promise<string> {
   const { playbook, sessions } = await connectToPlaybookHosts(file, io)
   const { hosts, name } = playbook.topology

@@ -4,10 +4,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { formatDuration } from '../../views/layout.ts'
 import type { View } from '../../views/view.ts'
 
-/**
- * A command is reported as possibly hanging if it prints nothing for this long and its step has already taken
- * longer than usual.
- */
+/** A command may be hanging if it prints nothing for this long and its step has already taken longer than usual. */
 const SILENT_MS = 120_000
 const REPEAT_MS = 300_000
 
@@ -20,11 +17,7 @@ interface WatchedStep {
   isInCommand: boolean
 }
 
-/**
- * Wraps a view so that it suggests `runbook abort` for a command that seems to hang.
- * @param run the run as it is typed in a command
- * @param reattached steps whose commands an earlier controller started
- */
+/** Wraps a view so that it suggests `runbook abort` for a command that seems to hang. */
 export function withHangHints(view: View, plan: Plan, run: string, reattached: readonly StepId[]): View {
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   const watched = new Map<StepId, WatchedStep>()
@@ -54,11 +47,8 @@ export function withHangHints(view: View, plan: Plan, run: string, reattached: r
         entry.hintedMs = nowMs
         const { id, takes } = entry.step
         const took = formatDuration((nowMs - entry.startedMs) / 1000)
-        view.say(
-          sanitizeOutput(
-            `${id} has run for ${took}; ${formatDuration(takes.p50Seconds)} is usual. If it hangs, type in another terminal:`,
-          ),
-        )
+        const hint = `${id} has run for ${took}; ${formatDuration(takes.p50Seconds)} is usual. If it hangs, type in another terminal:`
+        view.say(sanitizeOutput(hint))
         view.say(sanitizeOutput(`  runbook abort ${run} ${quote(id)}`))
       }
     },

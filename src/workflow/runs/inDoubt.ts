@@ -3,7 +3,7 @@ import type { Run } from '../../run/fold.ts'
 /** Lists the commands that the operator can choose from after a run ended with a step whose outcome is unknown. */
 export function formatInDoubtAdvice({ steps }: Pick<Run, 'steps'>, id: string): string {
   const [step, stepRun] = [...steps].find(([, { state, failure }]) => state === 'in-doubt' && failure) ?? []
-  // The cause is known and no command is still running, so the summary's advice to resume is enough.
+  // An interrupted step has no command still running, so the usual advice to resume is enough.
   if (stepRun?.failure?.why === 'interrupted') return ''
   const unreachableHost = stepRun?.failure?.why === 'unreachable' ? stepRun.failure.host : undefined
   return [

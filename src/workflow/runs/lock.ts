@@ -31,7 +31,6 @@ import { hasProcessExited, currentProcessId } from '../terminal/thisProcess.ts'
 import { connectToRunHosts } from './reconnect.ts'
 import type { StoredRun } from './runFolder.ts'
 
-/** Identity of this controller: user, machine, CI job and process. */
 export type ControllerIdentity = Pick<Holder, 'who' | 'from' | 'ci' | 'process'>
 
 export function identifyController(env: NodeJS.ProcessEnv): ControllerIdentity {
@@ -44,7 +43,6 @@ export function identifyController(env: NodeJS.ProcessEnv): ControllerIdentity {
   }
 }
 
-/** Returns the URL of the current CI job (GitHub, GitLab, Jenkins, or RUNBOOK_CI_URL). */
 function findCiJobUrl(env: NodeJS.ProcessEnv): string | undefined {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id } = env
   if (server !== undefined && repository !== undefined && id !== undefined)
@@ -52,7 +50,7 @@ function findCiJobUrl(env: NodeJS.ProcessEnv): string | undefined {
   return env['CI_JOB_URL'] ?? env['BUILD_URL'] ?? env['RUNBOOK_CI_URL']
 }
 
-/** True only if the holder's process ran on this machine and has exited. */
+/** True only if the process that holds the lock ran on this machine and has exited. */
 export function hasHolderExited({ process: processId }: Holder): boolean {
   return hasProcessExited(processId)
 }
@@ -60,7 +58,7 @@ export function hasHolderExited({ process: processId }: Holder): boolean {
 export interface LockedHosts {
   readonly lease: Lease
   readonly holder: Holder
-  /** True if no other controller has held any of the hosts since the `before` snapshot. */
+  /** True if nobody else has locked any of the hosts since they were read for planning. */
   readonly untouched: boolean
 }
 
@@ -71,16 +69,16 @@ export interface LockOptions {
   readonly lockTimeoutSeconds: number
   /** The state of the hosts' locks when the hosts were first read. */
   readonly before?: LeaseSnapshot
-  /** Set if `run` is the id of a drill. */
+  /** True if the lock is taken for a disaster-recovery drill instead of an ordinary run. */
   readonly drill?: true
   readonly backup?: boolean
-  /** The operator's reason for running although the hosts are frozen. */
+  /** The operator's reason for running despite a change freeze on the hosts. */
   readonly despiteFreeze?: string
   readonly onUnsure?: TakeLeaseOptions['onUnsure']
   readonly io: Io
 }
 
-/** Takes the lease on all these hosts. @throws Quit that names the current holder, after the lock timeout */
+/** Locks all the hosts. If one is still locked by someone else after the timeout, throws an error that names the holder. */
 export async function lockHosts(
   hosts: readonly HostName[],
   plan: Plan,
@@ -104,7 +102,7 @@ export async function lockHosts(
     nonce: newNonce(),
     continues: [run, ...(options.continues ?? [])],
     isGone: hasHolderExited,
-    mayPass: createFreezePass(options),
+    mayPass: createFreezeExemption(options),
     waitSeconds: options.lockTimeoutSeconds,
     onWait(blocked) {
       if (!hasAnnouncedWait) io.err(`waiting for ${formatLease(blocked)}\n`)
@@ -118,52 +116,46 @@ export async function lockHosts(
   throw createLockedError(taken.blocked)
 }
 
-/**
- * Returns a predicate for whether a run may ignore a change freeze: with `--despite-freeze`, or as a backup if
- * the freeze allows backups.
- */
-export function createFreezePass({
-  despiteFreeze,
-  backup,
-}: Pick<LockOptions, 'despiteFreeze' | 'backup'>): NonNullable<TakeLeaseOptions['mayPass']> {
-  return ({ allows }) =>
-    despiteFreeze !== undefined || (backup === true && allows?.includes('backup') === true)
+/** A run may ignore a change freeze if it has `--despite-freeze`, or if it is a backup and the freeze allows backups. */
+export function createFreezeExemption(run: Pick<LockOptions, 'despiteFreeze' | 'backup'>) {
+  return (freeze: Holder): boolean =>
+    run.despiteFreeze !== undefined || (run.backup === true && freeze.allows?.includes('backup') === true)
 }
 
-/** Throws Quit 'locked' if a run that is not listed in `continues` holds one of the hosts. */
+/** Throws if one of the hosts is locked, unless the lock belongs to a run that is being replaced. */
 export async function requireUnlocked(
   hosts: readonly HostName[],
   sessions: Sessions,
-  continues: readonly string[] = [],
-  mayPass?: TakeLeaseOptions['mayPass'],
+  replacedRunIds: readonly string[] = [],
+  mayIgnoreFreeze?: TakeLeaseOptions['mayPass'],
 ): Promise<void> {
-  requireNoBlockingLease((await readLeases(hosts, sessions)).seen, continues, mayPass)
+  const { seen: leases } = await readLeases(hosts, sessions)
+  requireNoBlockingLease(leases, replacedRunIds, mayIgnoreFreeze)
 }
 
-/** Like `requireUnlocked`, but checks an earlier snapshot instead of querying the hosts. */
 export function requireUnlockedInSnapshot(
   hosts: readonly HostName[],
   { leases }: LeaseSnapshot,
-  continues: readonly string[] = [],
-  mayPass?: TakeLeaseOptions['mayPass'],
+  replacedRunIds: readonly string[] = [],
+  mayIgnoreFreeze?: TakeLeaseOptions['mayPass'],
 ): void {
   const states = hosts.flatMap(host => {
     const lease = leases.get(host)
     return lease === undefined ? [] : [interpretLease(host, lease)]
   })
-  requireNoBlockingLease(states, continues, mayPass)
+  requireNoBlockingLease(states, replacedRunIds, mayIgnoreFreeze)
 }
 
 function requireNoBlockingLease(
   states: readonly HostLease[],
-  continues: readonly string[],
-  mayPass: TakeLeaseOptions['mayPass'],
+  replacedRunIds: readonly string[],
+  mayIgnoreFreeze: TakeLeaseOptions['mayPass'],
 ): void {
   const blocked = states.find(
     ({ state, holder }) =>
       state !== 'free' &&
-      !continues.includes(holder?.run ?? '') &&
-      !(state === 'frozen' && holder !== undefined && mayPass?.(holder) === true),
+      !replacedRunIds.includes(holder?.run ?? '') &&
+      !(state === 'frozen' && holder !== undefined && mayIgnoreFreeze?.(holder) === true),
   )
   if (blocked) throw createLockedError(blocked)
 }
@@ -202,7 +194,7 @@ function createLockedError(blocked: HostLease): Quit {
 }
 
 function suggestUnlock({ host, state, holder }: HostLease): string {
-  const run = holder?.run ?? ''
+  const runId = holder?.run ?? ''
   if (state === 'frozen')
     return "ask who froze it; then runbook lock release FILE ends it, and --despite-freeze 'WHY' lets one run through"
   // Waiting is pointless if the holder was a process on this machine that has just been killed.
@@ -210,22 +202,23 @@ function suggestUnlock({ host, state, holder }: HostLease): string {
     state === 'interrupted' || (state === 'held' && holder !== undefined && hasHolderExited(holder))
   if (!isAbandoned)
     return `wait with --lock-timeout 10m; a holder that is silent for ${STALE_SECONDS} s counts as gone; runbook lock status FILE`
-  if (isExecId(run))
+  if (isExecId(runId))
     return 'a `runbook exec` was killed while it held the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
-    return `that drill is not over. One of: runbook drill resume ${run} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
-  return `that run is not over. One of: runbook resume ${run} | runbook resume --from-host ${host} FILE | runbook rollback ${run} | runbook abandon ${run}`
+    return `that drill is not over. One of: runbook drill resume ${runId} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
+  return `that run is not over. One of: runbook resume ${runId} | runbook resume --from-host ${host} FILE | runbook rollback ${runId} | runbook abandon ${runId}`
 }
 
 /** Describes a host's lease in one line. The fields come from the host, so control characters are removed. */
 export function formatLease({ host, state, holder, ageSeconds, leftSeconds }: HostLease): string {
   if (state === 'free' || holder === undefined) return `${host}: free`
-  const timing =
-    state === 'frozen'
-      ? `${leftSeconds === undefined ? '' : `, for another ${formatDuration(leftSeconds)}`}${holder.allows === undefined ? '' : `, but for: ${holder.allows.join(', ')}`}`
-      : ageSeconds === undefined
-        ? ', the host has rebooted since'
-        : `, last sign ${formatDuration(ageSeconds)} ago`
+  const expiry = leftSeconds === undefined ? '' : `, for another ${formatDuration(leftSeconds)}`
+  const exemptions = holder.allows === undefined ? '' : `, but for: ${holder.allows.join(', ')}`
+  const heartbeat =
+    ageSeconds === undefined
+      ? ', the host has rebooted since'
+      : `, last sign ${formatDuration(ageSeconds)} ago`
+  const timing = state === 'frozen' ? expiry + exemptions : heartbeat
   const status =
     state === 'frozen' ? 'frozen' : `${state} by run ${holder.run} of plan ${holder.plan.slice(0, 12)}`
   const ci = holder.ci === undefined ? '' : `, ${holder.ci}`
@@ -235,12 +228,7 @@ export function formatLease({ host, state, holder, ageSeconds, leftSeconds }: Ho
   )
 }
 
-/**
- * Releases the locks that an inactive run still holds. Undoes nothing.
- * @param result the outcome to write to each host's audit log
- * @returns the number of hosts released, and the unreachable hosts
- * @throws Quit 'locked' if the run is still active
- */
+/** Releases the host locks that an interrupted run left behind, without undoing anything. Throws if the run is still active. */
 export async function releaseRun(
   { at, plan, origin }: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
   result: string,
@@ -257,14 +245,9 @@ export async function releaseRun(
       const help = 'stop that run first, or wait until its lock expires'
       throw new Quit('locked', `${formatLease(alive)}\nthe run that holds this lock is still active`, help)
     }
-    // A lock that an unfinished run left behind cannot be ended a second time.
-    // Take a new lock and release that instead.
-    const held = await lockHosts(
-      runLeases.map(lease => lease.host),
-      plan,
-      sessions,
-      { run: at.id, lockTimeoutSeconds: 0, io },
-    )
+    // A lock that an interrupted run left behind cannot be released directly, so take it over first.
+    const lockedHosts = runLeases.map(lease => lease.host)
+    const held = await lockHosts(lockedHosts, plan, sessions, { run: at.id, lockTimeoutSeconds: 0, io })
     await unlockHosts(held, 'released', result, io)
     return { freed: runLeases.length, untold: unreachable }
   } finally {

@@ -18,18 +18,15 @@ import {
 } from './runFolder.ts'
 import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
 
-/**
- * Throws Quit if a later local run rolled this run back or replaced it. The journal no longer describes the hosts
- * then.
- */
+/** Throws if a later run replaced or rolled back this run, because its journal then no longer describes the hosts. */
 export function requireNotReplaced({ at: { id, folder }, origin }: Pick<StoredRun, 'at' | 'origin'>): void {
   const runsDir = dirname(folder)
   const successor = listRunIds(runsDir).find(other => {
     try {
-      const { winds } = readJsonObject(join(runsDir, other, 'run.json')) as Partial<RunOrigin>
-      return other !== id && winds?.includes(id) === true
+      const { winds: replacedIds } = readJsonObject(join(runsDir, other, 'run.json')) as Partial<RunOrigin>
+      return other !== id && replacedIds?.includes(id) === true
     } catch {
-      // Ignore damage in the folder of an unrelated run.
+      // A damaged run.json of some other run must not prevent this run from being resumed.
       return false
     }
   })
@@ -53,16 +50,15 @@ export function requireWritableJournal({ id, folder, journal }: RunFolder): void
   }
 }
 
-/**
- * Throws Quit unless the run was started by the same minor version. Steps may mean something else in other versions.
- */
-export function requireSameVersion({ at, origin }: StoredRun, currentVersion: string): void {
-  const minor = (version: string): string => version.split('.').slice(0, 2).join('.')
-  if (origin.tool === undefined || minor(origin.tool) === minor(currentVersion)) return
+/** Throws unless the run was started by the same minor version of runbook. Other versions may read its steps differently. */
+export function requireSameVersion(run: StoredRun, currentVersion: string): void {
+  const [runId, runVersion] = [run.at.id, run.origin.tool]
+  const majorMinor = (version: string): string => version.split('.').slice(0, 2).join('.')
+  if (runVersion === undefined || majorMinor(runVersion) === majorMinor(currentVersion)) return
   throw new Quit(
     'stale',
-    `run ${at.id} was started by runbook ${origin.tool}, but this is runbook ${currentVersion}`,
-    `resume with runbook ${minor(origin.tool)}, or make a new plan from the current state: runbook resume ${at.id} --replan`,
+    `run ${runId} was started by runbook ${runVersion}, but this is runbook ${currentVersion}`,
+    `resume with runbook ${majorMinor(runVersion)}, or make a new plan from the current state: runbook resume ${runId} --replan`,
   )
 }
 
@@ -70,8 +66,8 @@ export function requireSameVersion({ at, origin }: StoredRun, currentVersion: st
 const AUDIT_LINES = 200
 
 /**
- * Throws Quit 'stale' if another run has held one of the hosts since this run, because a resume does not show the
- * plan again. `runbook exec` commands and completed backups do not count.
+ * Refuses to resume a run if another run has locked one of its hosts in the meantime, because the plan may be outdated.
+ * `runbook exec` commands and completed backups do not count.
  */
 export async function requireNoLaterRun(
   { at, plan }: StoredRun,
@@ -121,19 +117,16 @@ function parseAuditLine(line: string): readonly AuditEntry[] {
 }
 
 /** True if the entry starts a run that may have changed the hosts. */
-function startsConflictingRun(
-  { did, run = '', backup }: AuditEntry,
-  laterEntries: readonly AuditEntry[],
-): boolean {
-  if (did !== 'began' || isExecId(run)) return false
-  const last = laterEntries.findLast(entry => entry.run === run && entry.did !== 'began')
-  return last?.did !== 'stepped back' && !(backup === true && last?.result === 'ok')
+function startsConflictingRun(entry: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
+  const { did: action, run: runId = '', backup: isBackup } = entry
+  if (action !== 'began' || isExecId(runId)) return false
+  const ending = laterEntries.findLast(later => later.run === runId && later.did !== 'began')
+  const neverGotAllLocks = ending?.did === 'stepped back'
+  const wasCompletedBackup = isBackup === true && ending?.result === 'ok'
+  return !neverGotAllLocks && !wasCompletedBackup
 }
 
-/**
- * Checks the hosts' copies of the run for progress made on another machine. Unreachable hosts are ignored.
- * @throws Quit 'stale' if the run was resumed, replaced or rolled back elsewhere
- */
+/** Throws if the journal copies on the hosts show that another machine has resumed, replaced or rolled back this run. */
 export async function requireNewestCopy(
   { at, plan, past, origin }: StoredRun,
   sessions: Sessions,
@@ -156,8 +149,7 @@ export async function requireNewestCopy(
           ),
           `its changes may be gone; runbook plan ${origin.named} says what is left to do`,
         )
-      // A longer journal on the host does not prove a resume elsewhere: the extra records may just have been lost
-      // locally in a crash.
+      // The host's journal may be longer just because a crash lost local records. Only a new 'run-started' proves a resume.
       const isFurther =
         remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
         remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')
@@ -171,45 +163,37 @@ export async function requireNewestCopy(
   )
 }
 
-/** Throws Quit unless the step's result is unknown, which `--assume` requires. */
-export function requireInDoubt(kept: Pick<StoredRun, 'at' | 'plan' | 'past'>, step: StepId): void {
-  const { state, sent } = replayJournal(kept).steps.get(step) ?? {}
-  if (state === 'in-doubt' || state === 'running' || sent === true) return
-  throw new Quit(
-    'usage',
-    `${step} is not in doubt: it ${state === 'done' ? 'is done' : state === 'failed' ? 'failed, and a resume runs it again' : 'never started'}`,
-    `runbook resume ${kept.at.id}`,
-  )
+/** Throws unless the step's outcome is unknown, because `--assume` may only settle such steps. */
+export function requireInDoubt(run: Pick<StoredRun, 'at' | 'plan' | 'past'>, step: StepId): void {
+  const { state, sent: wasSentToHost } = replayJournal(run).steps.get(step) ?? {}
+  if (state === 'in-doubt' || state === 'running' || wasSentToHost === true) return
+  const unfinishedStatus = state === 'failed' ? 'failed, and a resume runs it again' : 'never started'
+  const status = state === 'done' ? 'is done' : unfinishedStatus
+  throw new Quit('usage', `${step} is not in doubt: it ${status}`, `runbook resume ${run.at.id}`)
 }
 
-/** A host reports a finished job immediately. A job that gives no result for this long counts as running. */
+/** A host reports a finished command's result at once. A command with no result after this long counts as still running. */
 const JOB_REPLY_MS = 10_000
 
-/** Jobs queried concurrently per host. Kept low, so that a host that allows few sessions still answers in time. */
+/** Commands checked concurrently per host. Kept low, because the SSH server may allow only a few sessions. */
 const PARALLEL_JOB_QUERIES = 8
 
 /**
- * Checks that none of a run's commands is still running, before the run is replanned, rolled back or given a verdict.
- * Unreachable hosts are ignored. The result is reliable only while the hosts are locked.
- * @param step check only this step
- * @throws Quit 'locked' that names the running command
+ * Throws if a command of the run, or of one step, is still running on a host. Unreachable hosts are ignored.
+ * The result is reliable only while the hosts are locked.
  */
 export async function requireNoRunningCommands(
-  kept: Pick<StoredRun, 'at' | 'plan' | 'past'>,
+  run: Pick<StoredRun, 'at' | 'plan' | 'past'>,
   sessions: Sessions,
   step?: StepId,
 ): Promise<void> {
-  const { at, plan } = kept
-  const commands = listPossiblyStartedCommands(kept).filter(
+  const { at, plan } = run
+  const commands = listPossiblyStartedCommands(run).filter(
     command => step === undefined || command.step.id === step,
   )
   const isBusy = async ({ host, job }: OpenCommand): Promise<boolean> => {
     let timer: NodeJS.Timeout | undefined
-    const timeout = new Promise<true>(resolve => {
-      timer = setTimeout(() => {
-        resolve(true)
-      }, JOB_REPLY_MS)
-    })
+    const timeout = new Promise<true>(resolve => (timer = setTimeout(() => resolve(true), JOB_REPLY_MS)))
     const attach = async (): Promise<false> => {
       const session = await sessions.to(host)
       const options = { job, timeoutMs: JOB_REPLY_MS, onLine: () => undefined }
@@ -227,13 +211,13 @@ export async function requireNoRunningCommands(
     for (let from = 0; from < hostCommands.length; from += PARALLEL_JOB_QUERIES) {
       const group = hostCommands.slice(from, from + PARALLEL_JOB_QUERIES)
       const busy = await Promise.all(group.map(isBusy))
-      const found = group.find((_, i) => busy[i])
-      if (found !== undefined) return found
+      const running = group.find((_, i) => busy[i])
+      if (running !== undefined) return running
     }
     return undefined
   }
-  const found = await Promise.all(Object.keys(plan.hosts).map(findRunningOn))
-  const first = found.find(command => command !== undefined)
+  const running = await Promise.all(Object.keys(plan.hosts).map(findRunningOn))
+  const first = running.find(command => command !== undefined)
   if (first === undefined) return
   throw new Quit(
     'locked',

@@ -17,12 +17,10 @@ import { type StoredRun, type RunOrigin, type PlanInputs, formatRunArgument } fr
 
 /** Returns the git branches that a plan has resolved to commits. */
 export function listPinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
-  return refs
-    .filter(ref => ref.fact === 'step.branch')
-    .flatMap(ref => {
-      const commit = getBranchCommit(ref, facts)
-      return commit === undefined ? [] : [{ ref, commit }]
-    })
+  return refs.flatMap(ref => {
+    const commit = ref.fact === 'step.branch' ? getBranchCommit(ref, facts) : undefined
+    return commit === undefined ? [] : [{ ref, commit }]
+  })
 }
 
 function getBranchCommit(ref: FactRef, facts: Facts): string | undefined {
@@ -34,8 +32,8 @@ export async function hasPlaybookChanged({ origin }: StoredRun, io: Io): Promise
   // Another version of runbook may compute a different digest for the same playbook.
   if (origin.inputs === undefined || origin.tool !== packageVersion()) return false
   try {
-    const now = await loadValidPlaybook(origin.playbook, { ...io, err: () => undefined })
-    return now.digest !== origin.inputs.playbook
+    const current = await loadValidPlaybook(origin.playbook, { ...io, err: () => undefined })
+    return current.digest !== origin.inputs.playbook
   } catch (error) {
     if (!(error instanceof Quit) || error.exit !== 'invalid') throw error
     io.err(
@@ -52,27 +50,21 @@ export async function findMovedBranches(
   sessions: Sessions,
 ): Promise<readonly string[]> {
   const pinned = origin.inputs?.branches ?? []
-  const { facts } = await readFactsFromHosts(
-    pinned.map(({ ref }) => ref),
-    world,
-    sessions,
-  )
+  const queries = pinned.map(({ ref }) => ref)
+  const { facts } = await readFactsFromHosts(queries, world, sessions)
   const sentences = pinned.flatMap(({ ref, commit }) => {
-    const now = getBranchCommit(ref, facts)
+    const current = getBranchCommit(ref, facts)
+    if (!current || current === commit) return []
     const { branch, url } = ref.args as { readonly branch: string; readonly url: string }
-    return now && now !== commit
-      ? [
-          sanitizeOutput(
-            `branch ${branch} of ${url} has moved from ${commit.slice(0, 12)} to ${now.slice(0, 12)}`,
-          ),
-        ]
-      : []
+    return sanitizeOutput(
+      `branch ${branch} of ${url} has moved from ${commit.slice(0, 12)} to ${current.slice(0, 12)}`,
+    )
   })
   return [...new Set(sentences)]
 }
 
 /** True if a resume cannot help, because a backup archive is corrupt or was unreadable twice. */
-export function isBeyondResume({ steps }: Pick<Run, 'steps'>): boolean {
+function hasUnusableBackupArchive({ steps }: Pick<Run, 'steps'>): boolean {
   return [...steps.values()].some(
     ({ failure, attempt }) =>
       failure?.why === 'interrupted' &&
@@ -88,11 +80,11 @@ function formatPlaybookArgument({ named, playbook }: RunOrigin, cwd: string): st
 
 /** Returns the command that replaces the rest of a failed run with a new plan. */
 function formatReplanCommand(started: StartedRun, cwd: string): string {
-  const { by } = started.origin
-  // A run that still holds its hosts can only be replaced through `resume --replan`.
-  if (hasUnresolvedSteps(started) || (by !== undefined && by.verb !== 'backup'))
+  const { by: command } = started.origin
+  // A run that has left its hosts locked can only be replaced through `resume --replan`.
+  if (hasUnresolvedSteps(started) || (command !== undefined && command.verb !== 'backup'))
     return `runbook resume ${formatRunArgument(started.at, cwd)} --replan`
-  return by === undefined
+  return command === undefined
     ? formatApplyCommand(started, cwd)
     : `runbook backup create ${formatPlaybookArgument(started.origin, cwd)}`
 }
@@ -109,14 +101,11 @@ export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): s
   ].join(' ')
 }
 
-/**
- * Returns a function that suggests replanning after a failure that a resume would only repeat.
- * @param isOutdated true if the plan's inputs have changed since planning
- */
+/** Returns a function that suggests making a new plan after a failure that resuming the old plan would only repeat. */
 export function createFailureAdvisor(
   started: StartedRun,
   cwd: string,
   isOutdated = false,
 ): (run: Run) => string | undefined {
-  return run => (isOutdated || isBeyondResume(run) ? formatReplanCommand(started, cwd) : undefined)
+  return run => (isOutdated || hasUnusableBackupArchive(run) ? formatReplanCommand(started, cwd) : undefined)
 }

@@ -1,9 +1,9 @@
 import { dirname } from 'node:path'
 import { products } from '../../catalog/index.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
-import type { FactRef, HostName, Plan } from '../../plan/step.ts'
+import type { FactRef, Plan } from '../../plan/step.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
-import { connectWorld, indexFactDefinitions } from '../reach/connect.ts'
+import { connectWorld, indexFactDefinitions, type WorldOptions } from '../reach/connect.ts'
 import { fetchSecrets, listSecretReferences } from '../reach/secrets.ts'
 import type { Io } from '../terminal/io.ts'
 import type { RunOrigin } from './runFolder.ts'
@@ -13,20 +13,20 @@ interface RunConnection {
   readonly sessions: Sessions
 }
 
-/** Opens sessions to the hosts of a stored run. Reads only the login secrets, plus the secrets in `alsoNeeded`. */
-export async function connectToRunHosts(
-  { playbook, ssh }: RunOrigin,
-  { hosts }: Plan,
+/** Opens sessions to the hosts. Reads the login secrets, plus any secrets that `alsoNeeded` refers to. */
+export async function connectForChanges(
+  { hosts, ssh, without = [] }: Pick<WorldOptions, 'hosts' | 'ssh' | 'without'>,
+  folder: string,
   io: Io,
-  {
-    without = [],
-    alsoNeeded,
-  }: { readonly without?: readonly HostName[]; readonly alsoNeeded?: unknown } = {},
+  alsoNeeded?: unknown,
 ): Promise<RunConnection> {
-  const folder = dirname(playbook)
   const secret = await fetchSecrets(listSecretReferences([hosts, alsoNeeded]), { env: io.env, folder })
   const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: 'change', io })
   return { world, sessions: openSessions(hosts, world.connect) }
+}
+
+export function connectToRunHosts({ playbook, ssh }: RunOrigin, { hosts }: Plan, io: Io) {
+  return connectForChanges({ hosts, ssh }, dirname(playbook), io)
 }
 
 /** Connects for a resume or rollback: reads all secrets that the plan needs, and lists the facts to read. */
@@ -39,8 +39,6 @@ export async function connectToContinueRun(
   const refs = listPlanQueries(plan).filter(ref => !without.includes(ref.host))
   const definitions = indexFactDefinitions(products)
   const queries = refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
-  return {
-    refs,
-    ...(await connectToRunHosts(origin, plan, io, { without, alsoNeeded: [plan.steps, queries] })),
-  }
+  const target = { hosts: plan.hosts, ssh: origin.ssh, without }
+  return { refs, ...(await connectForChanges(target, dirname(origin.playbook), io, [plan.steps, queries])) }
 }

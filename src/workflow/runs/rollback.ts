@@ -8,6 +8,7 @@ import type { Plan, Step } from '../../plan/step.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { planRollback } from '../../run/undo.ts'
 import type { Run } from '../../run/fold.ts'
+import type { PlanReport } from '../../views/text.ts'
 import { requireReachable } from '../reach/readHosts.ts'
 import { requireAnswer } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
@@ -29,9 +30,8 @@ import { type StoredRun, loadRun, createRunFolder, readRunJournal, formatRunArgu
 import { runLocked, listHostsToLock } from './runLocked.ts'
 
 /**
- * Applies `--on-failure rollback` after a failed run, whose hosts are still locked.
- * A run with an unknown outcome is never rolled back automatically, because its commands may still be running.
- * @returns 16 after a complete rollback, the rollback's exit code if the rollback failed, or else the run's exit code
+ * Applies `--on-failure rollback` after a failed run, and returns the final exit code.
+ * A run whose commands may still be running is never rolled back automatically.
  */
 export async function rollBackIfRequested(
   code: number,
@@ -63,9 +63,6 @@ export async function rollBackIfRequested(
   }
 }
 
-/**
- * Explains why a rollback ends at this step. Only steps shown as irreversible in the plan are a "point of no return".
- */
 function describeRollbackLimit({ id, title, risk }: Step): string {
   return risk === 'irreversible'
     ? `point of no return: nothing undoes "${title}" (${id}), nor what came before it\n`
@@ -90,16 +87,16 @@ export async function undoRun(
   io: Io,
 ): Promise<{ readonly code: number; readonly undone: number }> {
   const runsDir = resolve(io.cwd, args.runsDir)
-  const kept = loadRun(runsDir, args.run)
-  const { at: old, plan: originalPlan, origin, past } = kept
+  const storedRun = loadRun(runsDir, args.run)
+  const { at: old, plan: originalPlan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  requireNotReplaced(kept)
-  requireSameVersion(kept, packageVersion())
-  const run = replayJournal(kept)
+  requireNotReplaced(storedRun)
+  requireSameVersion(storedRun, packageVersion())
+  const run = replayJournal(storedRun)
   const { plan, noReturn } = planRollback(originalPlan, run, past.events)
   if (noReturn !== undefined) io.err(describeRollbackLimit(noReturn))
   if (plan.steps.length === 0) {
-    if (noReturn !== undefined) refuseRollback(kept, run, io)
+    if (noReturn !== undefined) refuseRollback(storedRun, run, io)
     const print = args.output === 'json' ? io.err : io.out
     print(`${old.id} changed nothing\n`)
     return { code: exits.ok, undone: 0 }
@@ -112,8 +109,8 @@ export async function undoRun(
     )
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
-    await requireNewestCopy(kept, sessions)
-    await requireNoRunningCommands(kept, sessions)
+    await requireNewestCopy(storedRun, sessions)
+    await requireNoRunningCommands(storedRun, sessions)
     const observed = await readFactsFromHosts(refs, world, sessions)
     requireReachable(observed)
     await showAndConfirm(plan, observed.facts, args, io)
@@ -163,13 +160,12 @@ function refuseRollback({ at }: StoredRun, { outcome }: Run, io: Io): never {
 }
 
 async function showAndConfirm(plan: Plan, facts: Facts, args: RollbackArgs, io: Io): Promise<void> {
-  const outlooks = forecastPlan(plan, facts)
-  const report = {
+  const report: PlanReport = {
     plan,
     digest: digest(plan),
     facts,
-    level: 'live' as const,
-    outlooks,
+    level: 'live',
+    outlooks: forecastPlan(plan, facts),
     findings: [],
     describer: stepDescriber,
   }

@@ -24,19 +24,16 @@ export interface RunOrigin {
   readonly tool?: string
   /** Ids of the runs that this run replaces or rolls back. The host locks that they left behind may be taken over. */
   readonly winds?: readonly string[]
-  /** Set if the run was started with `--prune`. */
   readonly prune?: true
-  /** Value of `--may-fail`. */
   readonly mayFail?: number
-  /** Values of `--set`, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
   /** The command that made the plan. Absent for `apply`. */
   readonly by?: PlanCommand
-  /** Identifies the plan's inputs. Absent in rollbacks, migrations and runs from older versions. */
+  /** What the plan was made from, to detect later edits. Absent in rollbacks, migrations and runs of older versions. */
   readonly inputs?: PlanInputs
 }
 
-/** The inputs of a plan that operators tend to change after a failure. */
+/** The inputs of a plan. A resume compares them with their current values, since operators often edit them after a failure. */
 export interface PlanInputs {
   /** Digest of the playbook and the files that it names. */
   readonly playbook: Digest
@@ -58,16 +55,11 @@ export type PlanCommand =
       readonly options?: MigrationOptions
     }
 
-/** Returns the command to suggest after a successful run. */
-export function suggestCommandAfterRun({ by, named }: Pick<RunOrigin, 'by' | 'named'>): string {
-  switch (by?.verb) {
-    case 'reset':
-      return `runbook apply ${quote(named)}`
-    case 'backup':
-      return `runbook backup list ${quote(named)}`
-    default:
-      return `runbook status ${quote(named)}`
-  }
+export function suggestCommandAfterRun(origin: Pick<RunOrigin, 'by' | 'named'>): string {
+  const playbookPath = quote(origin.named)
+  if (origin.by?.verb === 'reset') return `runbook apply ${playbookPath}`
+  if (origin.by?.verb === 'backup') return `runbook backup list ${playbookPath}`
+  return `runbook status ${playbookPath}`
 }
 
 /** Folder of one run, with plan.json, run.json and journal.jsonl. The folder contains no secrets. */
@@ -77,7 +69,6 @@ export interface RunFolder {
   readonly journal: string
 }
 
-/** A run that was loaded from its folder. */
 export interface StoredRun {
   readonly at: RunFolder
   readonly plan: Plan
@@ -91,10 +82,7 @@ export function formatRunArgument({ id, folder }: RunFolder, cwd: string): strin
   return runsDir === resolve(cwd, RUNS_DIR) ? id : `${id} --runs-dir ${quote(runsDir)}`
 }
 
-/**
- * Creates the folder of a new run, with its plan and origin.
- * @throws Quit if writing fails; the folder is removed then
- */
+/** Creates the folder of a new run, with plan.json and run.json. Removes the folder again if writing fails. */
 export function createRunFolder(
   runsDir: string,
   plan: Plan,
@@ -122,7 +110,6 @@ function createSaveError(runsDir: string, error: unknown): Quit {
   )
 }
 
-/** Reads the files that are replicated to hosts along with the journal. */
 export function readRunFiles({ folder }: RunFolder): { readonly plan: string; readonly run: string } {
   const file = (name: string): string => readFileSync(join(folder, name), 'utf8')
   return { plan: file('plan.json'), run: file('run.json') }
@@ -157,10 +144,7 @@ export function storeFetchedRun(
     mkdirSync(runFolder.folder, { recursive: true, mode: 0o700 })
     // Write the journal first, because a run without a journal counts as never started.
     if (isNew || journal.length > localJournal.length) writeAtomically(runFolder.journal, journal)
-    for (const [name, content] of [
-      ['plan.json', files.plan],
-      ['run.json', files.origin],
-    ] as const) {
+    for (const [name, content] of Object.entries({ 'plan.json': files.plan, 'run.json': files.origin })) {
       const path = join(runFolder.folder, name)
       if (isNew || !existsSync(path)) writeJson(path, content)
     }
@@ -169,10 +153,7 @@ export function storeFetchedRun(
   }
 }
 
-/**
- * Lists the ids of all started runs, oldest first.
- * @throws Quit if the folder is unreadable, for example after runbook was run with sudo
- */
+/** Lists the ids of all started runs, oldest first. */
 export function listRunIds(runsDir: string): readonly string[] {
   if (!existsSync(runsDir)) return []
   try {
@@ -188,11 +169,7 @@ export function listRunIds(runsDir: string): readonly string[] {
   }
 }
 
-/**
- * Loads the run with this id, or the newest run. A run that was killed before its first record has no events, but may
- * still hold locks.
- * @throws Quit if the run is missing or unreadable, or if no id was given and the choice is ambiguous
- */
+/** Loads the run with this id, or else the newest run. A run that was killed before it wrote a journal has no events. */
 export function loadRun(runsDir: string, id: string | undefined): StoredRun {
   const chosen = id ?? findDefaultRunId(runsDir)
   if (chosen === undefined)
@@ -226,7 +203,7 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
 /** Number of recent runs that are searched for unfinished ones. */
 const RECENT_RUNS = 50
 
-/** Returns the id of the newest run, even if it has no journal. @throws Quit if other playbooks have unfinished runs */
+/** Returns the newest run's id. Throws if another playbook has an unfinished run, because the user may mean that run. */
 function findDefaultRunId(runsDir: string): string | undefined {
   const startedIds = new Set(listRunIds(runsDir))
   const all = existsSync(runsDir) ? readdirSync(runsDir).sort() : []
@@ -237,7 +214,7 @@ function findDefaultRunId(runsDir: string): string | undefined {
       const { playbook } = readJsonObject(join(runsDir, id, 'run.json')) as Partial<RunOrigin>
       if (playbook !== undefined) latestByPlaybook.set(playbook, id)
     } catch {
-      // Ignore damage in the folder of an unrelated run.
+      // Skip a run whose run.json is damaged, so that it does not block commands on other runs.
     }
   }
   const chosen = ids.at(-1)
@@ -264,19 +241,17 @@ function isRunFinished({ folder, journal }: RunFolder): boolean {
   }
 }
 
-/** Name of the marker file in the folder of an abandoned run. */
 const ABANDONED_MARKER = 'given-up'
 
-/** Marks a run as abandoned, so that it no longer makes the choice of the default run ambiguous. */
+/** Marks a run as abandoned, so that `resume` without a run id no longer considers it unfinished. */
 export function markAbandoned({ folder }: RunFolder): void {
   try {
     writeFileSync(join(folder, ABANDONED_MARKER), '', { mode: 0o600 })
   } catch {
-    // The folder may belong to another user. Without the marker, the operator just has to name the run.
+    // The folder may belong to another user. The marker is only a convenience, so failing to write it is harmless.
   }
 }
 
-/** Reads a run's journal. @throws Quit if the journal is damaged or was modified */
 export function readRunJournal({ id, journal }: RunFolder): JournalContents {
   try {
     return readJournal(journal)
@@ -298,7 +273,6 @@ function writeJson(path: string, content: object): void {
   writeAtomically(path, `${JSON.stringify(content, null, 1)}\n`)
 }
 
-/** Writes a file atomically, through a temporary file and a rename. */
 function writeAtomically(path: string, content: string | Uint8Array): void {
   const temporaryPath = `${path}.part`
   writeFileSync(temporaryPath, content, { mode: 0o600, flush: true })

@@ -28,7 +28,6 @@ import { type Display, openDisplay } from './display.ts'
 import { formatInDoubtAdvice } from './inDoubt.ts'
 import { type RunFolder, formatRunArgument } from './runFolder.ts'
 
-/** A plan with everything needed to execute it. */
 export interface JournaledRun {
   readonly plan: Plan
   readonly at: RunFolder
@@ -46,7 +45,7 @@ export interface JournaledRun {
   /** The plan as it was shown. Absent for a resumed run. */
   readonly report?: PlanReport
   readonly parallel: number
-  /** Limits each batch to one step. */
+  /** Sends steps to a host one at a time instead of in batches. */
   readonly oneByOne?: boolean
   /** Commands to suggest after the run: `done` on success, `resume` otherwise. */
   readonly next: {
@@ -60,7 +59,7 @@ export interface JournaledRun {
   readonly assume?: { readonly step: string; readonly done: boolean }
   /** Hosts that still have the records of all jobs that this run started on them. */
   readonly continued?: ReadonlySet<string>
-  /** Absent if the plan changes nothing, so that no lock is needed. */
+  /** Keeps the host locks alive. Absent if the plan changes nothing and therefore needs no locks. */
   readonly guard?: LeaseHooks
 }
 
@@ -68,14 +67,11 @@ export interface JournaledRun {
 export interface LeaseHooks {
   /** Sends a heartbeat. Returns a host whose lease was lost, if any. */
   readonly beat: () => Promise<string | undefined>
-  /**
-   * Receives each journal record, to copy it to the hosts.
-   * `isIntent` is true if the record announces a command that is about to be sent.
-   */
+  /** Copies a journal record to the hosts. `isIntent` is true if the record announces a command that is about to be sent. */
   readonly keep: (record: Uint8Array, isIntent: boolean) => void
 }
 
-/** Heartbeat interval. Short enough that the lease survives a lost heartbeat (see STALE_SECONDS). */
+/** Host locks are renewed this often, which is frequent enough for a lock to survive one lost renewal. */
 const HEARTBEAT_MS = 20_000
 
 /**
@@ -155,18 +151,21 @@ function handleSignals({ io, next }: JournaledRun, journal: Journal, display: Di
   )
 }
 
-function startHeartbeat({ guard }: JournaledRun, display: Display): { leaseLost: AbortSignal; stop(): void } {
+function startHeartbeat({ guard: leaseHooks }: JournaledRun, display: Display) {
   const leaseLost = new AbortController()
   const onResult = (lostHost: string | undefined): void => {
     if (lostHost === undefined || leaseLost.signal.aborted) return
     leaseLost.abort()
     display.say(`${lostHost} was taken by somebody else: nothing more is begun`)
   }
-  const timer = setInterval(() => void guard?.beat().then(onResult, () => undefined), HEARTBEAT_MS).unref()
+  const timer = setInterval(
+    () => void leaseHooks?.beat().then(onResult, () => undefined),
+    HEARTBEAT_MS,
+  ).unref()
   return { leaseLost: leaseLost.signal, stop: () => clearInterval(timer) }
 }
 
-/** Makes uploads and image copies wait for the journal, and suspends the display while the operator is asked. */
+/** Makes uploads and image copies wait until the journal is on disk, and pauses the progress display during prompts. */
 function wrapWorld(world: World, journal: Journal, display: Display, interrupt: Interrupt): World {
   const syncJournal = (): Promise<void> => journal.settled()
   const { openStore, copyImages } = world
@@ -204,7 +203,7 @@ async function printSummary(
     run,
     tookSeconds: (world.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // Compare the run with its plan. A resumed run lacks the predictions from its original start.
+    // For a resumed run, the forecast from its first start is gone, so only the commands are compared with the plan.
     fidelity: compareRunWithPlan(
       plan,
       startedOps,
@@ -233,7 +232,7 @@ function chooseExitCode(
 ): number {
   const wasFenced = [...run.steps.values()].some(step => step.failure?.why === 'fenced')
   if (wasFenced || (wasLeaseLost && run.outcome !== 'done')) return exits.locked
-  // An unanswered question or a cancelled wait is not a failure of the cluster.
+  // A prompt that nobody answered, or a wait that the user cancelled, must not be reported as a cluster failure.
   const isUnanswered = (step: Step): boolean =>
     run.steps.get(step.id)?.failure?.why === 'interrupted' &&
     (isWaitOnlyStep(step) || step.run.some(op => 'ask' in op))
@@ -257,7 +256,7 @@ function registerPlanSecrets(plan: Plan, world: World): void {
     try {
       world.secret(reference)
     } catch {
-      // The step that needs this secret reports the error.
+      // Ignore an unreadable secret here. The step that needs the secret will report the error.
     }
   }
 }
@@ -267,7 +266,7 @@ async function readQuorumMargins({
   plan,
   world,
   sessions,
-}: JournaledRun): Promise<{ readonly quorums?: ReturnType<typeof computeMargins> }> {
+}: JournaledRun): Promise<Pick<RunReport, 'quorums'>> {
   const refs = uniqueQueries(
     plan.quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])),
   )

@@ -1,7 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { compilePlan, stableFacts } from '../../catalog/compile.ts'
-import { products } from '../../catalog/index.ts'
 import type { Product } from '../../catalog/product.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { digest } from '../../plan/canonical.ts'
@@ -15,7 +14,7 @@ import type { JournalContents } from '../../run/journal.ts'
 import { createReplica, type JournalReplica, chooseReplicaHosts } from '../../run/replicate.ts'
 import { type LeaseEndResult, fenceSessions } from '../../run/lease.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { countForecasts, type PlanReport } from '../../views/text.ts'
+import type { PlanReport } from '../../views/text.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
 import { requireReachable } from '../reach/readHosts.ts'
 import { reportSlowHostsDuring } from '../reach/slowHosts.ts'
@@ -39,42 +38,37 @@ import {
   formatRunArgument,
 } from './runFolder.ts'
 import { type JournaledRun, runJournaled } from './runJournaled.ts'
+import { countPendingSteps } from '../terminal/consent.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
-  /** Hosts to lock: all hosts of the plan except the excluded ones. */
   readonly scope: readonly HostName[]
-  /** Ids of the runs that this run replaces or rolls back. */
   readonly continues?: readonly string[]
   /** How long to wait for hosts that another run holds, such as '10m'. */
   readonly lockTimeout: string | undefined
-  /** The operator's reason for running although the hosts are frozen. */
+  /** The operator's reason for running despite a change freeze on the hosts. */
   readonly despiteFreeze?: string | undefined
   /** With 'rollback', the hosts stay locked after a failure, for the rollback that follows. */
   readonly onFailure?: OnFailure
-  /** Called with the host state that was read after locking. @throws Quit if the plan no longer matches that state */
+  /** Called with the hosts' state as read after locking. Throws if the plan no longer matches that state. */
   readonly requireStillFits?: (facts: Facts) => void
 }
 
-/** Lists the hosts that a plan uses, minus the excluded ones. */
 export function listHostsToLock(plan: Plan): readonly HostName[] {
   return listInvolvedHosts(plan).filter(host => plan.without?.hosts.includes(host) !== true)
 }
 
-/** Marker file next to a run's copies on the hosts. Contains the id of the run that replaced it or rolled it back. */
+/** File that is written beside a run's journal copy on the hosts. It holds the id of the run that replaced that run. */
 export const REPLACED_MARKER = 'wound.kept'
 
-/** Maximum wait for replication at the end of a run. */
+/** Maximum wait at the end of a run for the journal to be copied to the hosts. */
 const SETTLE_MS = 5_000
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms).unref())
 
-/** Facts up to this age may be reused after locking, if no other controller has held a host in between. */
+/** Host state up to this age is not read again after locking, provided that nobody else locked a host in between. */
 const REUSE_FACTS_MS = 20_000
 
-/**
- * Locks the hosts, reads them again, runs the plan and releases the hosts. Returns the exit code.
- * @throws Quit if another controller holds one of the hosts
- */
+/** Locks the hosts, reads them again, runs the plan and releases the hosts. Returns the exit code. */
 export async function runLocked(job: LockedRun): Promise<number> {
   const { plan, sessions, io, at } = job
   const held = await reportSlowHostsDuring(sessions, io.err, watched =>
@@ -91,7 +85,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
     const facts = await reportSlowHostsDuring(sessions, io.err, watched =>
       readFactsUnderLock(refs, held, { ...job, sessions: watched }),
     )
-    const replica = startReplication(job, past)
+    const replica = startJournalReplication(job, past)
     code = await runJournaled({
       ...job,
       ...(past && { past }),
@@ -109,7 +103,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
     throw error
   } finally {
     ;[ended] = await Promise.all([releaseHosts(held, code, job), replicated])
-    discardUnlessHeld(at, ended.untold, io)
+    discardUnstartedRun(at, ended.untold, io)
   }
   const [lostHost] = ended.lost
   if (lostHost === undefined) return code
@@ -119,39 +113,37 @@ export async function runLocked(job: LockedRun): Promise<number> {
   return exits.locked
 }
 
-/**
- * Checks again, now that the hosts are locked, that no earlier command is running.
- * Hosts work through a batch on their own.
- */
-async function requireEarlierCommandsEnded(job: LockedRun, past: JournalContents | undefined): Promise<void> {
-  const { at, plan, assume, sessions } = job
-  if (assume && past) {
-    requireInDoubt({ at, plan, past }, assume.step)
-    await requireNoRunningCommands({ at, plan, past }, sessions, assume.step)
+/** Hosts keep working through a batch of commands unattended, so check after locking that no earlier command still runs. */
+async function requireEarlierCommandsEnded(job: LockedRun, journal: JournalContents | undefined) {
+  const { at: runFolder, plan, assume, sessions } = job
+  if (assume && journal) {
+    const resumedRun = { at: runFolder, plan, past: journal }
+    requireInDoubt(resumedRun, assume.step)
+    await requireNoRunningCommands(resumedRun, sessions, assume.step)
   }
-  const [replacedId] = past === undefined ? (job.continues ?? []) : []
+  const [replacedId] = journal === undefined ? (job.continues ?? []) : []
   if (replacedId !== undefined)
-    await requireNoRunningCommands(loadRun(dirname(at.folder), replacedId), sessions)
+    await requireNoRunningCommands(loadRun(dirname(runFolder.folder), replacedId), sessions)
 }
 
-function startReplication(
-  { at, plan, scope, sessions }: LockedRun,
-  past: JournalContents | undefined,
-): JournalReplica {
-  const hosts = chooseReplicaHosts(scope.flatMap(name => plan.hosts[name] ?? []))
-  const replica = createReplica(at.id, hosts, sessions, sleep, past === undefined)
-  const files = readRunFiles(at)
+function startJournalReplication(job: LockedRun, pastJournal: JournalContents | undefined): JournalReplica {
+  const { at: runFolder, plan, scope: lockedHosts, sessions } = job
+  const hosts = chooseReplicaHosts(lockedHosts.flatMap(name => plan.hosts[name] ?? []))
+  const replica = createReplica(runFolder.id, hosts, sessions, sleep, pastJournal === undefined)
+  const files = readRunFiles(runFolder)
   replica.append('plan.kept', files.plan)
   replica.append('run.kept', files.run)
-  if (past) replica.append('journal.kept', readFileSync(at.journal).subarray(0, past.bytes))
+  if (pastJournal)
+    replica.append('journal.kept', readFileSync(runFolder.journal).subarray(0, pastJournal.bytes))
   return replica
 }
 
 /** Marks the replaced runs on the hosts, so that another machine cannot resume its own copy of them. */
-function markReplacedRuns({ at, continues = [], scope, sessions }: LockedRun): readonly JournalReplica[] {
-  return continues.map(replacedId => {
-    const replica = createReplica(replacedId, scope, sessions, sleep)
-    replica.append(REPLACED_MARKER, `${at.id}\n`)
+function markReplacedRuns(job: LockedRun): readonly JournalReplica[] {
+  const { at: runFolder, continues: replacedIds = [], scope: lockedHosts, sessions } = job
+  return replacedIds.map(replacedId => {
+    const replica = createReplica(replacedId, lockedHosts, sessions, sleep)
+    replica.append(REPLACED_MARKER, `${runFolder.id}\n`)
     return replica
   })
 }
@@ -182,30 +174,18 @@ async function readFactsUnderLock(
   return facts
 }
 
-/**
- * Deletes the folder of a run that never started, unless hosts may still be locked: `runbook abandon` needs the
- * folder.
- */
-function discardUnlessHeld(at: RunFolder, hosts: readonly HostName[], io: Io): void {
-  if (existsSync(at.journal)) return
-  if (hosts.length === 0) discardRun(at)
+/** Deletes the folder of a run that never started. If hosts may still be locked, keeps the folder for `runbook abandon`. */
+function discardUnstartedRun(run: RunFolder, stillLockedHosts: readonly HostName[], io: Io): void {
+  if (existsSync(run.journal)) return
+  if (stillLockedHosts.length === 0) discardRun(run)
   else
     io.err(
-      `run ${at.id} never began, but ${hosts.join(', ')} may still be locked by it: runbook abandon ${formatRunArgument(at, io.cwd)} releases the lock\n`,
+      `run ${run.id} never began, but ${stillLockedHosts.join(', ')} may still be locked by it: runbook abandon ${formatRunArgument(run, io.cwd)} releases the lock\n`,
     )
 }
 
-async function lockScope({
-  scope,
-  plan,
-  sessions,
-  at,
-  continues,
-  lockTimeout,
-  despiteFreeze,
-  observed,
-  io,
-}: LockedRun): Promise<LockedHosts> {
+async function lockScope(job: LockedRun): Promise<LockedHosts> {
+  const { scope, plan, sessions, at, continues, lockTimeout, despiteFreeze, observed, io } = job
   let unsure: readonly HostName[] = []
   try {
     const lockTimeoutSeconds = parseDurationFlag(lockTimeout ?? '0s', '--lock-timeout')
@@ -221,7 +201,7 @@ async function lockScope({
       onUnsure: hosts => void (unsure = hosts),
     })
   } catch (error) {
-    discardUnlessHeld(at, unsure, io)
+    discardUnstartedRun(at, unsure, io)
     // Report a host that became unreachable after planning like any other unreachable host.
     if (error instanceof Unreachable) requireReachable({ unreachable: new Map([[error.host, error]]) })
     throw error
@@ -246,8 +226,7 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   )
   if (unreplaced === undefined || ended.lost.length > 0) return ended
   const lockOptions = { run: unreplaced.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
-  // Lock each host again for the earlier run.
-  // Do so host by host, so that an unreachable host does not affect the others.
+  // Hand the locks back to the earlier run, one host at a time, so that an unreachable host does not affect the others.
   await Promise.allSettled(
     job.scope.map(async host =>
       unlockHosts(await lockHosts([host], unreplaced.plan, job.sessions, lockOptions), 'left', result, io),
@@ -256,58 +235,49 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   return ended
 }
 
-/** Returns the unfinished earlier run that this run was meant to replace, if this run never started. */
-function findUnreplacedRun({ at, continues }: LockedRun): StoredRun | undefined {
-  const [id] = continues ?? []
-  if (id === undefined || existsSync(at.journal)) return undefined
-  const old = loadRun(dirname(at.folder), id)
-  return hasUnresolvedSteps(old) ? old : undefined
+/** Returns the interrupted run that this run was meant to replace, if this run failed before it could start. */
+function findUnreplacedRun({ at: runFolder, continues: replacedIds }: LockedRun): StoredRun | undefined {
+  const [earlierId] = replacedIds ?? []
+  if (earlierId === undefined || existsSync(runFolder.journal)) return undefined
+  const earlierRun = loadRun(dirname(runFolder.folder), earlierId)
+  return hasUnresolvedSteps(earlierRun) ? earlierRun : undefined
 }
 
-/**
- * Removes the `mayFollow` hints before plans are compared.
- * They vary with timing and are checked again just before each step.
- */
+/** Removes a step's `mayFollow` field before two plans are compared, because that field varies with timing. */
 function withoutMayFollow(step: Step): Omit<Step, 'mayFollow'> {
   const { mayFollow: _, ...rest } = step
   return rest
 }
 
 /** Finds steps that the approved plan showed as already done, but that would run now. */
-function findUnapprovedSteps(plan: Plan, facts: Facts, outlooks: PlanReport['outlooks']): readonly Step[] {
-  const doneInPlan = new Set(outlooks.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
+function findUnapprovedSteps(
+  plan: Plan,
+  facts: Facts,
+  approvedForecasts: PlanReport['outlooks'],
+): readonly Step[] {
+  const doneInPlan = new Set(approvedForecasts.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
   const runsNow = new Set(
     forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])),
   )
   return plan.steps.filter(({ id }) => doneInPlan.has(id) && runsNow.has(id))
 }
 
-/**
- * Runs a new plan under the lock, after verifying that the hosts still match the plan. A plan that changes nothing
- * runs without a lock.
- */
+interface LockAndRunOptions extends Partial<
+  Pick<LockedRun, 'lockTimeout' | 'despiteFreeze' | 'continues' | 'onFailure'>
+> {
+  /** The products that the plan was compiled from. */
+  readonly of: readonly Product[]
+}
+
+/** Locks the hosts, verifies that they still match the new plan, and runs it. A plan without changes needs no locks. */
 export async function lockAndRun(
   { topology, digest: playbook }: Pick<ValidPlaybook, 'topology' | 'digest'>,
   { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
-  {
-    lockTimeout,
-    despiteFreeze,
-    continues,
-    onFailure,
-    of = products,
-  }: {
-    readonly lockTimeout?: string
-    readonly despiteFreeze?: string
-    readonly continues?: readonly string[]
-    readonly onFailure?: OnFailure
-    /** Products that the plan was compiled from. Defaults to all products. */
-    readonly of?: readonly Product[]
-  },
+  { lockTimeout, despiteFreeze, continues, onFailure, of }: LockAndRunOptions,
   job: JournaledRun,
 ): Promise<number> {
-  const { run, depend } = countForecasts(outlooks)
-  // Lock even for an empty plan if a run is being replaced, because that run may still hold hosts.
-  if (run + depend === 0 && continues === undefined) return runJournaled(job)
+  // Even an empty plan takes the locks if it replaces an interrupted run, because that run may have left hosts locked.
+  if (countPendingSteps({ outlooks }) === 0 && continues === undefined) return runJournaled(job)
   return runLocked({
     ...job,
     scope: listHostsToLock(plan),

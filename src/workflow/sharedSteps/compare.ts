@@ -11,52 +11,36 @@ import { loadWithAllRules } from '../reach/load.ts'
 import { createSimulatedHosts, surveySimulated } from '../review/rehearsal.ts'
 import { readWithPins } from './pins.ts'
 
+const UNDECLARED_VARIABLE = 'RB0223'
+
 /** A playbook's plan for freshly installed simulated hosts, with the text of every file that it writes, by `host:path`. */
 export interface PinnedPlan {
   readonly plan: Plan
   readonly files: ReadonlyMap<string, string>
 }
 
-/**
- * Loads a playbook as if the lock file had these pinned commits.
- * Ignores `--set` values that this playbook does not declare.
- */
+/** Loads a playbook with other commits of its shared steps than the lock file names. Undeclared `--set` values are ignored. */
 export async function loadWithPins(
   path: string,
   pins: readonly Pin[],
-  set: readonly string[],
+  assignments: readonly string[],
 ): Promise<LoadedPlaybook> {
   const text = readText(path)
   const read = readWithPins(dirname(path), pins)
   const source = typeof text === 'string' ? text : ''
-  const isKnown = (assignment: string): boolean =>
-    !readPlaybook(source, path, read, undefined, [assignment]).diagnostics.some(
-      ({ code }) => code === 'RB0223',
-    )
-  return loadWithAllRules(
-    rules => readPlaybook(source, path, read, rules, set.filter(isKnown)),
-    () => [],
-  )
+  const isDeclared = (assignment: string): boolean => {
+    const { diagnostics } = readPlaybook(source, path, read, undefined, [assignment])
+    return !diagnostics.some(({ code }) => code === UNDECLARED_VARIABLE)
+  }
+  return loadWithAllRules(rules => readPlaybook(source, path, read, rules, assignments.filter(isDeclared)))
 }
 
-/** Returns undefined for a playbook with errors. */
-export async function planOnSimulatedHosts({
-  file: path,
-  topology,
-  digest,
-}: LoadedPlaybook): Promise<PinnedPlan | undefined> {
+export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<PinnedPlan | undefined> {
+  const { file: path, topology, digest } = loaded
   if (topology === undefined || digest === undefined) return undefined
   const folder = dirname(path)
-  const playbook = {
-    file: basename(path),
-    path,
-    folder,
-    topology,
-    digest,
-    set: [],
-    without: [],
-    place: () => [],
-  }
+  const file = basename(path)
+  const playbook = { file, path, folder, topology, digest, set: [], without: [], place: () => [] }
   const { plan } = await surveySimulated(playbook, (await createSimulatedHosts(playbook)).estate)
   const read = readWithPins(folder, [])
   const listFiles = ({ host, run }: Step): readonly (readonly [string, string])[] =>
@@ -85,8 +69,13 @@ export function renderPlanChange(before: PinnedPlan, after: PinnedPlan, paint: P
   const risks = after.plan.steps
     .filter(({ id, risk }) => touched.has(id) && risk === 'irreversible')
     .map(({ id }) => paint.red(`irreversible: ${id}`))
-  const diffs = [...after.files].map(([place, text]) =>
-    diffEditedFile(place.slice(place.indexOf(':') + 1), before.files.get(place) ?? null, text, false),
+  const diffs = [...after.files].map(([hostAndPath, text]) =>
+    diffEditedFile(
+      hostAndPath.slice(hostAndPath.indexOf(':') + 1),
+      before.files.get(hostAndPath) ?? null,
+      text,
+      false,
+    ),
   )
   const details = [...risks, ...new Set(diffs)].filter(text => text !== '')
   return renderPlanDiffText(difference, paint) + details.map(text => `${text}\n`).join('')

@@ -27,13 +27,9 @@ const GIT_TIMEOUT_MS = 300_000
 const MAX_FILE_BYTES = 256 * 1024 * 1024
 const LINK_MODE = '120000'
 
-/** Runs git in a scratch repository and returns its output. @throws Quit */
 type Git = (...args: string[]) => Buffer
 
-/**
- * Ensures that a pinned commit's files are beside the playbook, and fetches them if they are missing or modified.
- * @throws Quit
- */
+/** Fetches the pinned commit of a shared-steps repository again if its local files are missing or modified. */
 export function restoreCheckout(folder: string, pin: Pin, io: Io): void {
   if (digestCheckout(`${CHECKOUTS_FOLDER}/${pin.commit}`, createLocalReader(folder)) === pin.sha256) return
   if (fetchCheckout(folder, pin, pin.commit, io).sha256 !== pin.sha256)
@@ -44,7 +40,7 @@ export function restoreCheckout(folder: string, pin: Pin, io: Io): void {
     )
 }
 
-/** Fetches one revision into the folder of its commit beside the playbook. Nothing from the repository is executed. @throws Quit */
+/** Fetches one revision of a git repository into a folder beside the playbook. Nothing from the repository is executed. */
 export function fetchCheckout(folder: string, source: GitSource, revision: string, io: Io): Pin {
   const parent = join(folder, CHECKOUTS_FOLDER)
   mkdirSync(parent, { recursive: true })
@@ -81,21 +77,20 @@ function createGit(repository: string, { git: url, version }: GitSource, { env, 
   return git
 }
 
-/** Returns the commit of a tag, branch or commit. */
 function fetchRevision(git: Git, url: string, revision: string): string {
-  let name = 'FETCH_HEAD'
+  let fetchedRef = 'FETCH_HEAD'
   try {
     git('fetch', '--quiet', '--depth=1', '--', url, revision)
   } catch (error) {
     if (!/^[0-9a-f]{40}$/.test(revision)) throw error
-    // Some servers hand out a commit only as part of a branch or tag.
+    // Some git servers refuse to fetch a single commit by its hash, so fetch all branches and tags instead.
     git('fetch', '--quiet', '--', url, '+refs/heads/*:refs/heads/*', '+refs/tags/*:refs/tags/*')
-    name = revision
+    fetchedRef = revision
   }
-  return git('rev-parse', '--verify', `${name}^{commit}`).toString().trim()
+  return git('rev-parse', '--verify', `${fetchedRef}^{commit}`).toString().trim()
 }
 
-/** Writes the blobs as they are stored. A checkout would apply this machine's line ends and filters, and change the digest. */
+/** Writes a commit's files byte for byte. `git checkout` would apply local line endings and filters, and change the checksum. */
 function writeFiles(git: Git, commit: string, target: string, source: GitSource): void {
   const refuse = (reason: string): Quit =>
     new Quit(

@@ -16,7 +16,6 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { restoreCheckout } from './fetch.ts'
 
-/** @throws Quit if the lock file is damaged */
 export function loadPins(folder: string): readonly Pin[] {
   const pins = readPins(createLocalReader(folder))
   if (pins !== undefined) return pins
@@ -41,7 +40,7 @@ export function removeOtherCheckouts(folder: string, pins: readonly Pin[]): void
       rmSync(join(parent, name), { recursive: true })
 }
 
-/** Returns a file reader for the folder that substitutes these pinned commits for the real lock file. */
+/** Returns a file reader that serves these pinned commits in place of the lock file on disk. */
 export function readWithPins(folder: string, pins: readonly Pin[]): ReadLocal {
   const read = createLocalReader(folder)
   return Object.assign(
@@ -50,10 +49,7 @@ export function readWithPins(folder: string, pins: readonly Pin[]): ReadLocal {
   )
 }
 
-/**
- * Returns the git repositories that a playbook uses, directly or through the pinned step files.
- * Undefined if the playbook cannot be parsed.
- */
+/** Lists the git repositories from which a playbook imports steps. Returns undefined if the playbook cannot be parsed. */
 export function listGitSources(path: string, pins: readonly Pin[]): readonly GitSource[] | undefined {
   const text = readText(path)
   return typeof text === 'string'
@@ -65,18 +61,21 @@ export function listGitSources(path: string, pins: readonly Pin[]): readonly Git
  * Records a commit for every git repository that the playbooks use.
  * Repeats until no new repository appears, since fetched files may use further ones.
  */
-export function pinSources(playbooks: readonly string[], pin: (source: GitSource) => Pin): readonly Pin[] {
+export function pinSources(
+  playbooks: readonly string[],
+  createPin: (source: GitSource) => Pin,
+): readonly Pin[] {
   const pins: Pin[] = []
   for (;;) {
     const source = playbooks
       .flatMap(path => listGitSources(path, pins) ?? [])
-      .find(candidate => !pins.some(known => isSameSource(known, candidate)))
+      .find(candidate => !pins.some(pin => isSameSource(pin, candidate)))
     if (source === undefined) return pins
-    pins.push(pin(source))
+    pins.push(createPin(source))
   }
 }
 
-/** Fetches the pinned commits that the playbooks use and that are missing or changed. Returns their pins. @throws Quit */
+/** Fetches each pinned commit of the playbooks' shared steps whose local files are missing or modified. */
 export function restorePinned(folder: string, playbooks: readonly string[], io: Io): readonly Pin[] {
   return pinSources(playbooks, source => {
     const pin = loadPins(folder).find(candidate => isSameSource(candidate, source))
@@ -91,7 +90,7 @@ export function restorePinned(folder: string, playbooks: readonly string[], io: 
   })
 }
 
-/** Copies the checkouts into an offline bundle, where a playbook finds them if they are not beside it. */
+/** Copies the git checkouts of shared steps into an offline bundle, for use on machines without internet access. */
 export function bundleCheckouts(folder: string, pins: readonly Pin[], bundleFolder: string): void {
   for (const { commit } of pins) {
     const target = join(bundleFolder, BUNDLED_CHECKOUTS_FOLDER, commit)

@@ -2,29 +2,21 @@ import { pluralize } from '../../views/layout.ts'
 import { countForecasts, type PlanReport, renderPlanSummary, renderPlanText } from '../../views/text.ts'
 import { Quit } from './exit.ts'
 import type { Io } from './io.ts'
+import { listPendingSteps } from '../../views/overview.ts'
 
 const NOT_AGREED = 'not agreed to; nothing was changed'
 
-/** Counts the steps of a plan that will or may run. */
 export function countPendingSteps({ outlooks }: Pick<PlanReport, 'outlooks'>): number {
   const { run, depend } = countForecasts(outlooks)
   return run + depend
 }
 
-/** Counts the irreversible steps that will or may run. */
-export function countIrreversible({ plan, outlooks }: PlanReport): number {
-  const alreadyDone = new Set(
-    outlooks.filter(outlook => outlook.will === 'hold').map(outlook => outlook.step),
-  )
-  return plan.steps.filter(
-    step => !alreadyDone.has(step.id) && step.risk === 'irreversible' && step.undo === undefined,
-  ).length
+export function countIrreversible(report: PlanReport): number {
+  return listPendingSteps(report).filter(step => step.risk === 'irreversible' && step.undo === undefined)
+    .length
 }
 
-/**
- * Asks the operator to confirm a plan. Irreversible steps require typing the cluster's name instead of "y".
- * @throws Quit if the plan is not confirmed
- */
+/** Asks the operator to confirm a plan. If it has irreversible steps, the cluster's name must be typed instead of "y". */
 export async function confirmPlan(report: PlanReport, io: Io): Promise<void> {
   if (countPendingSteps(report) === 0) return
   if (!io.interactive)
@@ -40,11 +32,7 @@ export async function confirmPlan(report: PlanReport, io: Io): Promise<void> {
   return requireAnswer(plan.name, question, report, io)
 }
 
-/**
- * Asks a question about a plan. Repeats the plan's summary first if the plan is longer than the screen.
- * @param expected the answer that confirms; 'y' also accepts 'yes'
- * @throws Quit for any other answer
- */
+/** Throws unless the operator types the expected answer. If the plan is longer than the screen, repeats its summary first. */
 export async function requireAnswer(
   expected: string,
   question: string,
@@ -64,10 +52,8 @@ export async function requireAnswer(
 }
 
 /**
- * Confirms a plan that destroys or replaces a cluster, by the cluster's name (typed, or given as `--yes-name`). With
- * `continues`, the caller is `resume`, which has `--yes` instead.
- * @param consequence the start of the prompt, such as 'All of dtr-ha goes, and nothing undoes it'
- * @throws Quit unless the name matches
+ * Confirms a destructive plan by the cluster's name, which is typed at a prompt or given as `--yes-name`.
+ * @param consequence the start of the prompt, which says what will be lost
  */
 export async function requireClusterName(
   report: PlanReport,

@@ -21,7 +21,6 @@ export const exits = {
   terminated: 143,
 } as const
 
-/** Description of each exit code, for the reference documentation. */
 export const exitMeanings: { readonly [name in ExitName]: string } = {
   ok: 'Success.',
   bug: 'A bug in runbook. `--debug` adds a stack trace; please report it.',
@@ -58,7 +57,6 @@ export class Quit extends Error {
   }
 }
 
-/** Maps a run's outcome, and the signal that stopped the run, to an exit code. */
 export function exitCodeOfRun(outcome: Outcome | undefined, stoppedBy: NodeJS.Signals | undefined): number {
   if (outcome === 'done') return exits.ok
   if (outcome === 'failed') return exits.failed

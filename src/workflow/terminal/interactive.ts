@@ -1,7 +1,9 @@
-/** True if the operator can be prompted: there is a terminal, CI is not set, and input is not disabled. */
+export function isCi(env: NodeJS.ProcessEnv): boolean {
+  return (env['CI'] ?? '') !== '' && env['CI'] !== 'false'
+}
+
 export function canPrompt(env: NodeJS.ProcessEnv): boolean {
-  const isCi = (env['CI'] ?? '') !== '' && env['CI'] !== 'false'
-  return process.stdin.isTTY && process.stderr.isTTY && !isCi && !isInputDisabled(env)
+  return process.stdin.isTTY && process.stderr.isTTY && !isCi(env) && !isInputDisabled(env)
 }
 
 /** True if `--no-input` or RUNBOOK_NO_INPUT forbids prompts, including those of child processes. */

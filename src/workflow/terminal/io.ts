@@ -26,18 +26,13 @@ export interface Io {
   readonly err: (text: string) => void
   /** Shows a long result in a pager. If absent, use `out`. */
   readonly page?: (text: string) => void
-  /**
-   * Writes an annotation for GitHub Actions.
-   * `out` and `err` cannot be used, because they escape anything that looks like an annotation.
-   */
+  /** Writes a GitHub Actions annotation. `out` and `err` cannot, because they escape anything that looks like one. */
   readonly annotate?: (command: WorkflowCommand, stream?: 'out' | 'err') => void
   readonly outPaint: Paint
   readonly errPaint: Paint
-  /** Whether each stream uses colours. */
   readonly coloured: { readonly out: boolean; readonly err: boolean }
   /** Terminal for animated progress. Undefined if the output must be plain lines. */
   readonly terminal: Terminal | undefined
-  /** True if the operator can be prompted. */
   readonly interactive: boolean
   readonly env: NodeJS.ProcessEnv
   readonly cwd: string
@@ -45,7 +40,6 @@ export interface Io {
   readonly clock: Clock
   readonly detour?: Detour
   readonly simulation?: Simulation
-  /** Values of `--set`, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
   /** Command to suggest instead of `resume` when the run's folder is temporary. */
   readonly insteadOfResume?: string

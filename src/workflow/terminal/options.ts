@@ -5,5 +5,4 @@ export type OutputKind = (typeof outputs)[number]
 /** Reaction to a failed step. The default, 'stop', leaves everything as it is. */
 export type OnFailure = 'stop' | 'rollback'
 
-/** Default of `--runs-dir`. */
 export const RUNS_DIR = '.runbook/runs'

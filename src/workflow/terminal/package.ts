@@ -3,17 +3,17 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { getAsset, isSea } from 'node:sea'
 
-/** The package.json of a build. Running from source, only `version` is set. */
+/** The fields of runbook's own package.json. When running from source, only `version` is set. */
 interface Manifest {
   readonly version: string
   readonly commit?: string
-  /** URL of the folder from which this version's release serves its files. Set only in a release. */
+  /** Base URL of this release's downloadable files. Absent in development builds. */
   readonly releaseUrl?: string
   /** Paths of the files inside the single executable. */
   readonly assets?: readonly string[]
 }
 
-/** Returns the folder that contains schemas/ and playbooks/: the checkout, or `dist` in a build. The single executable has none. */
+/** Returns the folder with runbook's package.json, schemas and example playbooks. Not usable in the single executable. */
 export function findPackageRoot(): string {
   let folder = import.meta.dirname
   while (!existsSync(join(folder, 'package.json'))) {
@@ -29,7 +29,6 @@ export function readShippedFile(path: string): Buffer {
   return isSea() ? Buffer.from(getAsset(path)) : readFileSync(join(findPackageRoot(), path))
 }
 
-/** Lists the files below a shipped folder, with paths as `readShippedFile` takes them. */
 export function listShippedFiles(folder: 'playbooks' | 'schemas'): readonly string[] {
   if (isSea()) return (readManifest().assets ?? []).filter(path => path.startsWith(`${folder}/`))
   const root = findPackageRoot()
@@ -47,7 +46,7 @@ export function copyShippedFiles(paths: readonly string[], to: string): void {
   }
 }
 
-/** Returns a folder with the example playbooks, for reading. The single executable unpacks them for the life of the process. */
+/** Returns the folder with the example playbooks. The single executable unpacks them into a temporary folder first. */
 export function findExamplesFolder(): string {
   if (!isSea()) return join(findPackageRoot(), 'playbooks')
   const folder = mkdtempSync(join(tmpdir(), 'runbook-examples-'))
@@ -64,7 +63,6 @@ export function packageVersion(): string {
   return readManifest().version
 }
 
-/** Returns the text of `--version`: the version, and the commit if the build knew it. */
 export function describeVersion(): string {
   const { version, commit } = readManifest()
   return commit === undefined ? version : `${version} (${commit})`

@@ -1,9 +1,6 @@
 import { spawnSync } from 'node:child_process'
 
-/**
- * Returns the pager command: RUNBOOK_PAGER, PAGER, or `less`. Returns undefined if the output is not a terminal, or
- * if the pager is empty or `cat`.
- */
+/** Returns the pager command, or undefined if output should not be paged. */
 export function choosePager(env: NodeJS.ProcessEnv, isTerminal: boolean): string | undefined {
   const command = env['RUNBOOK_PAGER'] ?? env['PAGER'] ?? 'less'
   if (!isTerminal || env['TERM'] === 'dumb' || command.trim() === '' || command.trim() === 'cat')
@@ -16,15 +13,12 @@ export function choosePager(env: NodeJS.ProcessEnv, isTerminal: boolean): string
  * fits, keep colours, and leave the text on the screen.
  */
 export function showInPager(text: string, pager: string, env: NodeJS.ProcessEnv): boolean {
-  const result = spawnSync(
-    'sh',
-    ['-c', `command -v ${pager.split(' ')[0] ?? ''} >/dev/null || exit 127; exec ${pager}`],
-    {
-      input: text,
-      stdio: ['pipe', 'inherit', 'inherit'],
-      env: { ...env, LESS: env['LESS'] ?? 'FIRX' },
-    },
-  )
+  const script = `command -v ${pager.split(' ')[0] ?? ''} >/dev/null || exit 127; exec ${pager}`
+  const result = spawnSync('sh', ['-c', script], {
+    input: text,
+    stdio: ['pipe', 'inherit', 'inherit'],
+    env: { ...env, LESS: env['LESS'] ?? 'FIRX' },
+  })
   // EPIPE only means that the user quit the pager early.
   const error = result.error as NodeJS.ErrnoException | undefined
   return result.status !== 127 && (error === undefined || error.code === 'EPIPE')

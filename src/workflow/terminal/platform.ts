@@ -1,6 +1,6 @@
 import { Quit } from './exit.ts'
 
-/** Throws Quit on Windows, which cannot sync a directory and so cannot make a journal durable. */
+/** Refuses to run on Windows, which cannot fsync a directory, so the run's journal could be lost in a crash. */
 export function requireSupportedPlatform(platform: NodeJS.Platform = process.platform): void {
   if (platform !== 'win32') return
   throw new Quit(

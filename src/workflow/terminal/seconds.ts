@@ -2,7 +2,7 @@ import { Quit } from './exit.ts'
 
 const SECONDS_PER_UNIT: { readonly [unit: string]: number } = { s: 1, m: 60, h: 3600, d: 86_400 }
 
-/** Parses a duration such as '90s', '10m' or '1h30m' into seconds. @param flag the option to name in the error */
+/** Parses a duration such as '90s', '10m' or '1h30m' into seconds. */
 export function parseDurationFlag(text: string, flag: string): number {
   const parts = [...text.matchAll(/(\d+)([smhd])/g)]
   if (text === '0') return 0

@@ -37,7 +37,6 @@ export function rememberSetValues(path: string, named: string, set: readonly str
   if (set.length > 0) setValuesByPath.set(path, { named, set })
 }
 
-/** Returns the `--set` values that were stored for this playbook. */
 export function getSetValues(path: string): readonly string[] {
   return setValuesByPath.get(path)?.set ?? []
 }

@@ -1,19 +1,15 @@
 import { closeSync } from 'node:fs'
 
-/** Handle for the signal handlers of a run. */
 export interface Interrupt {
   /** Aborted by the first signal, after which no new step starts. */
   readonly signal: AbortSignal
-  /** Returns the signal that was received, if any. */
   stoppedBy(): NodeJS.Signals | undefined
-  /** Removes the signal handlers. */
   release(): void
 }
 
 /**
- * Handles SIGINT and SIGTERM. SIGHUP is ignored, so that a lost terminal does not stop a run.
- * @param onFirst called for the first signal, which requests a graceful stop
- * @param onSecond called for the second signal; must exit the process
+ * Calls `onFirst` for the first SIGINT or SIGTERM, to stop gracefully, and `onSecond` for the next, to exit at once.
+ * SIGHUP is ignored, so that a lost terminal does not stop a run.
  */
 export function handleInterrupts(
   onFirst: (signal: NodeJS.Signals) => void,

@@ -1,23 +1,19 @@
 import type { Clock } from '../../run/world.ts'
 
-/** Backward steps up to this size are normal clock corrections and need no compensation. */
+/** If the system clock is set back by less than this, the jump is a normal correction and is not compensated. */
 const TOLERATED_MS = 1_000
 
-/**
- * Creates a wall clock that never goes backwards. A backward jump would lengthen waits and make old facts look fresh.
- * @param wallMs system time in milliseconds since the Unix epoch
- * @param passedMs monotonic time in milliseconds
- */
+/** Creates a wall clock that never goes backwards, because a backward jump would lengthen timeouts. */
 export function createSteadyClock(wallMs = () => Date.now(), passedMs = () => performance.now()): Clock {
-  let aheadMs = 0
+  let offsetMs = 0
   let last = { nowMs: wallMs(), passedMs: passedMs() }
   return {
     now() {
       const atMs = passedMs()
-      const leastMs = last.nowMs + Math.floor(atMs - last.passedMs)
-      const nowMs = wallMs() + aheadMs
-      if (nowMs < leastMs - TOLERATED_MS) aheadMs += leastMs - nowMs
-      last = { nowMs: Math.max(last.nowMs, wallMs() + aheadMs), passedMs: atMs }
+      const expectedMs = last.nowMs + Math.floor(atMs - last.passedMs)
+      const nowMs = wallMs() + offsetMs
+      if (nowMs < expectedMs - TOLERATED_MS) offsetMs += expectedMs - nowMs
+      last = { nowMs: Math.max(last.nowMs, wallMs() + offsetMs), passedMs: atMs }
       return last.nowMs
     },
     passedMs,

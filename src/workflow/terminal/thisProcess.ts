@@ -2,7 +2,7 @@ import { readFileSync, readlinkSync } from 'node:fs'
 
 /** Identifies a process across machines, reboots and containers. */
 export interface ProcessId {
-  /** Boot id and PID namespace. Empty if they cannot be read. */
+  /** Identifies the process table by the kernel's boot id and the PID namespace. Empty if those cannot be read. */
   readonly table: string
   readonly pid: number
 }
@@ -12,8 +12,9 @@ export function currentProcessId(): ProcessId {
 }
 
 /** True only if the process ran on this machine and has exited. */
-export function hasProcessExited({ table, pid }: ProcessId): boolean {
-  if (table === '' || table !== readProcessTableId()) return false
+export function hasProcessExited({ table: processTableId, pid }: ProcessId): boolean {
+  const ranOnThisMachine = processTableId !== '' && processTableId === readProcessTableId()
+  if (!ranOnThisMachine) return false
   try {
     process.kill(pid, 0)
     return false

@@ -23,14 +23,11 @@ export function createProxyFetch(env: NodeJS.ProcessEnv): Fetch {
   }
 }
 
-/**
- * Returns the proxy for a URL from `https_proxy`, `http_proxy` and `no_proxy`. Lower-case names take precedence. @see
- * https://curl.se/docs/manpage.html#ENVIRONMENT
- */
+/** Picks the proxy for a URL from the environment, by curl's rules: https://curl.se/docs/manpage.html#ENVIRONMENT */
 export function findProxy(url: URL, env: NodeJS.ProcessEnv): string | undefined {
-  const valueOf = (name: string): string | undefined => env[name] || env[name.toUpperCase()]
-  const proxy = valueOf(url.protocol === 'https:' ? 'https_proxy' : 'http_proxy')
-  if (proxy === undefined || matchesNoProxy(url, valueOf('no_proxy') ?? '')) return undefined
+  const readEnv = (name: string): string | undefined => env[name] || env[name.toUpperCase()]
+  const proxy = readEnv(url.protocol === 'https:' ? 'https_proxy' : 'http_proxy')
+  if (proxy === undefined || matchesNoProxy(url, readEnv('no_proxy') ?? '')) return undefined
   return proxy.includes('://') ? proxy : `http://${proxy}`
 }
 
@@ -56,9 +53,8 @@ function matchesNoProxy({ protocol, hostname, port }: URL, list: string): boolea
 
 function isInSubnet(host: string, network: string): boolean {
   const [address = '', bits = ''] = network.split('/')
-  const families = { 0: undefined, 4: 'ipv4', 6: 'ipv6' } as const
-  const [family, hostFamily] = [families[isIP(address) as 0 | 4 | 6], families[isIP(host) as 0 | 4 | 6]]
-  if (family === undefined || hostFamily !== family || !/^\d{1,3}$/.test(bits)) return false
+  const family = isIP(address) === 4 ? 'ipv4' : 'ipv6'
+  if (isIP(address) === 0 || isIP(host) !== isIP(address) || !/^\d{1,3}$/.test(bits)) return false
   if (Number(bits) > (family === 'ipv4' ? 32 : 128)) return false
   const networks = new BlockList()
   networks.addSubnet(address, Number(bits), family)

@@ -5,7 +5,7 @@ export interface RetryPolicy {
   readonly isRepeatable: boolean
   /** Maximum total time spent waiting between retries. */
   readonly waitMs: number
-  /** Replaces `waitMs` while the server reports a rate limit. */
+  /** Maximum total wait while the server reports a rate limit. Defaults to `waitMs`. */
   readonly rateLimitWaitMs?: number
   /** Detects transient errors that the status code alone does not reveal. */
   readonly isPassing?: (answer: object) => boolean
@@ -13,6 +13,12 @@ export interface RetryPolicy {
 
 const FIRST_WAIT_MS = 1000
 const LONGEST_WAIT_MS = 30_000
+const TRANSIENT_STATUSES = [408, 500, 502, 503, 504]
+/** Errors that mean the request was never sent. An unknown host name is not listed, because a retry cannot fix it. */
+const CONNECT_FAILURE = /^(ECONNREFUSED|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|ENETDOWN|UND_ERR_CONNECT_TIMEOUT)$/
+/** Errors that mean the connection broke or timed out, so the server may have processed the request. */
+const CONNECTION_LOST =
+  /^(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT)|TimeoutError)$/
 
 /**
  * Sends a request with exponential backoff on rate limits, server errors and lost connections. A request that may
@@ -20,11 +26,17 @@ const LONGEST_WAIT_MS = 30_000
  * @returns the last response, even an error response
  * @throws the error of the last attempt
  */
-export async function sendWithRetries<Answer extends Pick<Response, 'status' | 'headers'>>(
+export async function sendWithRetries<Answer extends ResponseHead>(
   clock: Clock,
   { isRepeatable, waitMs, rateLimitWaitMs = waitMs, isPassing }: RetryPolicy,
   send: () => Promise<Answer>,
 ): Promise<Answer> {
+  const isRetryableError = (error: unknown): boolean =>
+    listErrorCodes(error).some(
+      code => CONNECT_FAILURE.test(code) || (isRepeatable && CONNECTION_LOST.test(code)),
+    )
+  const isTransient = (answer: Answer): boolean =>
+    TRANSIENT_STATUSES.includes(answer.status) || isPassing?.(answer) === true
   let waitedMs = 0
   for (let backoffMs = FIRST_WAIT_MS; ; backoffMs = Math.min(2 * backoffMs, LONGEST_WAIT_MS)) {
     const result = await send().then(
@@ -33,11 +45,8 @@ export async function sendWithRetries<Answer extends Pick<Response, 'status' | '
     )
     const mayRetry =
       'error' in result
-        ? isConnectFailure(result.error) || (isRepeatable && isConnectionLost(result.error))
-        : isRateLimited(result.answer) ||
-          (isRepeatable &&
-            (/^(408|500|502|503|504)$/.test(String(result.answer.status)) ||
-              isPassing?.(result.answer) === true))
+        ? isRetryableError(result.error)
+        : isRateLimited(result.answer) || (isRepeatable && isTransient(result.answer))
     // Add jitter, so that clients that failed together do not retry together.
     const jitteredMs = backoffMs * (0.75 + Math.random() / 2)
     const wait = Math.max(jitteredMs, 'answer' in result ? requestedDelayMs(result.answer, clock.now()) : 0)
@@ -53,39 +62,19 @@ export async function sendWithRetries<Answer extends Pick<Response, 'status' | '
 
 type ResponseHead = Pick<Response, 'status' | 'headers'>
 
-/**
- * True if the request was rejected by a rate limit. GitHub also uses 403 for that. @see
- * https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
- */
+/** GitHub reports a rate limit with 403 as well as 429: https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api */
 function isRateLimited({ status, headers }: ResponseHead): boolean {
-  return (
-    status === 429 ||
-    (status === 403 && (headers.has('retry-after') || headers.get('x-ratelimit-remaining') === '0'))
-  )
+  const hasLimitHeaders = headers.has('retry-after') || headers.get('x-ratelimit-remaining') === '0'
+  return status === 429 || (status === 403 && hasLimitHeaders)
 }
 
-/** Returns the delay that the server requests, or 0 if there is none. */
 export function requestedDelayMs({ headers }: ResponseHead, now: number): number {
-  const after = headers.get('retry-after') ?? ''
-  if (/^\d+$/.test(after)) return Number(after) * 1000
-  const until = Date.parse(after)
-  if (!Number.isNaN(until)) return until - now
+  const retryAfter = headers.get('retry-after') ?? ''
+  if (/^\d+$/.test(retryAfter)) return Number(retryAfter) * 1000
+  const retryAtMs = Date.parse(retryAfter)
+  if (!Number.isNaN(retryAtMs)) return retryAtMs - now
   const reset = headers.get('x-ratelimit-remaining') === '0' ? Number(headers.get('x-ratelimit-reset')) : 0
   return reset > 0 ? reset * 1000 - now : 0
-}
-
-/** True if connecting failed, so the request was never sent. Excludes unknown host names, which a retry cannot fix. */
-function isConnectFailure(error: unknown): boolean {
-  return listErrorCodes(error).some(code =>
-    /^(ECONNREFUSED|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|ENETDOWN|UND_ERR_CONNECT_TIMEOUT)$/.test(code),
-  )
-}
-
-/** True if the connection broke or timed out, so the request may have been processed. */
-function isConnectionLost(error: unknown): boolean {
-  return listErrorCodes(error).some(code =>
-    /^(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT)|TimeoutError)$/.test(code),
-  )
 }
 
 /** Collects the codes and names of an error and its causes. `fetch` reports the real reason only in `cause`. */

@@ -1,16 +1,13 @@
 import { type Bytes, StoreError } from '../../../run/store.ts'
 
-/** Encrypts and decrypts byte streams. */
 export interface StreamCipher {
   sealed(bytes: Bytes): Bytes
   opened(bytes: Bytes): Bytes
 }
 
 /**
- * Creates a streaming age cipher. age authenticates 64 KiB chunks, so memory use is constant and tampering is
- * detected.
- * @param identity reference to an identity file's text, resolved only for decryption @see
- * https://age-encryption.org/v1
+ * Encrypts and decrypts backups as streams, in the age format: https://age-encryption.org/v1
+ * The private key (`identity`) is read only for decryption.
  */
 export function createAgeCipher(
   recipients: readonly string[],

@@ -5,9 +5,7 @@ import { StoreError } from '../../../run/store.ts'
 import { currentProcessId } from '../../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
 
-/**
- * Creates a store in a local folder (modes 0700 and 0600). Files are written to a temporary name, synced and renamed.
- */
+/** Opens a backup store in a local folder. Each file is written under a temporary name, synced, and then renamed. */
 export function openDirectoryStore(folder: string): RawStore {
   const pathOf = (name: string): string => join(folder, name)
   return {
@@ -67,16 +65,16 @@ export function openDirectoryStore(folder: string): RawStore {
 
 /** Creates a folder and its parents. Node's recursive mkdir loops forever on `/proc` and on automounted folders. */
 async function makePrivateFolderWithParents(folder: string): Promise<void> {
-  const make = (): Promise<void> =>
+  const makeFolder = (): Promise<void> =>
     mkdir(folder, { mode: 0o700 }).catch((error: unknown) => {
       if (errorCodeOf(error) !== 'EEXIST') throw error
     })
   try {
-    await make()
+    await makeFolder()
   } catch (error) {
     if (errorCodeOf(error) !== 'ENOENT' || dirname(folder) === folder) throw error
     await makePrivateFolderWithParents(dirname(folder))
-    await make()
+    await makeFolder()
   }
 }
 
@@ -91,7 +89,6 @@ const REASON_BY_ERROR_CODE: { readonly [code: string]: string } = {
   EPERM: 'not allowed',
 }
 
-/** Converts a file system error to a StoreError. Returns other errors unchanged. */
 function toStoreError(error: unknown, action: string): unknown {
   const code = errorCodeOf(error)
   if (error instanceof StoreError || code === undefined || !/^E[A-Z]+$/.test(code)) return error

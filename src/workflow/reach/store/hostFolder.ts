@@ -4,8 +4,7 @@ import { StoreError } from '../../../run/store.ts'
 import { rechunk } from '../../../run/transfer.ts'
 import type { RawStore } from './raw.ts'
 
-/** Blocks per message (4 MiB). */
-const PIECE_BLOCKS = 64
+const PIECE_BLOCKS = (4 * 1024 * 1024) / BLOCK_BYTES
 
 /**
  * Creates a store in a folder on one of the playbook's hosts. Writes are not atomic, but a partial file is ignored
@@ -19,13 +18,6 @@ export function openHostFolderStore(host: string, path: string, session: () => P
       'look at the disk of that host, then resume',
       mayBeDone,
     )
-  const query = async (
-    argv: readonly string[],
-  ): Promise<{ readonly code: number | undefined; readonly stdout: string }> => {
-    const [exit] = await (await session()).probe([{ argv, env: {} }], { timeoutMs: 30_000 })
-    if (exit === undefined) throw storeError('it does not answer')
-    return exit
-  }
   return {
     async put(name, bytes) {
       const connection = await session()
@@ -54,14 +46,15 @@ export function openHostFolderStore(host: string, path: string, session: () => P
       return piece === undefined ? undefined : Buffer.from(piece.bytes).toString('utf8')
     },
     async folders() {
-      const { code, stdout } = await query(['sh', '-c', LIST_FOLDERS_SCRIPT, 'runbook-store-folders', path])
-      if (code !== 0) throw storeError(`${path} cannot be listed`)
-      return stdout.split('\n').filter(line => line !== '')
+      const argv = ['sh', '-c', LIST_FOLDERS_SCRIPT, 'runbook-store-folders', path]
+      const [exit] = await (await session()).probe([{ argv, env: {} }], { timeoutMs: 30_000 })
+      if (exit === undefined) throw storeError('it does not answer')
+      if (exit.code !== 0) throw storeError(`${path} cannot be listed`)
+      return exit.stdout.split('\n').filter(line => line !== '')
     },
     async remove(name) {
-      const exit = await (
-        await session()
-      ).exec(
+      const connection = await session()
+      const exit = await connection.exec(
         { argv: ['rm', '-rf', '--', pathOf(name)], env: {} },
         { job: `store.remove.${name}`, timeoutMs: 600_000, onLine: () => undefined },
       )

@@ -11,7 +11,6 @@ import type { RawStore } from './raw.ts'
 import { openS3Store } from './s3.ts'
 
 export interface OpenStoreOptions {
-  /** The playbook's folder. */
   readonly folder: string
   readonly secret: (reference: string) => string
   readonly sessions: Sessions

@@ -12,27 +12,12 @@ import { type Bytes, StoreError } from '../../../run/store.ts'
  */
 export async function* decryptOpenPgp(bytes: Bytes, passphrase: string): Bytes {
   const home = await mkdtemp(join(tmpdir(), 'runbook-gpg-'))
-  const child = spawn(
-    'gpg',
-    [
-      '--homedir',
-      home,
-      '--batch',
-      '--quiet',
-      '--no-tty',
-      '--pinentry-mode',
-      'loopback',
-      '--passphrase-fd',
-      '3',
-      '--decrypt',
-    ],
-    { stdio: ['pipe', 'pipe', 'pipe', 'pipe'] },
-  )
+  const unattended = ['--batch', '--quiet', '--no-tty', '--pinentry-mode', 'loopback']
+  const args = ['--homedir', home, ...unattended, '--passphrase-fd', '3', '--decrypt']
+  const child = spawn('gpg', args, { stdio: ['pipe', 'pipe', 'pipe', 'pipe'] })
   const ended = new Promise<number | Error>(resolve => {
     child.once('error', resolve)
-    child.once('close', code => {
-      resolve(code ?? 1)
-    })
+    child.once('close', code => resolve(code ?? 1))
   })
   let stderrTail = ''
   child.stderr.on('data', (chunk: Buffer) => (stderrTail = (stderrTail + chunk.toString('utf8')).slice(-500)))

@@ -12,47 +12,36 @@ import {
 export interface S3Options extends S3Access {
   readonly endpoint: string
   readonly bucket: string
-  /** Key prefix: either empty or ending with '/'. */
+  /** Prefix of all object keys. Either empty or ending with a slash. */
   readonly prefix: string
 }
 
 const MIB = 1024 * 1024
-/**
- * S3 allows 10,000 parts, each at least 5 MiB except the last. @see
- * https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html
- */
+/** S3 allows 10,000 parts per upload, all but the last of at least 5 MiB: https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html */
 const MIN_PART_BYTES = 8 * MIB
-/**
- * Completing a large multipart upload can take minutes. @see
- * https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html
- */
+/** S3 can take minutes to complete a large multipart upload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html */
 const COMPLETE_TIMEOUT_MS = 30 * 60_000
 /** Number of consecutive interruptions without progress after which a download fails. */
 const MAX_INTERRUPTIONS = 8
 
 type S3Client = ReturnType<typeof createS3Client>
 
-/** Creates a store in an S3 bucket. Uses path-style URLs (`ENDPOINT/BUCKET/KEY`), which compatible servers support too. */
+/** Opens a backup store in an S3 bucket. Uses path-style URLs, because S3-compatible servers support those too. */
 export function openS3Store(options: S3Options): RawStore {
   const client = createS3Client(options)
   const { bucket, prefix } = options
   const bucketUrl = `${options.endpoint.replace(/\/$/, '')}/${bucket}`
   const urlOfKey = (key: string): string => `${bucketUrl}/${key.split('/').map(encodeURIComponent).join('/')}`
-  const list = async (query: string): Promise<string> =>
-    requireSuccess(
-      await client.ask({ method: 'GET', url: `${bucketUrl}?list-type=2&${query}` }),
-      `${bucket} cannot be listed`,
-    ).text
+  const list = async (query: string): Promise<string> => {
+    const response = await client.ask({ method: 'GET', url: `${bucketUrl}?list-type=2&${query}` })
+    return requireSuccess(response, `${bucket} cannot be listed`).text
+  }
 
   return {
-    put: (name, bytes, expected) =>
-      uploadObject(
-        client,
-        urlOfKey(prefix + name),
-        bytes,
-        expected,
-        `${name} could not be put into ${bucket}`,
-      ),
+    put(name, bytes, expected) {
+      const failure = `${name} could not be put into ${bucket}`
+      return uploadObject(client, urlOfKey(prefix + name), bytes, expected, failure)
+    },
     get: name => downloadObject(client, urlOfKey(prefix + name), name, bucket),
     async text(name) {
       const response = await client.ask({ method: 'GET', url: urlOfKey(prefix + name) })
@@ -64,11 +53,8 @@ export function openS3Store(options: S3Options): RawStore {
       let continuation = ''
       do {
         const xml = await list(`delimiter=%2F&prefix=${encodeURIComponent(prefix)}${continuation}`)
-        folders.push(
-          ...readXmlElements(xml, 'CommonPrefixes').flatMap(
-            element => readXmlElement(element, 'Prefix') ?? [],
-          ),
-        )
+        const prefixElements = readXmlElements(xml, 'CommonPrefixes')
+        folders.push(...prefixElements.flatMap(element => readXmlElement(element, 'Prefix') ?? []))
         const token = readXmlElement(xml, 'NextContinuationToken')
         continuation = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`
       } while (continuation !== '')
@@ -101,17 +87,13 @@ async function uploadObject(
   const etags: string[] = []
   const uploadPart = async (body: Uint8Array): Promise<void> => {
     if (uploadId === '') {
-      uploadId =
-        readXmlElement(
-          requireSuccess(await ask({ method: 'POST', url: `${url}?uploads=` }), failure).text,
-          'UploadId',
-        ) ?? ''
+      const started = requireSuccess(await ask({ method: 'POST', url: `${url}?uploads=` }), failure)
+      uploadId = readXmlElement(started.text, 'UploadId') ?? ''
       if (uploadId === '') throw createS3Error(failure, 'no upload was begun')
     }
     const partUrl = `${url}?partNumber=${String(etags.length + 1)}&uploadId=${encodeURIComponent(uploadId)}`
-    etags.push(
-      requireSuccess(await ask({ method: 'PUT', url: partUrl, body }), failure).headers.get('etag') ?? '',
-    )
+    const uploaded = requireSuccess(await ask({ method: 'PUT', url: partUrl, body }), failure)
+    etags.push(uploaded.headers.get('etag') ?? '')
   }
   const uploadUrl = (): string => `${url}?uploadId=${encodeURIComponent(uploadId)}`
   try {
@@ -131,17 +113,17 @@ async function uploadObject(
     )
     const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`
     const completed = await ask({ method: 'POST', url: uploadUrl(), body, limitMs: COMPLETE_TIMEOUT_MS })
-    // If a response was lost, the retry finds no upload. The first request succeeded if the object has the right size.
+    // If the first response was lost, the retry gets NoSuchUpload. The upload succeeded if the object has the right size.
     if (completed.mayBeDone && completed.text.includes('NoSuchUpload')) {
       const { status, headers } = await ask({ method: 'HEAD', url })
       if (status === 200 && Number(headers.get('content-length')) === readBytes) return
     }
     // S3 can respond with status 200 and then report an error in the body.
-    if (requireSuccess(completed, failure).text.includes('<Error>'))
-      throw createS3Error(
-        failure,
-        readXmlElement(completed.text, 'Message') ?? 'the parts were not put together',
-      )
+    if (!requireSuccess(completed, failure).text.includes('<Error>')) return
+    throw createS3Error(
+      failure,
+      readXmlElement(completed.text, 'Message') ?? 'the parts were not put together',
+    )
   } catch (error) {
     if (uploadId !== '') await ask({ method: 'DELETE', url: uploadUrl() }).catch(() => undefined)
     throw error
@@ -179,10 +161,8 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
 }
 
 /**
- * Returns the size of the next part. If the total size is known, all parts are equal, as some servers require.
- * Otherwise parts grow, so that 10,000 of them reach the 5 TiB limit.
- * @param readBytes bytes in the previous parts
- * @param expected approximate total size in bytes
+ * Returns the size of the next part of an S3 multipart upload. If the total size is known, all parts are equal, as some
+ * servers require. Otherwise the parts grow, so that the allowed 10,000 parts can hold 5 TiB.
  */
 export function partSize(readBytes: number, expected: number | undefined): number {
   const needed = expected === undefined ? readBytes / 1300 : (expected * 1.01) / 9900
@@ -196,17 +176,13 @@ async function readWholeResponse(response: Response): Promise<Omit<S3Answer, 'ma
 function requireSuccess(response: S3Answer, failure: string): S3Answer {
   const { status, text, mayBeDone } = response
   if (status >= 200 && status <= 299) return response
-  throw createS3Error(
-    failure,
-    `${String(status)} ${readXmlElement(text, 'Code') ?? ''} ${readXmlElement(text, 'Message') ?? ''}`.trim(),
-    mayBeDone,
-  )
+  const reason = `${status} ${readXmlElement(text, 'Code') ?? ''} ${readXmlElement(text, 'Message') ?? ''}`
+  throw createS3Error(failure, reason.trim(), mayBeDone)
 }
 
 function readXmlElements(xml: string, name: string): readonly string[] {
-  return [...xml.matchAll(new RegExp(`<${name}>(.*?)</${name}>`, 'gs'))].map(match =>
-    unescapeXml(match[1] ?? ''),
-  )
+  const elementPattern = new RegExp(`<${name}>(.*?)</${name}>`, 'gs')
+  return [...xml.matchAll(elementPattern)].map(([, content = '']) => unescapeXml(content))
 }
 
 function readXmlElement(xml: string, name: string): string | undefined {

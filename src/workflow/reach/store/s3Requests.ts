@@ -10,7 +10,6 @@ export interface S3Access {
   readonly region: string
   readonly accessKeyId: string
   readonly secretAccessKey: string
-  /** Environment with the proxy settings. */
   readonly env?: NodeJS.ProcessEnv
   readonly clock?: Clock
 }
@@ -20,7 +19,6 @@ export interface S3Request {
   readonly url: string
   readonly headers?: { readonly [name: string]: string }
   readonly body?: Uint8Array | string
-  /** Timeout for the response. */
   readonly limitMs?: number
 }
 
@@ -35,10 +33,7 @@ export interface S3Answer {
 const TIMEOUT_MS = 120_000
 /** Slowest upload rate that the timeout allows for. */
 const SLOWEST_BYTES_PER_MS = 50
-/**
- * Retry time before the first successful request.
- * It is short because the address may be wrong; later retries last longer to protect uploads.
- */
+/** Retries give up this soon until one S3 request has succeeded, because the endpoint address may simply be wrong. */
 const FIRST_WAIT_MS = 6_000
 const WAIT_MS = 300_000
 /** Connection and TLS errors, which mean that the request was never sent. */
@@ -78,51 +73,48 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ...acces
       ...(body !== undefined && { body: body as Uint8Array<ArrayBuffer> | string }),
     })
   }
-  const sendPatiently = async <Answer extends Pick<Response, 'status' | 'headers'>>(
+  const sendRetrying = async <Answer extends Pick<Response, 'status' | 'headers'>>(
     request: S3Request,
     attempt: () => Promise<Answer>,
   ): Promise<Answer & { readonly mayBeDone: boolean }> => {
-    // Stays true even if a later attempt is definitely rejected.
+    // Set once any attempt may have taken effect on the server. A later rejected attempt does not reset it.
     let mayBeDone = false
+    const trackedAttempt = async (): Promise<Answer> => {
+      try {
+        const response = await attempt()
+        if (isModifying(request) && AMBIGUOUS_STATUSES.has(response.status)) mayBeDone = true
+        return response
+      } catch (error) {
+        if (isModifying(request) && !NEVER_SENT.test(causeCodeOf(error))) mayBeDone = true
+        throw error
+      }
+    }
     const waitMs = hasAnswered ? WAIT_MS : FIRST_WAIT_MS
     try {
       const answer = await sendWithRetries(
         clock,
         { isRepeatable: true, waitMs, isPassing: isTransientError },
-        async () => {
-          try {
-            const response = await attempt()
-            if (isModifying(request) && AMBIGUOUS_STATUSES.has(response.status)) mayBeDone = true
-            return response
-          } catch (error) {
-            if (isModifying(request) && !NEVER_SENT.test(causeCodeOf(error))) mayBeDone = true
-            throw error
-          }
-        },
+        trackedAttempt,
       )
       hasAnswered ||= answer.status < 400
       return Object.assign(answer, { mayBeDone })
     } catch (error) {
-      throw createS3Error(
-        `${request.method} ${request.url} was not answered`,
-        rootCauseMessage(error),
-        mayBeDone,
-      )
+      const failure = `${request.method} ${request.url} was not answered`
+      throw createS3Error(failure, rootCauseMessage(error), mayBeDone)
     }
   }
   return {
     clock,
-    /** Sends a request and reads the whole response. */
     ask: (request: S3Request): Promise<S3Answer> => {
       const { length = 0 } = request.body ?? {}
       const limitMs = (request.limitMs ?? TIMEOUT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
-      return sendPatiently(request, async () => {
+      return sendRetrying(request, async () => {
         const response = await send(request, AbortSignal.timeout(limitMs))
         return { status: response.status, headers: response.headers, text: await response.text() }
       })
     },
     /** Sends a request and returns the response with its body unread. */
-    open: (request: S3Request): Promise<Response> => sendPatiently(request, () => send(request, null)),
+    open: (request: S3Request): Promise<Response> => sendRetrying(request, () => send(request, null)),
   }
 }
 

@@ -7,7 +7,6 @@ import {
 import type { Topology } from '../../../playbook/topology.ts'
 import { readRecord, type Store, type StoredRecord } from '../../../run/store.ts'
 
-/** One file of a backup set, with its metadata record. */
 interface SetPart {
   readonly part: PartName
   readonly record?: StoredRecord
@@ -30,14 +29,14 @@ export async function listSetSummaries(store: Store): Promise<readonly SetSummar
   const names = await store.folders()
   const summaries: SetSummary[] = []
   for (const name of [...names].reverse()) summaries.push(await readSetSummary(store, name))
-  const getStartMs = ({ keptAt }: SetSummary): number => (keptAt === undefined ? 0 : Date.parse(keptAt) || 0)
-  return summaries.sort((a, b) => getStartMs(b) - getStartMs(a))
+  const getSavedAtMs = (summary: SetSummary): number => Date.parse(summary.keptAt ?? '') || 0
+  return summaries.sort((a, b) => getSavedAtMs(b) - getSavedAtMs(a))
 }
 
 export async function readSetSummary(store: Store, name: string): Promise<SetSummary> {
   const text = await store.text(`${name}/set.json`)
   const parsed = text === undefined ? undefined : parseBackupSet(text)
-  // Use the folder's name, because the folder may have been renamed.
+  // The backup's folder may have been renamed, so the folder name overrides the name in set.json.
   const set = parsed && { ...parsed, set: name }
   const setRecord = await readRecord(store, `${name}/set.json`)
   const parts: SetPart[] = []
@@ -64,10 +63,7 @@ export async function readSetSummary(store: Store, name: string): Promise<SetSum
   }
 }
 
-/**
- * Returns the complete backup sets with the playbook's name, newest first.
- * Sets made on other hosts come last, since they may belong to another cluster.
- */
+/** Lists this cluster's complete backups. Those made on other hosts come last, as they may be from a cluster of the same name. */
 export function listCompleteBackupsOwnHostsFirst(
   topology: Topology,
   summaries: readonly SetSummary[],
@@ -75,14 +71,17 @@ export function listCompleteBackupsOwnHostsFirst(
   const complete = summaries.filter(
     ({ set, missing }) => missing.length === 0 && set?.cluster === topology.name,
   )
-  const isOfTheseHosts = ({ set }: SetSummary): boolean =>
-    set?.swarm.host === ''
-      ? set.registry?.externalUrl === topology.registry?.externalUrl
-      : topology.hosts[set?.swarm.host ?? '']?.address === set?.swarm.address
-  return [...complete.filter(isOfTheseHosts), ...complete.filter(summary => !isOfTheseHosts(summary))]
+  const isFromPlaybookHosts = ({ set: backup }: SetSummary): boolean => {
+    const isRegistryOnly = backup?.swarm.host === ''
+    if (isRegistryOnly) return backup.registry?.externalUrl === topology.registry?.externalUrl
+    return topology.hosts[backup?.swarm.host ?? '']?.address === backup?.swarm.address
+  }
+  return [
+    ...complete.filter(isFromPlaybookHosts),
+    ...complete.filter(summary => !isFromPlaybookHosts(summary)),
+  ]
 }
 
-/** Parses a SHA256SUMS file into digests by file name. */
 export function parseChecksumFile(text: string): ReadonlyMap<string, string> {
   return new Map(
     text.split('\n').flatMap(line => {

@@ -4,10 +4,7 @@ import type { StoreAddress } from '../../../plan/step.ts'
 import { Quit } from '../../terminal/exit.ts'
 import { createAgeCipher } from './age.ts'
 
-/**
- * Encrypts and decrypts one byte, because a backup would reveal a wrong key only in its last step, hours later.
- * @throws Quit if the identity cannot decrypt data that is encrypted for the recipients
- */
+/** Tests the backup key by encrypting and decrypting one byte. Otherwise a wrong key would show only hours into a backup. */
 export async function requireWorkingIdentity(
   { recipients, identity }: NonNullable<StoreAddress['age']>,
   secret: (reference: string) => string,
