@@ -1,6 +1,6 @@
 import type { CommandLine } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
-import { parseScriptCall } from '../../steps/stepKind.ts'
+import { parseScriptCall } from '../../steps/kinds/scripts.ts'
 import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
 import {
   isEngineUp,
@@ -28,7 +28,7 @@ import { packTextTar, unpackTextTar } from './pretendTar.ts'
 
 /** Simulates the backup and restore scripts. The archives are real tar files that hold the simulated state. */
 export const backupModel: CommandModel = (line, host, estate) => {
-  const { name: scriptName = '', words: args = [] } = parseScriptCall(line) ?? {}
+  const { name: scriptName = '', args = [] } = parseScriptCall(line) ?? {}
   if (!estate.hosts[host] || !/^runbook-(backup|restore|store)-/.test(scriptName)) return undefined
   return (
     simulateFileScript(scriptName, args, host, estate) ??

@@ -1,7 +1,7 @@
 import { chainSteps } from '../../plan/dependencies.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { scriptOp } from '../../steps/stepKind.ts'
+import { scriptOp } from '../../steps/kinds/scripts.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context } from '../product.ts'
 import { buildMemberListedCheck, buildExternalCommandOp } from './facts.ts'

@@ -1,5 +1,5 @@
 import type { Exit } from '../../plan/fact.ts'
-import { parseScriptCall } from '../../steps/stepKind.ts'
+import { parseScriptCall } from '../../steps/kinds/scripts.ts'
 import type { Estate, CommandModel } from '../../twin/estate.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
@@ -26,7 +26,7 @@ const programModels: Readonly<Record<ProgramName, ProgramModel>> = {
 export const balancerModel: CommandModel = (line, host, estate) => {
   const addressResult = sharedAddressModel(line, host, estate)
   if (addressResult) return addressResult
-  const { name: scriptName = '', words: args = [] } = parseScriptCall(line) ?? {}
+  const { name: scriptName = '', args = [] } = parseScriptCall(line) ?? {}
   const [firstArg = '', secondArg = ''] = args
   const lastArg = line.argv.at(-1) ?? ''
   if (scriptName === 'runbook-install' && programNames.some(name => firstArg.startsWith(name)))

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
 import { coversVersion } from '../../plan/version.ts'
-import { parseScriptCall } from '../../steps/stepKind.ts'
+import { parseScriptCall } from '../../steps/kinds/scripts.ts'
 import { isEngineUp, getEngineVersion } from '../docker/estate.ts'
 import type { Estate, CommandModel } from '../../twin/estate.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -26,7 +26,7 @@ import {
 const NOT_FOUND = 3
 
 export const registryModel: CommandModel = (line, host, estate) => {
-  const { name, words: args = [] } = parseScriptCall(line) ?? {}
+  const { name, args = [] } = parseScriptCall(line) ?? {}
   if (!name?.startsWith('runbook-registry-')) return undefined
   const verb = name.slice('runbook-registry-'.length)
   const [firstArg = ''] = args

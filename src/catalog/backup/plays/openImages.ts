@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Facts, type Question } from '../../../pla
 import type { Finding } from '../../../plan/finding.ts'
 import type { FactRef, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { scriptOp } from '../../../steps/stepKind.ts'
+import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import type { Context, Play } from '../../product.ts'
 import { getStorageFolder } from '../../registry/config.ts'
 import { askMember } from '../../registry/facts.ts'

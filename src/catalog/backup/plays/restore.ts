@@ -1,7 +1,7 @@
 import type { Check, HostName, Op, Step, StepId, StoreAddress } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { ReplicaSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
-import { scriptOp } from '../../../steps/stepKind.ts'
+import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import {

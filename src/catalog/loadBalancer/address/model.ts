@@ -1,6 +1,6 @@
 import type { Exit } from '../../../plan/fact.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
-import { parseScriptCall } from '../../../steps/stepKind.ts'
+import { parseScriptCall } from '../../../steps/kinds/scripts.ts'
 import type { Estate, CommandModel } from '../../../twin/estate.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/model.ts'
@@ -9,7 +9,7 @@ import { listAddressHolders, setSimulatedKeepalived } from './state.ts'
 
 /** Simulates keepalived and the network of the shared address. */
 export const sharedAddressModel: CommandModel = (line, host, estate) => {
-  const { name: scriptName, words: args = [] } = parseScriptCall(line) ?? {}
+  const { name: scriptName, args = [] } = parseScriptCall(line) ?? {}
   const [sharedIp = ''] = args
   if (scriptName === 'runbook-addresses') return simulateIpAddressShow(estate, host, sharedIp)
   const files = estate.hosts[host]?.files ?? {}

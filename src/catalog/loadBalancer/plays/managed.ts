@@ -1,6 +1,6 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step } from '../../../plan/step.ts'
-import { scriptOp } from '../../../steps/stepKind.ts'
+import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
