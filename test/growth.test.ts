@@ -163,9 +163,9 @@ it('more simulated hosts are asked without writing out all of them for each', as
   const written = async (size: number): Promise<number> => {
     const { topology } = readPlaybook(clusterOf(size), 'x.yml', () => 'missing')
     const playbook = { topology, digest: 'd', folder: '/', without: [] } as unknown as ValidPlaybook
-    const { estate } = await createSimulatedHosts(playbook)
+    const { simulation } = await createSimulatedHosts(playbook)
     const spy = vi.spyOn(JSON, 'stringify')
-    await surveySimulated(playbook, estate)
+    await surveySimulated(playbook, simulation)
     const texts = spy.mock.results.map(({ value }) => String(value).length)
     spy.mockRestore()
     return texts.reduce((sum, length) => sum + length, 0)

@@ -1,7 +1,7 @@
 import type { Fact } from '../src/plan/fact.ts'
 import type { Host, Json, Plan, Step } from '../src/plan/step.ts'
 import type { SimulationSetup } from '../src/twin/play.ts'
-import type { Estate, CommandModel } from '../src/twin/estate.ts'
+import type { Simulation, CommandModel } from '../src/twin/simulation.ts'
 
 /**
  * A small product for tests of the engine: members join a group with a token, one upgrade restarts a member. A join is
@@ -27,14 +27,14 @@ export const token: Fact = {
 
 export const toyFacts = new Map([member, token].map(fact => [fact.name, fact]))
 
-export const toyModel: CommandModel = (line, host, estate) => {
+export const toyModel: CommandModel = (line, host, simulation) => {
   const [program, verb, argument] = line.argv
   if (program !== 'web') return undefined
-  const state = estate.hosts[host]?.state as Record<string, Json>
+  const state = simulation.hosts[host]?.state as Record<string, Json>
   if (verb === 'token') return { code: 0, stdout: 'tok-12345-secret', stderr: '' }
   if (verb === 'show') {
     const joinedAtMs = state['joinedAtMs']
-    const shown = typeof joinedAtMs === 'number' && joinedAtMs <= estate.clockMs
+    const shown = typeof joinedAtMs === 'number' && joinedAtMs <= simulation.clockMs
     return {
       code: 0,
       stderr: '',
@@ -44,7 +44,7 @@ export const toyModel: CommandModel = (line, host, estate) => {
   if (verb === 'join') {
     if (line.stdin !== 'tok-12345-secret') return { code: 1, stdout: '', stderr: 'wrong token' }
     if (state['joinedAtMs'] !== undefined) return { code: 1, stdout: '', stderr: 'already a member' }
-    Object.assign(state, { joinedAtMs: estate.clockMs + 5_000, version: '1', up: true })
+    Object.assign(state, { joinedAtMs: simulation.clockMs + 5_000, version: '1', up: true })
     return { code: 0, stdout: 'joined\n', stderr: '' }
   }
   if (verb === 'upgrade') {
@@ -64,7 +64,7 @@ export function toyHost(name: string): Host {
   return { name, address: '127.0.0.1', port: 22, user: 'root', roles: [], sudo: 'no' }
 }
 
-export function toyEstate(names: readonly string[]): Estate {
+export function toySimulation(names: readonly string[]): Simulation {
   return {
     clockMs: Date.UTC(2026, 0, 1),
     hosts: Object.fromEntries(names.map(name => [name, { up: true, files: {}, jobs: {}, state: {} }])),
@@ -148,7 +148,7 @@ export function toyPlan(names: readonly string[]): Plan {
 
 export function toyStage(names: readonly string[]): SimulationSetup {
   return {
-    estate: toyEstate(names),
+    simulation: toySimulation(names),
     models: [toyModel],
     facts: toyFacts,
     secret: reference => `the-secret-${reference}`,

@@ -32,7 +32,7 @@ export function compilePlan(
   return {
     format: 'runbook.plan/1',
     name,
-    from: { playbook, facts: digest(Object.fromEntries(stableFacts(products, facts))) },
+    from: { playbook, facts: digest(Object.fromEntries(withoutVolatileOrSecretFacts(products, facts))) },
     hosts: Object.fromEntries(Object.entries(hosts).sort(([a], [b]) => (a < b ? -1 : 1))),
     quorums,
     steps: only?.steps === undefined ? ordered : filterStepsKeepingDependencies(ordered, comesFromPlaybook),
@@ -47,7 +47,7 @@ export function compilePlan(
 }
 
 /** Returns the host facts that go into a plan's digest: all except secrets and values that change on their own. */
-export function stableFacts(products: readonly Product[], facts: Facts): Facts {
+export function withoutVolatileOrSecretFacts(products: readonly Product[], facts: Facts): Facts {
   const unstableNames = new Set(
     products.flatMap(product =>
       product.facts.filter(fact => fact.volatile ?? fact.secret).map(fact => fact.name),

@@ -1,6 +1,6 @@
 import type { StepDescriber } from '../plan/kind.ts'
 import type { Command, Step } from '../plan/step.ts'
-import { describeGoal, listOwnStepCommands } from '../steps/describe.ts'
+import { describeGoal, listPlaybookStepCommands } from '../steps/describe.ts'
 import { products } from './index.ts'
 import { unlabelExternalCommand } from './loadBalancer/facts.ts'
 
@@ -19,7 +19,7 @@ export const stepDescriber: StepDescriber = {
   isPermanent: ({ kind }) => pagesByKind.get(kind)?.permanent === true,
   playbookCommands: step =>
     isUserDefinedStep(step)
-      ? listOwnStepCommands(step)
+      ? listPlaybookStepCommands(step)
       : listUserCommandsInBuiltInStep(step).map(command => ({ label: '$', command })),
   goalLines: (step, facts, diffed) =>
     isUserDefinedStep(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)

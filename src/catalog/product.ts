@@ -1,9 +1,9 @@
 import type { Fact, Facts } from '../plan/fact.ts'
 import type { Finding, RulePage } from '../plan/finding.ts'
 import type { KindPage } from '../plan/kind.ts'
-import type { Check, FactRef, Follower, Json, Quorum, Step, StepId } from '../plan/step.ts'
+import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import type { CommandModel } from '../twin/estate.ts'
+import type { CommandModel } from '../twin/simulation.ts'
 
 /** The input for building a product's steps: the resolved playbook, and the facts read from the hosts. */
 export interface Context {
@@ -14,7 +14,7 @@ export interface Context {
 }
 
 /** A pure function that lists all steps of a procedure. Steps that are already done are included, and skipped at run time. */
-export type Play = (context: Context, args?: Json) => readonly Step[]
+export type StepPlanner = (context: Context, args?: Json) => readonly Step[]
 
 export interface StatusRow {
   readonly item: string
@@ -51,7 +51,7 @@ export interface Product {
   readonly facts: readonly Fact[]
   /** Returns extra host queries that planning needs, beyond those in the steps' own checks. */
   asks(topology: Topology): readonly FactRef[]
-  readonly plays: { readonly converge: Play; readonly [name: string]: Play }
+  readonly plays: { readonly converge: StepPlanner; readonly [name: string]: StepPlanner }
   /** Returns the groups that must keep a majority, such as swarm managers. Includes members that the playbook does not list. */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
   /** Returns groups of redundant members that need no majority, such as load balancers. Drills check that all of them are up. */
@@ -74,7 +74,7 @@ export interface Product {
   /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
   /** Lists the `onChange` handlers that `--only` did not select, but that a selected step could trigger. */
-  readonly followers?: (topology: Topology, facts: Facts) => readonly Follower[]
+  readonly followers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 
 /** The steps that bring one product to the state described in the playbook. */

@@ -1,6 +1,6 @@
 import { createFindingFactory } from '../plan/finder.ts'
 import type { Finding, RulePage } from '../plan/finding.ts'
-import { backupRequiredPages } from './backup/wanted.ts'
+import { backupRequiredPages } from './backup/backupRequired.ts'
 import { majorityPages } from '../plan/majority.ts'
 import { withoutPages } from '../plan/without.ts'
 import type { Topology } from '../playbook/topology.ts'
@@ -16,7 +16,7 @@ import { balancerRulePages, checkBalancerSpec } from './loadBalancer/rules.ts'
 import { certificateRulePages } from './ownCertificates.ts'
 import { recoverPages } from './recover/pages.ts'
 import { osFindingPages } from './os/preflight.ts'
-import { formerPages } from './registry/formerMembers.ts'
+import { formerMemberPages } from './registry/formerMembers.ts'
 import { upstreamPages } from './registry/mirror.ts'
 import { registryRulePages, checkRegistrySpec } from './registry/rules.ts'
 import { registryFindingPages } from './registry/findings.ts'
@@ -88,7 +88,7 @@ const hostFindingPages = [
   dtrFindingPages,
   balancerFindingPages,
   registryFindingPages,
-  formerPages,
+  formerMemberPages,
   upstreamPages,
   withoutPages,
   recoverPages,

@@ -1,4 +1,4 @@
-import { handleSignalsAsPid1 } from '../hosts/signalEnds.ts'
+import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import { addSetFlags } from '../workflow/terminal/setValues.ts'
 import { describeVersion, readPrebuiltHelp } from '../workflow/terminal/package.ts'

@@ -4,13 +4,13 @@ import type { DrillOutcome } from '../run/drillEvent.ts'
 import { computeDrillState } from './engine/state.ts'
 import type { Event } from '../run/event.ts'
 import { openSessions, type World } from '../run/world.ts'
-import type { Estate } from '../twin/estate.ts'
+import type { Simulation } from '../twin/simulation.ts'
 import { type CallCounter, type Fault, faultKinds, ControllerKilled, injectFault } from '../twin/faults.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import {
   type FaultSampling,
   sampleIntegers,
-  mulberry32,
+  createSeededRandom,
   createSimulatedHosts,
 } from '../workflow/review/rehearsal.ts'
 import { buildPlaceholderAnswers } from './answers.ts'
@@ -37,8 +37,8 @@ export async function rehearseDrillFaults(
   sampling: FaultSampling,
   io: Io,
 ): Promise<{ readonly events: readonly Event[]; readonly rehearsed: RehearsalResult }> {
-  const { estate } = await createSimulatedHosts(loaded.playbook, loaded.playbook)
-  const baseline = await simulateDrill(loaded, estate, [], io)
+  const { simulation } = await createSimulatedHosts(loaded.playbook, loaded.playbook)
+  const baseline = await simulateDrill(loaded, simulation, [], io)
   const faults = baseline.calls * faultKinds.length
   const sampledIndexes = [
     ...sampleIntegers(faults, sampling.most === 0 ? faults : sampling.most, sampling.seed),
@@ -47,7 +47,7 @@ export async function rehearseDrillFaults(
     at: Math.floor(number / faultKinds.length),
     kind: faultKinds[number % faultKinds.length] ?? 'exit-1',
   })
-  const random = mulberry32(sampling.seed)
+  const random = createSeededRandom(sampling.seed)
   const pairs = Array.from({ length: sampling.pairs ?? 0 }, () => {
     const first = faultByIndex(Math.floor(random() * faults))
     const remainingFaults = (baseline.calls - first.at) * faultKinds.length
@@ -61,7 +61,7 @@ export async function rehearseDrillFaults(
     const description = injected
       .map(({ kind, at }) => `${kind} at call ${at + 1}`)
       .join(', then in what is left of it ')
-    const result = await simulateDrill(loaded, estate, injected, io)
+    const result = await simulateDrill(loaded, simulation, injected, io)
     if (result.activeFaults.length > 0)
       stuck.push(`${description}: ended ${result.outcome}, and still on: ${result.activeFaults.join(', ')}`)
     else if (result.outcome !== 'done') endedEarly += 1
@@ -86,7 +86,7 @@ export async function rehearseDrillFaults(
 /** Simulates a drill, injecting one of the given failures per attempt and resuming. The last attempt has no failure. */
 async function simulateDrill(
   loaded: ValidDrill,
-  before: Estate,
+  before: Simulation,
   faults: readonly Fault[],
   io: Io,
 ): Promise<SimulationResult> {

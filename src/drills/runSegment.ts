@@ -14,7 +14,7 @@ import { openSessions, type Sessions, type World } from '../run/world.ts'
 import type { Store } from '../run/store.ts'
 import { createSimulatedStore } from '../twin/store.ts'
 import { createVirtualClock } from '../twin/clock.ts'
-import type { Estate } from '../twin/estate.ts'
+import type { Simulation } from '../twin/simulation.ts'
 import { connectTwin } from '../twin/connect.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
@@ -107,12 +107,12 @@ function isBusinessHours(now: Date): boolean {
 }
 
 /** Builds the environment for a drill on simulated hosts, in virtual time. */
-export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
-  const { models, facts, secret, file } = createSimulationStage(playbook, estate)
-  const clock = createVirtualClock(estate.clockMs)
-  const connect = connectTwin(estate, models, clock)
+export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simulation): World {
+  const { models, facts, secret, file } = createSimulationStage(playbook, simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(simulation, models, clock)
   const ask = (question: string): Promise<never> => Promise.reject(new Error(`nobody answers: ${question}`))
-  const openStore = (): Store => createSimulatedStore(estate)
+  const openStore = (): Store => createSimulatedStore(simulation)
   const { hosts } = playbook.topology
   return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
 }
@@ -120,7 +120,7 @@ export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): W
 /** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
 export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome> {
   const { playbook } = segment.of
-  const { estate } = await createSimulatedHosts(playbook, playbook)
-  const world = createSimulatedWorld(playbook, estate)
+  const { simulation } = await createSimulatedHosts(playbook, playbook)
+  const world = createSimulatedWorld(playbook, simulation)
   return runDrillSegment(segment, world, openSessions(world.hosts, world.connect), 'pretended')
 }

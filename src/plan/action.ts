@@ -1,6 +1,6 @@
 import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
-import { OWED_FACT } from './owed.ts'
+import { PENDING_MARKERS_FACT } from './markers.ts'
 import type { Step } from './step.ts'
 
 /** The type of change that a step makes, as shown in the summary of a merge request. */
@@ -10,6 +10,6 @@ export type ChangeType = 'create' | 'update' | 'delete'
 export function classifyChange(step: Step, facts: Facts): ChangeType {
   const unmetChecks = step.goal.filter(check => !checkHolds(check, facts))
   if (unmetChecks.length === 0) return 'update'
-  if (unmetChecks.every(check => check.is === null && check.fact !== OWED_FACT)) return 'delete'
+  if (unmetChecks.every(check => check.is === null && check.fact !== PENDING_MARKERS_FACT)) return 'delete'
   return unmetChecks.every(check => facts.get(factKey(check)) === null) ? 'create' : 'update'
 }

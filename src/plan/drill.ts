@@ -170,30 +170,30 @@ export interface Drill extends DrillRecords {
 }
 
 /** The result of one test request. `digest` identifies the image that was pushed or pulled. */
-export interface CanarySeen {
+export interface CanaryResult {
   readonly ok: boolean
   readonly digest?: string
   readonly detail?: string
 }
 
 /** One test request: the command to run on a host, and the parser for its result. */
-export interface CanaryLine {
+export interface CanaryRequest {
   readonly host: HostName
   readonly command: Command
   readonly timeoutSeconds: number
-  readonly read: (exit: Exit) => CanarySeen
+  readonly read: (exit: Exit) => CanaryResult
 }
 
 /** The test requests that exercise a service as a client would. */
 export interface Canaries {
   /** Creates the image repository that the drill's test pushes write to. Idempotent. */
-  readonly prepare: CanaryLine
-  readonly pull: (digest: string) => CanaryLine
-  readonly push: (tag: string) => CanaryLine
-  readonly metadata: (name: string) => CanaryLine
+  readonly prepare: CanaryRequest
+  readonly pull: (digest: string) => CanaryRequest
+  readonly push: (tag: string) => CanaryRequest
+  readonly metadata: (name: string) => CanaryRequest
   /** Verifies that an image tag is still in the registry, with all its layers and this digest. */
-  readonly find: (tag: string, digest: string) => CanaryLine
-  readonly findMetadata: (name: string) => CanaryLine
+  readonly find: (tag: string, digest: string) => CanaryRequest
+  readonly findMetadata: (name: string) => CanaryRequest
 }
 
 /** Digests of the drill file and the playbook, recorded in the journal. */

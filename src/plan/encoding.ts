@@ -30,7 +30,7 @@ export function decodeText(content: Uint8Array): string {
 }
 
 /** Returns the file's text if its sha256 still matches, either as it is or after conversion to UTF-8. */
-export function findPinnedText(content: Buffer, expectedSha256: Digest): string | undefined {
+export function decodeIfDigestMatches(content: Buffer, expectedSha256: Digest): string | undefined {
   return [content, toUtf8(content)]
     .find(bytes => createHash('sha256').update(bytes).digest('hex') === expectedSha256)
     ?.toString()

@@ -65,19 +65,19 @@ export type Facts = ReadonlyMap<string, Json>
  * Declare answer types as type aliases, because interfaces are not assignable to Json.
  * Fields added later must be optional, because snapshots store old answers.
  */
-export type Question<Answer extends Json> = FactRef & { readonly answer?: Answer }
+export type TypedQuery<Answer extends Json> = FactRef & { readonly answer?: Answer }
 
 export function factQuery<Answer extends Json>(
   fact: Fact<Answer>,
   host: HostName,
   args?: Json,
-): Question<Answer> {
+): TypedQuery<Answer> {
   return { fact: fact.name, host, ...(args !== undefined && { args }) }
 }
 
 /** Returns the answer to a query: null if the thing does not exist, undefined if the answer is unknown. */
 export function lookUpAnswer<Answer extends Json>(
-  query: Question<Answer>,
+  query: TypedQuery<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
   return facts.get(factKey(query)) as Answer | null | undefined

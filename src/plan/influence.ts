@@ -1,5 +1,5 @@
 import { listStepCommands, type Effects, getMember, getPathOfCheck } from './effects.ts'
-import { OWED_FACT } from './owed.ts'
+import { PENDING_MARKERS_FACT } from './markers.ts'
 import { isInFolder, mentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
 import type { Check, Json, Step } from './step.ts'
 
@@ -9,7 +9,8 @@ export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 /** Predicts whether a step's changes alter the result of a check that a later step makes on the same host. */
 export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: Step): Influence {
   // Skip `onChange` triggers, which are predicted elsewhere, and preconditions, which never make a step run.
-  if (check.fact === OWED_FACT || laterStep.requires.some(({ fact }) => fact === check.fact)) return 'none'
+  if (check.fact === PENDING_MARKERS_FACT || laterStep.requires.some(({ fact }) => fact === check.fact))
+    return 'none'
   const { touches } = effects
   if (touches === undefined || touches.facts?.includes(check.fact) === true) return 'may'
   const argv = getMember(check.args, 'argv')

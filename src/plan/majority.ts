@@ -2,7 +2,7 @@ import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { RulePage } from './finding.ts'
 import { forecastPlan } from './preview.ts'
-import { assumeChecks, assumeChecksInPlace } from './project.ts'
+import { assumeChecks, assumeChecksInPlace } from './assumeChecks.ts'
 import { countQuorum } from './quorum.ts'
 import type { Plan, Quorum, Step, StepId } from './step.ts'
 

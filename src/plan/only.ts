@@ -1,5 +1,5 @@
 import type { StepForecast } from './preview.ts'
-import type { Follower, HostName, Plan, Step } from './step.ts'
+import type { ChangeHandler, HostName, Plan, Step } from './step.ts'
 
 /** True for a step from the playbook's `steps:` and its helper steps, such as drains and barriers. */
 export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
@@ -13,10 +13,10 @@ export function listMissingHosts({ without, only }: Pick<Plan, 'without' | 'only
 }
 
 /** Returns the `onChange` handlers that this plan will or may trigger, but will not run because of `--only`. */
-export function listPendingFollowers(
+export function listPendingHandlers(
   { only, steps }: Pick<Plan, 'only' | 'steps'>,
   forecasts: readonly StepForecast[],
-): { readonly sure: readonly Follower[]; readonly may: readonly Follower[] } {
+): { readonly sure: readonly ChangeHandler[]; readonly may: readonly ChangeHandler[] } {
   const forecastByStep = new Map(forecasts.map(forecast => [forecast.step, forecast.will]))
   const markersWrittenBy = (forecast: StepForecast['will']): ReadonlySet<string> =>
     new Set(
@@ -25,7 +25,7 @@ export function listPendingFollowers(
         .flatMap(({ leaves = [] }) => leaves.map(({ args }) => readStepArgument(args))),
     )
   const [certainMarkers, possibleMarkers] = [markersWrittenBy('run'), markersWrittenBy('depend')]
-  const isSure = ({ owed, since }: Follower): boolean => since !== undefined || certainMarkers.has(owed)
+  const isSure = ({ owed, since }: ChangeHandler): boolean => since !== undefined || certainMarkers.has(owed)
   const followers = only?.follow ?? []
   return {
     sure: followers.filter(isSure),

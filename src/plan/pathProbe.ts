@@ -6,7 +6,7 @@
  * - file: like `path`, plus the sha256 of a regular file.
  * If the path does not exist, the probe fails with `No such file or directory`.
  */
-export type PathQuestion = 'there' | 'path' | 'file'
+export type PathProbeType = 'there' | 'path' | 'file'
 
 const STAT_FORMAT = '%F|%a|%U|%G'
 /** Files of at least this size are hashed with openssl if available, which is four times as fast as sha256sum. */
@@ -16,20 +16,20 @@ const STAT_AND_HASH_SCRIPT = [
   `[ "\${seen##*|}" -ge ${String(LARGE_BYTES)} ] && openssl dgst -sha256 -r <"$1" 2>/dev/null && exit`,
   'exec sha256sum <"$1"',
 ].join('; ')
-const PROBE_ARGV: { readonly [asks in PathQuestion]: readonly string[] } = {
+const PROBE_ARGV: { readonly [asks in PathProbeType]: readonly string[] } = {
   there: ['stat', '-c', 'there', '--'],
   path: ['stat', '-c', STAT_FORMAT, '--'],
   file: ['sh', '-c', STAT_AND_HASH_SCRIPT, 'runbook-step-file'],
 }
 
-export function buildPathProbe(probeType: PathQuestion, path: string): readonly string[] {
+export function buildPathProbe(probeType: PathProbeType, path: string): readonly string[] {
   return [...PROBE_ARGV[probeType], path]
 }
 
 /** Recognizes a command line from `buildPathProbe`. Returns undefined for any other command. */
 export function parsePathProbe(
   argv: readonly string[],
-): { readonly asks: PathQuestion; readonly path: string } | undefined {
+): { readonly asks: PathProbeType; readonly path: string } | undefined {
   const path = argv[4]
   if (argv.length !== 5 || path === undefined) return undefined
   const probeType = (['there', 'path', 'file'] as const).find(type =>

@@ -4,7 +4,7 @@ import { contradictsExpectedJson, checkHolds } from './check.ts'
 import { type Effects, computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
 import { predictEffectOnCheck } from './influence.ts'
-import { assumeChecks, assumeChecksInPlace } from './project.ts'
+import { assumeChecks, assumeChecksInPlace } from './assumeChecks.ts'
 import { type Margin, computeMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
 

@@ -44,7 +44,7 @@ export interface SavedPlan {
    * Data read from the hosts for displaying changes:
    * - By `host:path`: the current content of a managed file, or null if the file is missing.
    * - By step id: the diff of a step that edits a file.
-   * - By `getNoteKey`: a remark about a step.
+   * - By `getRemarkKey`: a remark about a step.
    * Secrets, and lines that only the file's owner may read, are masked.
    */
   readonly present: { readonly [file: string]: string | null }

@@ -322,11 +322,11 @@ export interface PlanSelection {
   readonly chosen: readonly string[]
   readonly hosts: readonly HostName[]
   /** The `onChange` steps that were not selected, but that a change on the selected hosts can trigger. */
-  readonly follow: readonly Follower[]
+  readonly follow: readonly ChangeHandler[]
 }
 
 /** An `onChange` handler on one host. `owed` is the name of the marker files that record it as pending. */
-export interface Follower {
+export interface ChangeHandler {
   readonly owed: string
   readonly name: string
   readonly host: HostName

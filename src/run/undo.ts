@@ -1,5 +1,5 @@
 import { factKey } from '../plan/fact.ts'
-import { OWED_FACT } from '../plan/owed.ts'
+import { PENDING_MARKERS_FACT } from '../plan/markers.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 import type { Run } from './fold.ts'
@@ -60,7 +60,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
 
 /** True for a change handler (`onChange`), which a rollback runs again instead of undoing. */
 function isChangeHandler({ undo }: Step): boolean {
-  return undo?.goal.some(({ fact }) => fact === OWED_FACT) === true
+  return undo?.goal.some(({ fact }) => fact === PENDING_MARKERS_FACT) === true
 }
 
 /** Maps each ended step to the index of its last end event. Unfinished steps have no entry and count as the newest. */

@@ -6,7 +6,7 @@ import type { Check, Json, Step } from '../plan/step.ts'
 import type { Failure } from './event.ts'
 import type { Observed } from './observe.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
-import { createWakeableSleep } from './wake.ts'
+import { createWakeableSleep } from './longPoll.ts'
 
 /** How long to retry an unreadable fact, so that a restarted service has time to respond. */
 const READ_RETRY_MS = 30_000

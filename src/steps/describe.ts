@@ -1,7 +1,7 @@
 import { checkHolds, isObject, matchesSubset } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import type { StepDescriber } from '../plan/kind.ts'
-import { describePendingAction, OWED_FACT, stripNoteHandling } from '../plan/owed.ts'
+import { describePendingAction, PENDING_MARKERS_FACT, stripMarkerBookkeeping } from '../plan/markers.ts'
 import type { Check, Command, Json, Step } from '../plan/step.ts'
 import { formatJsonValue } from '../catalog/os/text.ts'
 import { describeKnownCheck, describeUpgrades } from './describeChecks.ts'
@@ -13,7 +13,7 @@ import { VALIDATE_SCRIPT_NAME } from './kinds/validatedWrite.ts'
 
 type LabelledCommands = ReturnType<StepDescriber['playbookCommands']>
 
-export function listOwnStepCommands(step: Step): LabelledCommands {
+export function listPlaybookStepCommands(step: Step): LabelledCommands {
   const commands = step.run.flatMap(op => ('exec' in op ? [op.exec] : []))
   const goalCommands = step.goal.flatMap(({ fact, args }) =>
     fact === commandFact.name && isObject(args) ? [{ argv: args['argv'] as readonly string[] }] : [],
@@ -29,15 +29,15 @@ export function listOwnStepCommands(step: Step): LabelledCommands {
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
-  const withoutBookkeeping = commands.filter(command => stripNoteHandling(command) !== undefined)
+  const withoutBookkeeping = commands.filter(command => stripMarkerBookkeeping(command) !== undefined)
   if (withoutBookkeeping.length === 0) return commands
   return isTriggeredByChange(step)
-    ? withoutBookkeeping.flatMap(command => stripNoteHandling(command) ?? [])
+    ? withoutBookkeeping.flatMap(command => stripMarkerBookkeeping(command) ?? [])
     : withoutBookkeeping
 }
 
 function isTriggeredByChange({ goal }: Step): boolean {
-  return goal.some(({ fact }) => fact === OWED_FACT)
+  return goal.some(({ fact }) => fact === PENDING_MARKERS_FACT)
 }
 
 /** Extracts the user's `validate` commands, which follow the arguments of runbook's wrapper script. */
@@ -54,7 +54,7 @@ function listValidateCommands({ kind }: Step, commands: readonly Command[]): rea
 
 /** Facts left out of a step's description: internal bookkeeping, and whatever is shown as a command or an upgrade. */
 const UNDESCRIBED_FACTS = [
-  OWED_FACT,
+  PENDING_MARKERS_FACT,
   'step.decided',
   versionsFact.name,
   upgradesFact.name,

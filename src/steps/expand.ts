@@ -5,7 +5,7 @@ import type { Finding } from '../plan/finding.ts'
 import type { Check, FactRef, HostName, Json, Step } from '../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { askMachine } from '../catalog/os/facts.ts'
+import { machineQuery } from '../catalog/os/facts.ts'
 import { readFactValues, listPlanTimeQueries, listFactTypes } from './language/playbookFacts.ts'
 import type { StepDraft, HostContext } from './stepKind.ts'
 import { draftStep } from './kindTable.ts'
@@ -23,7 +23,7 @@ import { applyFailureLimits } from './placing/mayFail.ts'
 import { affectsSelection, partitionBySelection } from './placing/only.ts'
 import { StepError, UndecidedError, type KeyPath } from './errors.ts'
 import { stepFinding } from './pages.ts'
-import { findChangeTrigger, addChangeNotes } from './placing/onChange.ts'
+import { findChangeTrigger, addTriggerMarkers } from './placing/onChange.ts'
 import { fileFact } from './kinds/paths.ts'
 import { branchFact } from './kinds/git.ts'
 import { extraFilesFact } from './kinds/prune.ts'
@@ -33,7 +33,7 @@ import { HostScopes } from './language/hostScopes.ts'
 import { readMachineFacts, type Scope } from './language/scope.ts'
 import type { RawVars } from './language/variables.ts'
 import { buildSlugs } from './placing/slug.ts'
-import { undoableFact } from './kinds/undoNote.ts'
+import { undoableFact } from './kinds/undoRecord.ts'
 import { listUpgradeQueries, readAvailableUpgrades } from './kinds/upgrade.ts'
 import { type ValueReader, createValueReader } from './language/reader.ts'
 
@@ -179,7 +179,7 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
     const scope = inside?.scopes.get(host) ?? scopeOf(host)
     return createValueReader(selectLanguage(scope, language), scope)
   }
-  const { chosen, others } = partitionBySelection(addChangeNotes(made, topology.name), topology.only)
+  const { chosen, others } = partitionBySelection(addTriggerMarkers(made, topology.name), topology.only)
   const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
   return {
     made: applyFailureLimits(withDrains, topology),
@@ -221,7 +221,11 @@ function listGitAndPruneAnswers(
 /** Returns the host queries that must be answered before the playbook's steps can be built. */
 export function listDecidingQueries(topology: Topology): readonly FactRef[] {
   const hosts = [...new Set((topology.steps ?? []).flatMap(({ hosts }) => hosts))].sort()
-  return [...hosts.map(askMachine), ...listUpgradeQueries(topology), ...listPlanTimeQueries(topology, hosts)]
+  return [
+    ...hosts.map(machineQuery),
+    ...listUpgradeQueries(topology),
+    ...listPlanTimeQueries(topology, hosts),
+  ]
 }
 
 /** Returns the hosts that a step runs on. A `pause` runs on one host only, or on one host per batch with `atOnce`. */
@@ -286,7 +290,7 @@ function buildHostStep(
   const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
   const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
   if (undecidedConditions.length === 0) return [step]
-  const given = { condition: undecidedConditions.join(' && '), ask: ask ?? askMachine(host) }
+  const given = { condition: undecidedConditions.join(' && '), ask: ask ?? machineQuery(host) }
   return [{ ...step, requires: [buildAlwaysFailingCheck(host, slug, null), ...step.requires], given }]
 }
 

@@ -13,8 +13,12 @@ import { applyAcceptances } from '../catalog/accept.ts'
 import { buildProductSteps } from '../catalog/compile.ts'
 import type { Product, ProductSteps } from '../catalog/product.ts'
 import { playbookStepFacts, playbookStepKindPages, simulatePlaybookCommand } from './kindTable.ts'
-import { listUnselectedFollowers } from './placing/followers.ts'
-import { listNoteQueries, buildNoteCleanupSteps, reportOrphanedNotes } from './placing/orphanedNotes.ts'
+import { listUnselectedHandlers } from './placing/unselectedHandlers.ts'
+import {
+  listMarkerQueries,
+  buildMarkerCleanupSteps,
+  reportOrphanedMarkers,
+} from './placing/orphanedMarkers.ts'
 import { linkRuntimeFacts } from './placing/knownAfter.ts'
 import { decidedFact, listDecidingQueries, expandSteps } from './expand.ts'
 import { playbookStepPages } from './pages.ts'
@@ -31,7 +35,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     name: 'steps',
     wanted: topology => (topology.steps ?? []).length > 0,
     facts: [...playbookStepFacts, decidedFact],
-    asks: topology => [...listDecidingQueries(topology), ...listNoteQueries(topology)],
+    asks: topology => [...listDecidingQueries(topology), ...listMarkerQueries(topology)],
     plays: { converge: () => [] },
     quorums: () => [],
     healthy: () => [],
@@ -43,7 +47,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       ]),
     findings: (topology, facts) => [
       ...checkStepsAgainstFacts(topology, facts),
-      ...(topology.only === undefined ? reportOrphanedNotes(topology, facts) : []),
+      ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
       ...placeSteps(topology, facts).findings.filter(({ code }) => code === 'RB0912'),
     ],
     pages: playbookStepPages,
@@ -52,9 +56,9 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     place: ({ topology, facts }, stepsByProduct) => [
       ...placeAndGuardReboots(topology, facts, stepsByProduct, products),
       // With `--only`, keep all `onChange` marker files: one may belong to a step that was merely not selected.
-      ...(topology.only === undefined ? buildNoteCleanupSteps(topology, facts) : []),
+      ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
     ],
-    followers: listUnselectedFollowers,
+    followers: listUnselectedHandlers,
   }
 }
 

@@ -2,7 +2,7 @@ import type { ActionKind } from '../plan/actionKinds.ts'
 import type { Fact } from '../plan/fact.ts'
 import type { KindPage } from '../plan/kind.ts'
 import type { ActionSpec } from '../playbook/steps.ts'
-import type { CommandModel } from '../twin/estate.ts'
+import type { CommandModel } from '../twin/simulation.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { playbookFact, secretPlaybookFact } from './language/playbookFacts.ts'
 import { simulateExternalHaproxy, balancerFact } from './placing/haproxyDrain.ts'
@@ -18,12 +18,17 @@ import { laterFact } from './language/laterFact.ts'
 import { blockKind, lineKind } from './kinds/line.ts'
 import { firewallKind } from './kinds/firewall.ts'
 import { permissionsKind } from './kinds/permissions.ts'
-import { planNoteFacts, simulatePlanNotes } from './kinds/planNotes.ts'
+import { planNoteFacts, simulatePlanNotes } from './kinds/planRemarks.ts'
 import { replaceKind } from './kinds/replace.ts'
-import { simulateUndo, undoableFact } from './kinds/undoNote.ts'
+import { simulateUndo, undoableFact } from './kinds/undoRecord.ts'
 import { mountKind } from './kinds/mount.ts'
 import { simulateNetwork } from './kinds/simulatedNetwork.ts'
-import { simulateNotes, notesFact, leftoverNotesFact, owedFact } from './placing/noteFacts.ts'
+import {
+  simulateMarkerCommands,
+  allMarkersFact,
+  leftoverMarkersFact,
+  pendingMarkersFact,
+} from './placing/markerFacts.ts'
 import { packageKind } from './kinds/package.ts'
 import { packageSourceKind } from './kinds/packageSource.ts'
 import { simulateFileCommands, fileFact, pathFact, sameContentFact, existsFact } from './kinds/paths.ts'
@@ -79,7 +84,16 @@ export function deletesData(spec: ActionSpec): boolean {
 
 /** All facts that playbook steps use, apart from those of the operating system. */
 export const playbookStepFacts: readonly Fact[] = [
-  ...[existsFact, pathFact, fileFact, sameContentFact, owedFact, notesFact, leftoverNotesFact, balancerFact],
+  ...[
+    existsFact,
+    pathFact,
+    fileFact,
+    sameContentFact,
+    pendingMarkersFact,
+    allMarkersFact,
+    leftoverMarkersFact,
+    balancerFact,
+  ],
   ...[playbookFact, secretPlaybookFact, laterFact, conditionFact, undoableFact],
   ...planNoteFacts,
   ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
@@ -114,16 +128,16 @@ export const playbookStepKindPages: readonly KindPage[] = [
 ]
 
 const simulators: readonly CommandModel[] = [
-  ...[simulateNotes, simulateRestart, simulateExternalHaproxy, simulateWrappedCommand],
+  ...[simulateMarkerCommands, simulateRestart, simulateExternalHaproxy, simulateWrappedCommand],
   ...[simulateNetwork, simulateFileCommands, simulateValidatedWrite, simulateUndo, simulatePlanNotes],
   ...Object.values(STEP_KINDS).flatMap(({ simulate }) => simulate ?? []),
   // The catch-all simulator for user-written commands must come last.
   simulateUserCommand,
 ]
 
-export const simulatePlaybookCommand: CommandModel = (line, host, estate, within) => {
+export const simulatePlaybookCommand: CommandModel = (line, host, simulation, within) => {
   for (const simulate of simulators) {
-    const exit = simulate(line, host, estate, within)
+    const exit = simulate(line, host, simulation, within)
     if (exit !== undefined) return exit
   }
   return undefined

@@ -3,7 +3,7 @@ import type { Finding } from '../plan/finding.ts'
 import type { Check } from '../plan/step.ts'
 import type { StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { getProperty, textArg } from '../catalog/os/text.ts'
+import { getProperty, requireStringArg } from '../catalog/os/text.ts'
 import { serviceFact } from '../catalog/os/facts.ts'
 import { readFactValues, findFactErrors } from './language/playbookFacts.ts'
 import { validateDrain } from './placing/drain.ts'
@@ -218,7 +218,7 @@ function findConflictsRevealedByFacts(withoutFacts: Expansion, withFacts: Expans
 
 function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts: Facts): readonly Finding[] {
   if (check.fact !== 'os.service' || getProperty(check.is, 'enabled') !== true) return []
-  const unit = textArg(check.args, 'name')
+  const unit = requireStringArg(check.args, 'name')
   const unitFileState = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
   if (unitFileState === undefined) return []
   // `systemctl disable` does nothing to a static unit, but removes an init script from the boot sequence.

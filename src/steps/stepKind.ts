@@ -1,7 +1,7 @@
 import type { Fact, Facts } from '../plan/fact.ts'
 import type { KindPage } from '../plan/kind.ts'
 import type { Change, HostName, Precondition, Risk, Step, Touches } from '../plan/step.ts'
-import type { CommandModel } from '../twin/estate.ts'
+import type { CommandModel } from '../twin/simulation.ts'
 import { getProperty } from '../catalog/os/text.ts'
 import type { ChangeTrigger } from './placing/onChange.ts'
 import type { CreatedPath } from './kinds/createdPaths.ts'

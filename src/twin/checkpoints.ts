@@ -4,11 +4,11 @@ import { factKey, type Facts } from '../plan/fact.ts'
 import type { FactRef, Plan } from '../plan/step.ts'
 import { applyEvent, type Run } from '../run/fold.ts'
 import type { FactCache } from '../run/factCache.ts'
-import { type Estate, SETTLED_MS } from './estate.ts'
+import { type Simulation, SETTLED_MS } from './simulation.ts'
 
 /** The state of a simulation while no step or remote command is running. */
 export interface IdleState {
-  readonly estate: Estate
+  readonly simulation: Simulation
   readonly nowMs: number
   readonly run: Run
   /** The cached facts about the hosts. Absent until the run has gathered facts. */
@@ -23,7 +23,7 @@ export interface IdleState {
 export interface Checkpoint {
   readonly calls: number
   readonly nowMs: number
-  readonly estate: string
+  readonly simulation: string
   readonly run: Run
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
   /** All facts that the plan needs. */
@@ -32,7 +32,7 @@ export interface Checkpoint {
 }
 
 export function createCheckpoint(
-  { estate, nowMs, run, knowledge: cache, secrets }: IdleState & { readonly knowledge: FactCache },
+  { simulation, nowMs, run, knowledge: cache, secrets }: IdleState & { readonly knowledge: FactCache },
   remoteCallCount: number,
   planQueries: readonly FactRef[],
 ): Checkpoint {
@@ -40,7 +40,7 @@ export function createCheckpoint(
   return {
     calls: remoteCallCount,
     nowMs,
-    estate: JSON.stringify(estate),
+    simulation: JSON.stringify(simulation),
     run: { ...run, steps: new Map(run.steps) },
     observed: { facts: new Map(cache.latest()), refs: freshQueries },
     asked: planQueries,
@@ -50,9 +50,9 @@ export function createCheckpoint(
 
 /** Hashes everything that the rest of a simulated run depends on, so that equal hashes imply the same outcome. */
 export function hashIdleState(plan: Plan, state: IdleState): string {
-  const { estate, nowMs, knowledge: cache, secrets } = state
+  const { simulation, nowMs, knowledge: cache, secrets } = state
   const run = cache ? state.run : asResumed(state.run)
-  const hosts = Object.entries(estate.hosts).map(([name, host]) => [
+  const hosts = Object.entries(simulation.hosts).map(([name, host]) => [
     name,
     { ...host, jobs: Object.entries(host.jobs).filter(([job]) => isJobStillRelevant(job, run)) },
   ])
@@ -63,7 +63,7 @@ export function hashIdleState(plan: Plan, state: IdleState): string {
     return [[id, step.state, attempt, ended, open, touched, sent, behind]]
   })
   return createHash('sha256')
-    .update(makeTimestampsRelative(JSON.stringify([hosts, estate.shared]), nowMs))
+    .update(makeTimestampsRelative(JSON.stringify([hosts, simulation.shared]), nowMs))
     .update(JSON.stringify([steps, [...secrets].sort()]))
     .update(cache ? serializeSchedulingState(plan, run, cache) : '')
     .digest('base64')

@@ -19,7 +19,7 @@ import {
   ensureLeaseState,
   emptyLeaseState,
 } from './lease.ts'
-import type { Estate, EstateHost, CommandModel, MutableJson, PendingCommand } from './estate.ts'
+import type { Simulation, SimulatedHost, CommandModel, MutableJson, PendingCommand } from './simulation.ts'
 
 export interface TwinOptions {
   /** Called with every command that reaches a simulated host, for tests. */
@@ -41,17 +41,17 @@ export const TIMEOUT_RESULT: Exit = {
 }
 const unknownResult = (detail: string): Exit => ({ code: undefined, stdout: '', stderr: detail })
 
-function createCommandRunner(estate: Estate, models: readonly CommandModel[], clock: VirtualClock) {
+function createCommandRunner(simulation: Simulation, models: readonly CommandModel[], clock: VirtualClock) {
   const simulateCommand = (line: CommandLine, name: HostName): Exit | PendingCommand | undefined => {
     for (const model of models) {
-      const answer = model(line, name, estate, inner => simulateCommand(inner, name))
+      const answer = model(line, name, simulation, inner => simulateCommand(inner, name))
       if (answer !== undefined) return answer
     }
     return undefined
   }
 
   return (line: CommandLine, name: HostName, timeoutMs: number): Exit | Promise<Exit> => {
-    estate.clockMs = clock.now()
+    simulation.clockMs = clock.now()
     const answer = simulateCommand(line, name)
     if (answer === undefined) {
       const stderr = `${line.argv[0] ?? ''}: not modelled: ${line.argv.join(' ')}`
@@ -60,30 +60,30 @@ function createCommandRunner(estate: Estate, models: readonly CommandModel[], cl
     if (!('finish' in answer)) return answer
     const afterDelay = (delayMs: number, action: () => Exit): Promise<Exit> =>
       clock.sleep(delayMs).then(() => {
-        estate.clockMs = clock.now()
+        simulation.clockMs = clock.now()
         return action()
       })
-    if (answer.tookMs <= timeoutMs) return afterDelay(answer.tookMs, () => answer.finish(estate))
+    if (answer.tookMs <= timeoutMs) return afterDelay(answer.tookMs, () => answer.finish(simulation))
     if (answer.stop)
       return afterDelay(timeoutMs, () => {
-        answer.stop?.(estate)
+        answer.stop?.(simulation)
         return TIMEOUT_RESULT
       })
-    if (answer.goesOn) void afterDelay(answer.tookMs, () => answer.finish(estate))
+    if (answer.goesOn) void afterDelay(answer.tookMs, () => answer.finish(simulation))
     return clock.sleep(timeoutMs).then(() => TIMEOUT_RESULT)
   }
 }
 
 /** Opens sessions to simulated hosts. Like real hosts, these remember jobs by name across controller restarts. */
 export function connectTwin(
-  estate: Estate,
+  simulation: Simulation,
   models: readonly CommandModel[],
   clock: VirtualClock,
   options: TwinOptions = {},
 ): Connect {
   const running = new Map<string, Promise<Exit>>()
 
-  const run = createCommandRunner(estate, models, clock)
+  const run = createCommandRunner(simulation, models, clock)
 
   const uptimeSeconds = options.uptimeSeconds ?? (() => Math.floor(clock.now() / 1000))
   const runAsync = async <T>(act: () => T): Promise<T> => {
@@ -91,10 +91,10 @@ export function connectTwin(
     return act()
   }
 
-  const snapshot = (): string => JSON.stringify([estate.hosts, estate.shared])
+  const snapshot = (): string => JSON.stringify([simulation.hosts, simulation.shared])
 
-  const hostOf = (name: HostName): EstateHost => {
-    const host = estate.hosts[name]
+  const hostOf = (name: HostName): SimulatedHost => {
+    const host = simulation.hosts[name]
     if (host?.up) return host
     const help = 'see whether the host is switched on, or leave it out'
     throw new Unreachable(name, 'timeout', `${name} does not answer`, help)
@@ -112,7 +112,7 @@ export function connectTwin(
         const guard = (): void => {
           if (options.guardProbes && snapshot() !== before)
             throw new Error(
-              `a probe changed the estate: ${queriesSinceSnapshot.map(({ argv }) => argv.join(' ')).join('; ')}`,
+              `a probe changed the simulation: ${queriesSinceSnapshot.map(({ argv }) => argv.join(' ')).join('; ')}`,
             )
         }
         for (const line of lines) {
@@ -178,7 +178,7 @@ export function connectTwin(
       return applyLeaseAction(leaseState, act, uptimeSeconds(name))
     }
 
-    function assertLeaseCurrent(host: EstateHost, fence: Fence | undefined): void {
+    function assertLeaseCurrent(host: SimulatedHost, fence: Fence | undefined): void {
       if (fence !== undefined && !holdsNewestLease(host, fence)) throw new Fenced(name)
     }
 

@@ -1,7 +1,7 @@
 import type { Fence, RunStoreAction, LeaseAction, LeaseStatus } from '../hosts/agent/lease.ts'
-import type { HostLeaseState, EstateHost } from './estate.ts'
+import type { HostLeaseState, SimulatedHost } from './simulation.ts'
 
-export function ensureLeaseState(host: EstateHost): HostLeaseState {
+export function ensureLeaseState(host: SimulatedHost): HostLeaseState {
   host.custody ??= emptyLeaseState()
   return host.custody
 }
@@ -10,7 +10,7 @@ export function emptyLeaseState(): HostLeaseState {
   return { leases: [], audit: [], kept: {} }
 }
 
-export function holdsNewestLease(host: EstateHost, lockToken: Fence): boolean {
+export function holdsNewestLease(host: SimulatedHost, lockToken: Fence): boolean {
   const leases = host.custody?.leases ?? []
   const newestLease = leases.at(-1)
   return (

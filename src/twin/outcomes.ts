@@ -1,6 +1,6 @@
 import { canonicalJson } from '../plan/canonical.ts'
 import type { Plan, StepId } from '../plan/step.ts'
-import type { Estate } from './estate.ts'
+import type { Simulation } from './simulation.ts'
 import type { SimulatedRun } from './play.ts'
 
 /** The outcome of a simulated run with an injected fault, after resuming. */
@@ -15,7 +15,7 @@ export type CaseOutcome =
 
 export function classifyOutcome(plan: Plan, expectedState: string, result: SimulatedRun): CaseOutcome {
   if (result.run.outcome === 'done') {
-    const actualState = normalizeEstate(result.estate)
+    const actualState = normalizeSimulation(result.simulation)
     return actualState === expectedState
       ? { kind: 'recovered' }
       : { kind: 'diverged', where: describeFirstDifference(expectedState, actualState) }
@@ -46,11 +46,11 @@ export function findStoppingPoint({ run, events }: SimulatedRun): {
 }
 
 /** Serializes the simulated state for comparison, without timestamps and job records. */
-export function normalizeEstate(estate: Estate): string {
+export function normalizeSimulation(simulation: Simulation): string {
   const hosts = Object.fromEntries(
-    Object.entries(estate.hosts).map(([name, host]) => [name, { ...host, jobs: {} }]),
+    Object.entries(simulation.hosts).map(([name, host]) => [name, { ...host, jobs: {} }]),
   )
-  return canonicalJson(stripTimestamps({ hosts, shared: estate.shared }))
+  return canonicalJson(stripTimestamps({ hosts, shared: simulation.shared }))
 }
 
 function stripTimestamps(value: unknown): unknown {

@@ -12,14 +12,14 @@ import { openSessions, type World } from '../run/world.ts'
 import { createVirtualClock } from './clock.ts'
 import { connectTwin, type TwinOptions } from './connect.ts'
 import { simulateImageCopy, createSimulatedStore } from './store.ts'
-import type { Estate, CommandModel } from './estate.ts'
+import type { Simulation, CommandModel } from './simulation.ts'
 import { type CallCounter, type Fault, ControllerKilled, injectFault } from './faults.ts'
 import { type TimeoutFault, injectTimeout } from './timeouts.ts'
 import { findSecretLeaks, recordSecrets } from './leaks.ts'
 import type { IdleState, Checkpoint } from './checkpoints.ts'
 
 export interface SimulationSetup {
-  readonly estate: Estate
+  readonly simulation: Simulation
   readonly models: readonly CommandModel[]
   readonly facts: ReadonlyMap<string, Fact>
   readonly secret: (reference: string) => string
@@ -32,7 +32,7 @@ export interface SimulationSetup {
 
 /** The result of running a plan on a copy of the simulated hosts. */
 export interface SimulatedRun {
-  readonly estate: Estate
+  readonly simulation: Simulation
   readonly events: readonly Event[]
   readonly run: Run
   readonly calls: CallCounter
@@ -85,8 +85,8 @@ export async function simulateFromCheckpoint(
   checkpoints?: CheckpointOptions,
 ): Promise<SimulatedRun & Pick<RunPosition, 'part'>> {
   const from = checkpoints?.from
-  const estate = from ? (JSON.parse(from.estate) as Estate) : structuredClone(setup.estate)
-  const clock = createVirtualClock(from?.nowMs ?? estate.clockMs)
+  const simulation = from ? (JSON.parse(from.simulation) as Simulation) : structuredClone(setup.simulation)
+  const clock = createVirtualClock(from?.nowMs ?? simulation.clockMs)
   const receivedCommands = new Set<CommandLine>()
   const twinOptions: TwinOptions = {
     ...setup.twin,
@@ -96,7 +96,7 @@ export async function simulateFromCheckpoint(
       twin.heard?.(host, line, how)
     },
   }
-  const connect = connectTwin(estate, setup.models, clock, twinOptions)
+  const connect = connectTwin(simulation, setup.models, clock, twinOptions)
   const { redact, secrets } = recordSecrets(createRedact())
   for (const secret of from?.secrets ?? []) redact.add(secret)
   const world: World = {
@@ -108,7 +108,7 @@ export async function simulateFromCheckpoint(
     ask: setup.ask ?? (question => Promise.reject(new Error(`nobody is there to answer: ${question}`))),
     clock,
     redact,
-    openStore: () => createSimulatedStore(estate),
+    openStore: () => createSimulatedStore(simulation),
     copyImages: simulateImageCopy,
     stream: ({ sha256 }) => Readable.from([Buffer.from(`sha256:${sha256}`)]),
   }
@@ -123,7 +123,7 @@ export async function simulateFromCheckpoint(
       if (checkpoints === undefined || clock.sleepers() > 0) return
       const isFree = part >= faults.length - 1 && (fault === undefined || calls.count > fault.at)
       const at = { calls: calls.count, isFree, part }
-      if (!checkpoints.atRest({ estate, nowMs: clock.now(), secrets, ...progress }, at)) return
+      if (!checkpoints.atRest({ simulation, nowMs: clock.now(), secrets, ...progress }, at)) return
       run = progress.run
       throw new OutcomeAlreadyKnown()
     }
@@ -171,7 +171,16 @@ export async function simulateFromCheckpoint(
   }
   if (!run) throw new Error('the run was killed without a fault')
   const argv = [...receivedCommands].map(line => line.argv.join(' '))
-  return { estate, events, run, calls, argv, secrets, leaks: findSecretLeaks(secrets, events, argv), part }
+  return {
+    simulation,
+    events,
+    run,
+    calls,
+    argv,
+    secrets,
+    leaks: findSecretLeaks(secrets, events, argv),
+    part,
+  }
 }
 
 function replayEvents(plan: Plan, events: readonly Event[], initialState?: Run): Run {

@@ -10,7 +10,7 @@ import { createRedact } from '../run/redact.ts'
 import { openSessions, type World } from '../run/world.ts'
 import { createVirtualClock } from './clock.ts'
 import { connectTwin } from './connect.ts'
-import type { Estate } from './estate.ts'
+import type { Simulation } from './simulation.ts'
 import { type Fault, faultKinds, canonicalFault } from './faults.ts'
 import { findSecretLeaks } from './leaks.ts'
 import type { SimulatedRun, SimulationSetup } from './play.ts'
@@ -78,8 +78,8 @@ async function compareWithPreview(
   setup: SimulationSetup,
   whole: SimulatedRun,
 ): Promise<Pick<Rehearsal, 'unfaithful' | 'unplanned'>> {
-  const { facts: before } = await observeSimulatedFacts(plan, setup, setup.estate)
-  const { facts: after } = await observeSimulatedFacts(plan, setup, whole.estate)
+  const { facts: before } = await observeSimulatedFacts(plan, setup, setup.simulation)
+  const { facts: after } = await observeSimulatedFacts(plan, setup, whole.simulation)
   const goalChecks = new Map<string, Check>()
   // Ignore temporary steps, such as draining a host, whose effect is meant to be reversed later in the run.
   const lasting = plan.steps.filter(({ onlyFor }) => !onlyFor?.every(check => checkHolds(check, after)))
@@ -100,8 +100,8 @@ async function compareWithPreview(
   return { unfaithful, unplanned }
 }
 
-async function observeSimulatedFacts(plan: Plan, setup: SimulationSetup, estate: Estate) {
-  const stateCopy = structuredClone(estate)
+async function observeSimulatedFacts(plan: Plan, setup: SimulationSetup, simulation: Simulation) {
+  const stateCopy = structuredClone(simulation)
   const clock = createVirtualClock(stateCopy.clockMs)
   const world: World = {
     hosts: plan.hosts,

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto'
-import type { Estate } from './estate.ts'
+import type { Simulation } from './simulation.ts'
 
 /** Creates a backup store inside the simulated state, so that backups are cloned and compared with that state. */
-export function createSimulatedStore(estate: Estate) {
+export function createSimulatedStore(simulation: Simulation) {
   const files = (): { [name: string]: string } => {
-    estate.shared['store'] ??= {}
-    return estate.shared['store'] as { [name: string]: string }
+    simulation.shared['store'] ??= {}
+    return simulation.shared['store'] as { [name: string]: string }
   }
   const readOrThrow = (name: string): string => {
     const text = files()[name]

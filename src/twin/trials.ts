@@ -1,7 +1,7 @@
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan } from '../plan/step.ts'
 import type { TwinOptions } from './connect.ts'
-import { type CaseOutcome, findStoppingPoint, classifyOutcome, normalizeEstate } from './outcomes.ts'
+import { type CaseOutcome, findStoppingPoint, classifyOutcome, normalizeSimulation } from './outcomes.ts'
 import type { Fault } from './faults.ts'
 import type { TimeoutFault } from './timeouts.ts'
 import { findSecretLeaks } from './leaks.ts'
@@ -47,7 +47,7 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
     const { step, why } = findStoppingPoint(whole)
     throw new Error(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
   }
-  const expectedState = normalizeEstate(whole.estate)
+  const expectedState = normalizeSimulation(whole.simulation)
   const outcomes = new Map<string, KnownOutcome>(
     faultFreeHashes.map(stateHash => [stateHash, { end: { kind: 'recovered' }, secrets: whole.secrets }]),
   )

@@ -1,5 +1,5 @@
 import { canonicalJson } from '../plan/canonical.ts'
-import { listPendingFollowers } from '../plan/only.ts'
+import { listPendingHandlers } from '../plan/only.ts'
 import { escapeInvisibleInJson } from '../plan/visible.ts'
 import { computeMargins } from '../plan/quorum.ts'
 import {
@@ -19,7 +19,7 @@ export function renderPlanJson(report: PlanReport): string {
   const unknown = listRuntimeValues(report)
   const ifNeeded = report.outlooks.filter(forecast => forecast.after !== undefined).length
   const learnt = countStepsWithHistory(report)
-  const { sure, may } = listPendingFollowers(report.plan, report.outlooks)
+  const { sure, may } = listPendingHandlers(report.plan, report.outlooks)
   const owed = [
     ...sure.map(({ name, host }) => ({ name, host })),
     ...may.map(({ name, host }) => ({ name, host, may: true })),

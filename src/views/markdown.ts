@@ -15,7 +15,7 @@ import {
 import { renderMarkdownTable } from './markup.ts'
 import { getPlanOutline } from './outline.ts'
 import * as overview from './overview.ts'
-import { describeDeferredWork } from './owed.ts'
+import { describeDeferredWork } from './pendingHandlers.ts'
 import { formatQuorumCell } from './quorumText.ts'
 import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'

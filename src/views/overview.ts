@@ -1,6 +1,6 @@
 import { isObject } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
-import { stripNoteHandling, OWED_FACT } from '../plan/owed.ts'
+import { stripMarkerBookkeeping, PENDING_MARKERS_FACT } from '../plan/markers.ts'
 import { listMissingHosts } from '../plan/only.ts'
 import { quote } from '../plan/quote.ts'
 import { isMajorityLost, type Margin, computeMargins } from '../plan/quorum.ts'
@@ -141,10 +141,10 @@ function describeTriggeringSteps(
 
 /** Returns the id of the earlier run that triggered this onChange handler without running it, or '' if the id is unknown. */
 function findRunThatTriggeredHandler({ goal, run: ops }: Step, facts: Facts): string | undefined {
-  const onlyManagesMarkers = ops.every(op => 'exec' in op && stripNoteHandling(op.exec) === undefined)
+  const onlyManagesMarkers = ops.every(op => 'exec' in op && stripMarkerBookkeeping(op.exec) === undefined)
   if (onlyManagesMarkers) return undefined
   const runIds = goal.flatMap(check => {
-    const pendingMarkers = check.fact === OWED_FACT ? facts.get(factKey(check)) : undefined
+    const pendingMarkers = check.fact === PENDING_MARKERS_FACT ? facts.get(factKey(check)) : undefined
     return isObject(pendingMarkers) ? Object.values(pendingMarkers) : []
   })
   return runIds.map(String).sort()[0]

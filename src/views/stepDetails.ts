@@ -1,7 +1,7 @@
 import { isPlaybookAction } from '../plan/effects.ts'
 import { showCommand, showOp } from '../plan/show.ts'
 import type { Op, Step, Value } from '../plan/step.ts'
-import { getNoteKey } from '../plan/stepNote.ts'
+import { getRemarkKey } from '../plan/stepRemark.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { type FileChange, listFileChanges } from './fileChange.ts'
 import { pluralize } from './layout.ts'
@@ -68,7 +68,7 @@ export function listAllDetails(report: PlanReport, step: Step, programs: ShellPr
 }
 
 function listHostNotes({ present }: PlanReport, step: Step): readonly Detail[] {
-  const text = present?.get(getNoteKey(step))
+  const text = present?.get(getRemarkKey(step))
   return typeof text === 'string' ? [note(escapeToOneLine(text))] : []
 }
 

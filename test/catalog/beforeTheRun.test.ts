@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { askEngine } from '../../src/catalog/docker/preflight.ts'
-import { explainOutput } from '../../src/catalog/meanings.ts'
-import { askCgroups, cgroupFindings } from '../../src/catalog/os/cgroups.ts'
+import { engineQuery } from '../../src/catalog/docker/preflight.ts'
+import { findHintForErrorOutput } from '../../src/catalog/errorHints.ts'
+import { listCgroupQueries, checkCgroupSupport } from '../../src/catalog/os/cgroups.ts'
 import { listStorageRuleFindings } from '../../src/catalog/storage/rules.ts'
-import { askUcpNode } from '../../src/catalog/ucp/facts.ts'
+import { ucpNodeQuery } from '../../src/catalog/ucp/facts.ts'
 import { checkOverlayOverlap } from '../../src/catalog/ucp/networkRules.ts'
 import { checkUpgrades } from '../../src/catalog/upgrades/findings.ts'
 import { factKey } from '../../src/plan/fact.ts'
@@ -50,10 +50,10 @@ it.each([
 
 it('refuses an engine before 20.10 on cgroup v2, unless it runs', () => {
   const old = { ...dtr, docker: { ...dtr.docker, version: '19.03', hosts: ['m1', 'm2'] } }
-  const facts = new Map<string, Json>(askCgroups(old).map(ref => [factKey(ref), { onlyV2: true }]))
-  facts.set(factKey(askEngine(old, 'm2')), { running: true })
-  expect(cgroupFindings(old, facts)).toMatchObject([{ code: 'RB1144', host: 'm1' }])
-  expect(cgroupFindings({ ...old, docker: { ...old.docker, version: '20.10' } }, facts)).toEqual([])
+  const facts = new Map<string, Json>(listCgroupQueries(old).map(ref => [factKey(ref), { onlyV2: true }]))
+  facts.set(factKey(engineQuery(old, 'm2')), { running: true })
+  expect(checkCgroupSupport(old, facts)).toMatchObject([{ code: 'RB1144', host: 'm1' }])
+  expect(checkCgroupSupport({ ...old, docker: { ...old.docker, version: '20.10' } }, facts)).toEqual([])
 })
 
 it.each([
@@ -67,7 +67,7 @@ it.each([
   ['docker: Error response from daemon: cgroups: cgroup mountpoint does not exist: unknown.', /cgroup v2/],
   ['Main process exited, code=exited, status=217/USER', /user or group/],
   ['panic: invalid region provided: eu-south-2', /endpoint/],
-])('explains %s', (line, meaning) => expect(explainOutput([line])).toMatch(meaning))
+])('explains %s', (line, meaning) => expect(findHintForErrorOutput([line])).toMatch(meaning))
 
 it.each([
   ['3.7.20', undefined, true],
@@ -76,7 +76,7 @@ it.each([
 ])('warns of restarts from MKE %s to 3.8 with %s workers at once: %s', (version, workersAtOnce, isWarned) => {
   const ucp = { ...(dtr.ucp ?? expect.unreachable()), version: '3.8.12' }
   const upgrade = { forceRecentBackup: true, ...(workersAtOnce !== undefined && { workersAtOnce }) }
-  const facts = new Map<string, Json>(ucp.workers.map(host => [factKey(askUcpNode(host)), { version }]))
+  const facts = new Map<string, Json>(ucp.workers.map(host => [factKey(ucpNodeQuery(host)), { version }]))
   const codes = checkUpgrades({ ...dtr, ucp: { ...ucp, upgrade } }, facts).map(({ code }) => code)
   expect(codes.includes('RB1145')).toBe(isWarned)
 })

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { products } from '../../src/catalog/index.ts'
 import { factKey } from '../../src/plan/fact.ts'
-import { osFindings } from '../../src/catalog/os/preflight.ts'
+import { checkOperatingSystems } from '../../src/catalog/os/preflight.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { loadPlaybook, readPlaybook } from '../../src/playbook/read.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
@@ -46,6 +46,6 @@ it('holds hosts to the rules of a cluster only where there is one', () => {
   // Clones of one image, whose names a step may be about to change.
   const clone = { hostname: 'localhost', curl: false, root: true }
   const seen = new Map(['a', 'b'].map(host => [factKey({ fact: 'os.machine', host }), clone]))
-  expect(osFindings(topology, seen)).toEqual([])
+  expect(checkOperatingSystems(topology, seen)).toEqual([])
   expect(() => read(STEPS.replace('port: 22032', 'port: 22031'))).toThrow("'b' has the address of 'a'")
 })

@@ -13,13 +13,13 @@ import {
   surveySimulated,
 } from '../../src/workflow/review/rehearsal.ts'
 import { buildSavedPlan } from '../../src/workflow/review/planFile.ts'
-import { readCurrentFiles } from '../../src/workflow/review/presentFiles.ts'
+import { readCurrentFiles } from '../../src/workflow/review/currentFiles.ts'
 import { openSessions } from '../../src/run/world.ts'
 import type { RehearsalResult } from '../../src/plan/rehearsed.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
-import type { Estate } from '../../src/twin/estate.ts'
-import { copyImages } from '../../src/catalog/dtr/state.ts'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
+import { copyImages } from '../../src/catalog/dtr/simulatedState.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 
 export type Edit = (playbook: Document) => void
@@ -32,7 +32,7 @@ export interface Change {
   readonly before?: Edit
   readonly after: Edit
   /** What a person did to the cluster in between. */
-  readonly meanwhile?: (estate: Estate) => void
+  readonly meanwhile?: (simulation: Simulation) => void
   readonly prune?: true
 }
 
@@ -181,8 +181,8 @@ export const changes: readonly Change[] = [
   {
     name: 'move-storage',
     after: all(set('storage.url', 'nfs://198.51.100.41/export/images'), copied),
-    meanwhile: estate => {
-      copyImages(estate, { kind: 'nfs', url: 'nfs://198.51.100.41/export/images' })
+    meanwhile: simulation => {
+      copyImages(simulation, { kind: 'nfs', url: 'nfs://198.51.100.41/export/images' })
     },
   },
   {
@@ -202,8 +202,8 @@ export const changes: readonly Change[] = [
       }),
       copied,
     ),
-    meanwhile: estate => {
-      copyImages(estate, { kind: 's3', bucket: 'images' })
+    meanwhile: simulation => {
+      copyImages(simulation, { kind: 's3', bucket: 'images' })
     },
   },
   {
@@ -252,9 +252,9 @@ export const changes: readonly Change[] = [
 
 /** What `plan after.yml --offline --after before.yml` saves. `turned`: hosts stand in the file the other way round. */
 export async function planOf(change: Change, turned = false): Promise<SavedPlan> {
-  return staged(change, turned, async (after, before, estate) => {
-    const seen = await surveySimulated(after, estate)
-    const world = createSimulatedWorld(after, estate)
+  return staged(change, turned, async (after, before, simulation) => {
+    const seen = await surveySimulated(after, simulation)
+    const world = createSimulatedWorld(after, simulation)
     const present = await readCurrentFiles(seen, world, openSessions(after.topology.hosts, world.connect))
     return buildSavedPlan(after, seen, 'offline', { after: before.file, present })
   })
@@ -262,12 +262,12 @@ export async function planOf(change: Change, turned = false): Promise<SavedPlan>
 
 /** The change on pretended hosts, with so many failures. */
 export async function rehearsed(change: Change, most: number): Promise<RehearsalResult> {
-  return staged(change, false, async (after, before, estate) => {
-    const seen = await surveySimulated(after, estate)
+  return staged(change, false, async (after, before, simulation) => {
+    const seen = await surveySimulated(after, simulation)
     return rehearsePlan(
       after,
       { ...seen, level: 'offline' },
-      { from: before.file, estate },
+      { from: before.file, simulation },
       { most, seed: 1 },
     )
   })
@@ -289,24 +289,27 @@ export async function playbooksOf(change: Change): Promise<{
 async function staged<T>(
   change: Change,
   turned: boolean,
-  act: (after: ValidPlaybook, before: ValidPlaybook, estate: Estate) => Promise<T>,
+  act: (after: ValidPlaybook, before: ValidPlaybook, simulation: Simulation) => Promise<T>,
 ): Promise<T> {
   return inFolder(change, turned, async (after, before) => {
-    const estate = await standing(after, before)
-    change.meanwhile?.(estate)
-    return act(after, before, estate)
+    const simulation = await standing(after, before)
+    change.meanwhile?.(simulation)
+    return act(after, before, simulation)
   })
 }
 
 /** What the playbook before leaves, by that playbook and the hosts that are there. Most changes begin with the same cluster. */
 const left = new Map<string, Promise<SimulatedHosts>>()
 
-async function standing(after: ValidPlaybook, before: ValidPlaybook): Promise<Estate> {
-  const hosts = { ...createBareEstate(after.topology).hosts, ...createBareEstate(before.topology).hosts }
+async function standing(after: ValidPlaybook, before: ValidPlaybook): Promise<Simulation> {
+  const hosts = {
+    ...createBareSimulation(after.topology).hosts,
+    ...createBareSimulation(before.topology).hosts,
+  }
   const key = `${before.digest} ${canonicalJson(hosts)}`
   const known = left.get(key) ?? createSimulatedHosts(after, before)
   left.set(key, known)
-  return structuredClone((await known).estate)
+  return structuredClone((await known).simulation)
 }
 
 async function inFolder<T>(

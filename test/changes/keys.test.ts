@@ -6,7 +6,7 @@ import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { createSimulatedHosts, surveySimulated } from '../../src/workflow/review/rehearsal.ts'
 import { forecastPlan } from '../../src/plan/preview.ts'
 import { resolveSchemaRef, playbookSchema, type SchemaNode } from '../../src/playbook/schemaAt.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { all, type Edit, ioIn, playbookFolder, set } from './changes.ts'
 import { clusters } from './keys.ts'
 
@@ -46,7 +46,7 @@ const licence = (expiration: string): string => {
 
 describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as, keys }) => {
   const { folder, write, remove } = playbookFolder()
-  let estate: Estate
+  let simulation: Simulation
   let before: readonly string[]
 
   /** Kinds of steps that have something to do, and codes of all findings. */
@@ -59,7 +59,7 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
     try {
       const { plan, facts, findings } = await surveySimulated(
         await loadValidPlaybook('after.yml', io),
-        estate,
+        simulation,
       )
       const idle = new Set(
         forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [step] : [])),
@@ -89,12 +89,12 @@ describe.each(Object.entries(clusters))('on a cluster that stands, %s', (_, { as
     const io = ioIn(folder, said => {
       throw new Error(said)
     })
-    estate = (
+    simulation = (
       await createSimulatedHosts(
         await loadValidPlaybook('before.yml', io),
         await loadValidPlaybook('before.yml', io),
       )
-    ).estate
+    ).simulation
     before = await seen(() => undefined)
     expect(before.filter(one => !one.startsWith('RB'))).toEqual([])
   })

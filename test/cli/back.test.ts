@@ -17,7 +17,7 @@ import { apply, type ApplyArgs } from '../../src/cli/verbs/apply.ts'
 import { lock } from '../../src/cli/verbs/lock.ts'
 import { resume, type ResumeArgs } from '../../src/cli/verbs/resume.ts'
 import { rollback } from '../../src/cli/verbs/rollback.ts'
-import { normalizeEstate } from '../../src/twin/outcomes.ts'
+import { normalizeSimulation } from '../../src/twin/outcomes.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { heard } from './heard.ts'
 import { hideEarlierSigintListeners } from '../ownSignals.ts'
@@ -85,7 +85,7 @@ const resuming = (more: Partial<ResumeArgs> = {}): Promise<number> => {
   ran.length = 0
   return resume({ ...running, ...more }, cluster.io)
 }
-const inSwarm = (host: string): boolean => JSON.stringify(cluster.estate.shared).includes(`"${host}"`)
+const inSwarm = (host: string): boolean => JSON.stringify(cluster.simulation.shared).includes(`"${host}"`)
 const journals = (): number => readdirSync(join(folder, 'runs')).length
 const thirdFails = (host: string, words: string): number | undefined =>
   host === 'w3' && /swarm\/join/.test(words) ? 1 : undefined
@@ -121,7 +121,7 @@ it('apply goes all the way afterwards', async () => {
 })
 
 const endings = (host: string): readonly string[] =>
-  (cluster.estate.hosts[host]?.custody?.leases ?? []).map(({ ended }) =>
+  (cluster.simulation.hosts[host]?.custody?.leases ?? []).map(({ ended }) =>
     ended === undefined ? 'held' : (JSON.parse(ended) as { how: string }).how,
   )
 
@@ -133,7 +133,7 @@ it('--on-failure rollback undoes at once: exit 16, the cluster as it was, nobody
     `${workers('w1, w2, w3')}\nsteps:\n${own('First', 'first-do', 'first-undo')}${own('Second', 'second-do', 'second-undo')}`,
   )
   spoilt = (_, words) => (words.startsWith('second-do') ? 3 : /^(first|second)-/.test(words) ? 0 : undefined)
-  const before = normalizeEstate({ ...cluster.estate, hosts: timeless() })
+  const before = normalizeSimulation({ ...cluster.simulation, hosts: timeless() })
   expect(await applying('own.yml', { onFailure: 'rollback' })).toBe(16)
   expect(ran.filter(words => /^w1 (first|second)-/.test(words))).toEqual([
     'w1 first-do',
@@ -141,7 +141,7 @@ it('--on-failure rollback undoes at once: exit 16, the cluster as it was, nobody
     'w1 second-undo',
     'w1 first-undo',
   ])
-  expect(normalizeEstate({ ...cluster.estate, hosts: timeless() })).toBe(before)
+  expect(normalizeSimulation({ ...cluster.simulation, hosts: timeless() })).toBe(before)
   // Nobody could come in between the failure and the way back.
   expect(endings('w1').slice(-2)).toEqual(['left', 'released'])
   out = ''
@@ -149,9 +149,9 @@ it('--on-failure rollback undoes at once: exit 16, the cluster as it was, nobody
   expect(out).toMatch(/^(\S+: free\n)+$/)
 })
 
-function timeless(): typeof cluster.estate.hosts {
+function timeless(): typeof cluster.simulation.hosts {
   return Object.fromEntries(
-    Object.entries(cluster.estate.hosts).map(([name, host]) => {
+    Object.entries(cluster.simulation.hosts).map(([name, host]) => {
       const { custody: _, ...rest } = host
       return [name, rest]
     }),

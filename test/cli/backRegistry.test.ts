@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { stopReplica, twinDtr } from '../../src/catalog/dtr/state.ts'
+import { stopReplica, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
@@ -62,12 +62,14 @@ const back = (): Promise<number> => {
   return rollback(running, cluster.io)
 }
 const members = (): readonly string[] =>
-  Object.values(twinDtr(cluster.estate)?.members ?? {})
+  Object.values(getSimulatedDtr(cluster.simulation)?.members ?? {})
     .map(({ host }) => host)
     .sort()
 
 const donor = (): string =>
-  Object.entries(twinDtr(cluster.estate)?.members ?? {}).find(([, { host }]) => host === 'd1')?.[0] ?? ''
+  Object.entries(getSimulatedDtr(cluster.simulation)?.members ?? {}).find(
+    ([, { host }]) => host === 'd1',
+  )?.[0] ?? ''
 
 it('a join that failed and the one before it are undone: one removed through the donor, one only cleared', async () => {
   expect(await applying('one.yml')).toBe(0)
@@ -90,7 +92,7 @@ it('a donor that is not well is not asked to remove anybody', async () => {
   fails = /^d3 [^]*dtr:\S+ join/
   expect(await applying('dtr-ha.yml')).toBe(15)
   fails = undefined
-  stopReplica(cluster.estate, donor())
+  stopReplica(cluster.simulation, donor())
   expect(await back()).not.toBe(0)
   expect(members()).toEqual(['d1', 'd2'])
   expect(ran.filter(words => words.includes('runbook-dtr-leave'))).toEqual([])

@@ -16,7 +16,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { backup, type BackupArgs } from '../../src/cli/verbs/backup.ts'
 import { lock } from '../../src/cli/verbs/lock.ts'
@@ -24,7 +24,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import { restore, type RestoreArgs } from '../../src/cli/verbs/restore.ts'
 import { loadPlaybook } from '../../src/playbook/read.ts'
-import { normalizeEstate } from '../../src/twin/outcomes.ts'
+import { normalizeSimulation } from '../../src/twin/outcomes.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { type Standing, standing } from './standing.ts'
 
@@ -61,7 +61,7 @@ beforeAll(async () => {
     message: "minimal.yml has no 'backup' section",
   })
   appendFileSync(playbook, '\nbackup:\n  to:\n    directory: backups\n  keep: 2\n  images:\n    copy: true\n')
-  const dtr = cluster.estate.shared['dtr'] as { repositories: string[]; tags: unknown }
+  const dtr = cluster.simulation.shared['dtr'] as { repositories: string[]; tags: unknown }
   dtr.repositories = ['team/app']
   dtr.tags = TAGS
 })
@@ -78,13 +78,13 @@ afterAll(async () => {
 })
 
 it('shows the plan and changes nothing where nobody agrees', async () => {
-  const before = normalizeEstate(cluster.estate)
+  const before = normalizeSimulation(cluster.simulation)
   const shown = await cluster.run(io => backup({ ...create, dryRun: true }, io))
   expect(shown.out).toMatch(/Archive the swarm's state, with its engine stopped \[interrupts\] +m1/)
   await expect(cluster.run(io => backup({ ...create, yes: false }, io))).rejects.toMatchObject({
     exit: 'unanswered',
   })
-  expect(normalizeEstate(cluster.estate) === before).toBe(true)
+  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
   const none = await cluster.run(io => backup(list, io))
   expect(none.out).toContain('no set in backups')
   const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false }, io))
@@ -138,13 +138,13 @@ it('makes a set that is complete, its files its owner’s alone, and leaves noth
         .digest('hex'),
     ).toBe(sum)
   }
-  const left = Object.values(cluster.estate.hosts).flatMap(host =>
+  const left = Object.values(cluster.simulation.hosts).flatMap(host =>
     Object.keys(host.files).filter(
       path => path.startsWith('/var/lib/runbook/backup/') && path.endsWith('.tar'),
     ),
   )
   expect(left).toEqual([])
-  expect(cluster.estate.hosts['m1']?.files['/var/lib/runbook/backups/first.json']?.content).toContain(
+  expect(cluster.simulation.hosts['m1']?.files['/var/lib/runbook/backups/first.json']?.content).toContain(
     '"verified":true',
   )
 })
@@ -276,7 +276,7 @@ it.each([
 ])(
   'refuses a set that is %s by the name of its file, before anything is touched',
   async (_, file, change, says) => {
-    const before = normalizeEstate(cluster.estate)
+    const before = normalizeSimulation(cluster.simulation)
     const whole = readFileSync(kept(file))
     change(kept(file))
     try {
@@ -288,26 +288,26 @@ it.each([
     } finally {
       writeFileSync(kept(file), whole, { mode: 0o600 })
     }
-    expect(normalizeEstate(cluster.estate) === before).toBe(true)
+    expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
   },
 )
 
 it('refuses a restore onto what is alive, of another version, or of another address', async () => {
-  const before = normalizeEstate(cluster.estate)
-  const shared = structuredClone(cluster.estate.shared)
-  const swarms = Object.entries(cluster.estate.shared['swarms'] as { [id: string]: never })
+  const before = normalizeSimulation(cluster.simulation)
+  const shared = structuredClone(cluster.simulation.shared)
+  const swarms = Object.entries(cluster.simulation.shared['swarms'] as { [id: string]: never })
   const [id = '', swarm] = swarms[0] ?? []
   // Another swarm than the one of the set.
-  const m1 = cluster.estate.hosts['m1']?.state['docker'] as { swarm: string }
-  cluster.estate.shared['swarms'] = { other: swarm as never }
+  const m1 = cluster.simulation.hosts['m1']?.state['docker'] as { swarm: string }
+  cluster.simulation.shared['swarms'] = { other: swarm as never }
   m1.swarm = 'other'
   await expect(cluster.run(io => restore(back, io))).rejects.toMatchObject({
     exit: 'refused',
     message: expect.stringContaining('RB0534') as string,
   })
   m1.swarm = id
-  Object.assign(cluster.estate.shared, shared)
-  expect(normalizeEstate(cluster.estate) === before).toBe(true)
+  Object.assign(cluster.simulation.shared, shared)
+  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
   const path = join(cluster.folder, 'minimal.yml')
   const playbook = readFileSync(path, 'utf8')
   for (const [from, to, code] of [
@@ -356,10 +356,11 @@ it('keeps as many complete sets as the playbook says, also where the newest was 
 it('builds the cluster from it when all is gone: same tags, login works, a second apply has nothing to do', async () => {
   const { topology } = loadPlaybook(join(cluster.folder, 'minimal.yml'))
   if (!topology) throw new Error('no topology')
-  const bare = createBareEstate(topology)
-  Object.assign(cluster.estate.hosts, bare.hosts)
-  for (const key of Object.keys(cluster.estate.shared)) Reflect.deleteProperty(cluster.estate.shared, key)
-  Object.assign(cluster.estate.shared, bare.shared)
+  const bare = createBareSimulation(topology)
+  Object.assign(cluster.simulation.hosts, bare.hosts)
+  for (const key of Object.keys(cluster.simulation.shared))
+    Reflect.deleteProperty(cluster.simulation.shared, key)
+  Object.assign(cluster.simulation.shared, bare.shared)
   await expect(cluster.run(io => restore({ ...back, yesName: 'other' }, io))).rejects.toMatchObject({
     exit: 'unanswered',
   })
@@ -367,7 +368,7 @@ it('builds the cluster from it when all is gone: same tags, login works, a secon
   expect(restored.err).toContain('If UCP was restored, every user must download a new client bundle')
   expect(restored.out).toMatch(/minimal: done/)
   expect(restored.code).toBe(0)
-  expect((cluster.estate.shared['dtr'] as { tags: unknown }).tags).toEqual(TAGS)
+  expect((cluster.simulation.shared['dtr'] as { tags: unknown }).tags).toEqual(TAGS)
   const again = await cluster.run(io => restore(back, io))
   expect(again.out).toMatch(/done, 0 changes/)
   const applied = await cluster.run(io =>

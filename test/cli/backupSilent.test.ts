@@ -28,7 +28,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 const up = (name: string, is: boolean): void => {
-  Object.assign(cluster.estate.hosts[name] ?? {}, { up: is })
+  Object.assign(cluster.simulation.hosts[name] ?? {}, { up: is })
 }
 
 it('is made without hosts that have no part in it, and names them', async () => {

@@ -73,9 +73,12 @@ const bundling = (file: string, more: object = {}): Promise<number> => {
   return bundle({ file, ...more }, cluster.io)
 }
 /** What was done to a host leaves a job there. */
-const jobs = (): number => Object.values(cluster.estate.hosts).flatMap(host => Object.keys(host.jobs)).length
+const jobs = (): number =>
+  Object.values(cluster.simulation.hosts).flatMap(host => Object.keys(host.jobs)).length
 const imagesOn = (host: string): readonly string[] =>
-  Object.keys((cluster.estate.hosts[host]?.state['docker'] as { images?: object } | undefined)?.images ?? {})
+  Object.keys(
+    (cluster.simulation.hosts[host]?.state['docker'] as { images?: object } | undefined)?.images ?? {},
+  )
 
 it('is refused by name before anything is made: no list, then an archive that is damaged, cut short or of another version', async () => {
   await expect(applying('site.yml')).rejects.toThrow(/RB0231\n {2}bundle\/bundle\.json is not there/)
@@ -98,7 +101,7 @@ it('is refused by name before anything is made: no list, then an archive that is
 })
 
 it('names a host with too little room', async () => {
-  const os = cluster.estate.hosts['d1']?.state['os'] as { freeDiskMb: number }
+  const os = cluster.simulation.hosts['d1']?.state['os'] as { freeDiskMb: number }
   const before = os.freeDiskMb
   const path = join(folder, 'bundle', 'bundle.json')
   const list = readFileSync(path, 'utf8')
@@ -140,7 +143,7 @@ it('installs from it and pulls nothing; a second time there is nothing to do, an
     ['docker/ucp:3.2.6'],
     ['docker/ucp:3.2.6', 'docker/dtr:2.7.6'],
   ])
-  const files = Object.values(cluster.estate.hosts).flatMap(host => Object.keys(host.files))
+  const files = Object.values(cluster.simulation.hosts).flatMap(host => Object.keys(host.files))
   expect(files.filter(path => path.includes('/archives/'))).toEqual([])
   rmSync(join(folder, 'bundle', 'ucp.tar.gz'))
   expect(await applying('site.yml'), err).toBe(0)

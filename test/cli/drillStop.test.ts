@@ -11,9 +11,9 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 it('leaves what a recovery went on without off, and says how it comes back', async () => {
-  const { services } = getOsState(cluster.estate, 'd1')
+  const { services } = getOsState(cluster.simulation, 'd1')
   Object.assign(services['docker'] ?? {}, { active: false })
-  const { state } = cluster.estate.hosts['d1'] ?? {}
+  const { state } = cluster.simulation.hosts['d1'] ?? {}
   const fault = { kind: 'stop-engine', state: 'on', undoMs: 1e15, kept: [], givenUp: true }
   Object.assign(state ?? {}, { drill: { f1: fault } })
   const said = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
@@ -25,7 +25,7 @@ it('leaves what a recovery went on without off, and says how it comes back', asy
 })
 
 it('does not say that no fault is on where no host answered, and says why none did', async () => {
-  for (const host of Object.values(cluster.estate.hosts)) host.up = false
+  for (const host of Object.values(cluster.simulation.hosts)) host.up = false
   const said = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
   expect(said.code).toBe(exits.unreachable)
   expect(said.out).toBe('')

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createHostKeyStore } from '../../src/hosts/login/trust.ts'
-import { decodeText, findPinnedText } from '../../src/plan/encoding.ts'
+import { decodeText, decodeIfDigestMatches } from '../../src/plan/encoding.ts'
 import { readApprovalRules } from '../../src/workflow/review/approvalRules.ts'
 import { loadSavedPlan, readIfSavedPlan } from '../../src/workflow/review/planFile.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
@@ -62,8 +62,8 @@ describe.each<[string, (text: string) => Buffer]>([
       `runbook: 1\nname: copy\nhosts: { h: { address: 192.0.2.1 } }\n${steps}\n`,
     )
     expect(await plannedSteps('copy.yml')).toMatchObject([{ goal: [{ is: { sha256: sha256(content) } }] }])
-    expect(findPinnedText(content, sha256('größe\n'))).toBe('größe\n')
-    expect(findPinnedText(content, sha256('other'))).toBeUndefined()
+    expect(decodeIfDigestMatches(content, sha256('größe\n'))).toBe('größe\n')
+    expect(decodeIfDigestMatches(content, sha256('other'))).toBeUndefined()
   })
 
   it('are read as approval rules from git', () => {

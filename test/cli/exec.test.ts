@@ -15,7 +15,7 @@ const args: ExecArgs = {
   json: false,
 }
 const audit = (host: string): readonly { readonly [name: string]: unknown }[] =>
-  (cluster.estate.hosts[host]?.custody?.audit ?? []).map(
+  (cluster.simulation.hosts[host]?.custody?.audit ?? []).map(
     line => JSON.parse(line) as { readonly [name: string]: unknown },
   )
 
@@ -38,7 +38,7 @@ describe('exec', () => {
       command: "docker ps --format '{{.Names}}'",
     })
     expect(audit('m1')).toHaveLength(1)
-    expect(cluster.estate.hosts['m1']?.custody?.leases).toEqual([])
+    expect(cluster.simulation.hosts['m1']?.custody?.leases).toEqual([])
   })
 
   it('takes roles and hosts, and ends with the worst exit code', async () => {
@@ -70,9 +70,9 @@ describe('exec', () => {
     await expect(cluster.run(io => exec(change, io), ['n'])).rejects.toMatchObject({ exit: 'unanswered' })
     const said = await cluster.run(io => exec(change, io), ['y'])
     expect(said.code).toBe(0)
-    expect(cluster.estate.hosts['m1']?.files['/srv/x/']).toBeDefined()
+    expect(cluster.simulation.hosts['m1']?.files['/srv/x/']).toBeDefined()
     expect(audit('m1').at(-1)).toMatchObject({ did: 'changed', command: 'install -d -m 0755 /srv/x' })
-    expect(cluster.estate.hosts['m1']?.custody?.leases.at(-1)?.ended).toBeDefined()
+    expect(cluster.simulation.hosts['m1']?.custody?.leases.at(-1)?.ended).toBeDefined()
   })
 
   it('with --write keeps off hosts that somebody else holds; a look does not mind', async () => {
@@ -102,7 +102,7 @@ describe('exec', () => {
   })
 
   it('says of a host that cannot be asked that it could not, and ends with 11', async () => {
-    const host = cluster.estate.hosts['d1']
+    const host = cluster.simulation.hosts['d1']
     if (host) host.up = false
     const said = await cluster.run(io => exec(args, io))
     if (host) host.up = true

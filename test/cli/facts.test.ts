@@ -39,7 +39,7 @@ afterAll(async () => {
 })
 
 const put = (path: string, content: string): void => {
-  const on = cluster.estate.hosts['k1']
+  const on = cluster.simulation.hosts['k1']
   if (on) on.files[path] = { content, mode: '0600' }
 }
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs', dryRun: false, yes: true }
@@ -64,7 +64,7 @@ it('does not apply a saved plan when a fact has changed', async () => {
 
 it('asks the host that tells a fact, though it was not chosen', async () => {
   expect(await applying('site.yml', 'w1')).toBe(0)
-  expect(cluster.estate.hosts['w1']?.files['/srv/token']?.content).toBe('very-secret-token')
+  expect(cluster.simulation.hosts['w1']?.files['/srv/token']?.content).toBe('very-secret-token')
 })
 
 it('asks nothing for hosts that were not chosen', async () => {
@@ -77,7 +77,7 @@ it('asks nothing for hosts that were not chosen', async () => {
 
 it('keeps secret ones out of all that it writes', async () => {
   expect(await applying('site.yml')).toBe(0)
-  expect(cluster.estate.hosts['w1']?.files['/srv/token']?.content).toBe('very-secret-token')
+  expect(cluster.simulation.hosts['w1']?.files['/srv/token']?.content).toBe('very-secret-token')
   const written = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter(one => one.isFile())
     .map(one => readFileSync(join(one.parentPath, one.name), 'utf8'))

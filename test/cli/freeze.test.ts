@@ -51,7 +51,7 @@ it('lets one run through with a reason, and holds again afterwards', async () =>
   await expect(cluster.run(io => apply(running, io))).rejects.toMatchObject({ exit: 'locked' })
   const through = await cluster.run(io => apply({ ...running, despiteFreeze: 'outage 7' }, io))
   expect(through.code).toBe(0)
-  expect(cluster.estate.hosts['m1']?.files['/etc/motd']?.content).toContain('first')
+  expect(cluster.simulation.hosts['m1']?.files['/etc/motd']?.content).toContain('first')
   expect(await says()).toMatch(/frozen by .*: holidays\n$/)
   change('second')
   await expect(cluster.run(io => apply(running, io))).rejects.toMatchObject({ exit: 'locked' })

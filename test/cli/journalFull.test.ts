@@ -24,7 +24,7 @@ it('stops in doubt when the journal finds no room, keeps others off, and goes on
     }
     const { code, at, runsDir } = await go(where, first)
     expect(code).toBe(exits.inDoubt)
-    for (const host of Object.values(where.estate.hosts))
+    for (const host of Object.values(where.simulation.hosts))
       expect(host.custody?.leases.at(-1)?.ended).toContain('"how":"left"')
     fs.writeSync = writeSync
     syncBuiltinESMExports()

@@ -47,12 +47,12 @@ const applying = (mayFail?: number): Promise<number> => {
   )
 }
 const files = (host: string): { [path: string]: { content: string; mode: string } } =>
-  cluster.estate.hosts[host]?.files ?? {}
+  cluster.simulation.hosts[host]?.files ?? {}
 const patched = (): readonly string[] =>
   ['w1', 'w2', 'w3'].filter(host => files(host)['/srv/patched'] !== undefined)
 
 it('goes on without a host that does not answer, if one may fail', async () => {
-  const lost = cluster.estate.hosts['w3']
+  const lost = cluster.simulation.hosts['w3']
   if (lost === undefined) throw new Error('there is no w3')
   for (const host of ['w1', 'w2', 'w3']) files(host)['/srv/ready'] = { content: '', mode: '0644' }
   lost.up = false
@@ -101,7 +101,7 @@ steps:
   const { topology } = await loadValidPlaybook('fifty.yml', io)
   const fifty = await simulateCluster(topology, io, { faster: 2000 })
   try {
-    const lost = fifty.estate.hosts['h17']
+    const lost = fifty.simulation.hosts['h17']
     if (lost === undefined) throw new Error('there is no h17')
     lost.up = false
     said = ''
@@ -109,7 +109,7 @@ steps:
     expect(code, said.slice(-600)).toBe(15)
     expect(said).toContain('h17 did not answer')
     expect(said).toContain('--only h17')
-    const done = hosts.filter(host => fifty.estate.hosts[host]?.files['/srv/patched'] !== undefined)
+    const done = hosts.filter(host => fifty.simulation.hosts[host]?.files['/srv/patched'] !== undefined)
     expect(done).toEqual(hosts.filter(host => host !== 'h17'))
   } finally {
     await fifty.close()

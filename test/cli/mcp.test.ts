@@ -57,8 +57,8 @@ describe('an assistant beside a cluster', () => {
   it('sees all that there is, and changes nothing', async () => {
     const state = (): string =>
       JSON.stringify([
-        cluster.estate.shared,
-        Object.values(cluster.estate.hosts).map(({ files, state }) => [files, state]),
+        cluster.simulation.shared,
+        Object.values(cluster.simulation.hosts).map(({ files, state }) => [files, state]),
       ])
     const before = state()
     const given: { readonly [tool: string]: { readonly [key: string]: string } } = {

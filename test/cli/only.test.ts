@@ -76,9 +76,11 @@ const applying = (only?: string, named = file, mayFail?: number) => {
 const fullLog = (): string =>
   readFileSync(resolve(cluster.io.cwd, /full log: (\S+)/.exec(err)?.[1] ?? ''), 'utf8')
 const has = (path: string): readonly string[] =>
-  Object.keys(cluster.estate.hosts).filter(host => cluster.estate.hosts[host]?.files[path] !== undefined)
+  Object.keys(cluster.simulation.hosts).filter(
+    host => cluster.simulation.hosts[host]?.files[path] !== undefined,
+  )
 const up = (name: string, is: boolean): void => {
-  const host = cluster.estate.hosts[name]
+  const host = cluster.simulation.hosts[name]
   if (host) host.up = is
 }
 const kept = (name: string): unknown => {
@@ -154,7 +156,7 @@ it('a step: what follows it is owed, in this plan and in later ones, until a who
 })
 
 it('a run keeps the choice when it is gone on with by a new plan', async () => {
-  const { hosts } = cluster.estate
+  const { hosts } = cluster.simulation
   for (const host of Object.values(hosts)) Reflect.deleteProperty(host.files, '/srv/release')
   expect(await applying('w2,Release')).toBe(0)
   const run = readdirSync(join(folder, 'runs')).sort().at(-1) ?? ''
@@ -166,7 +168,7 @@ it('a run keeps the choice when it is gone on with by a new plan', async () => {
 })
 
 it('a host that is chosen leaves its balancer for its steps, and comes back', async () => {
-  const { hosts } = cluster.estate
+  const { hosts } = cluster.simulation
   writeFileSync(
     join(folder, 'roll.yml'),
     playbook.slice(0, playbook.indexOf('steps:')).replace('shop', 'roll') +
@@ -187,11 +189,11 @@ it('a host that is chosen leaves its balancer for its steps, and comes back', as
 `,
   )
   for (const name of ['w1', 'w2'])
-    getOsState(cluster.estate, name).services['chrony'] = { active: true, enabled: true }
+    getOsState(cluster.simulation, name).services['chrony'] = { active: true, enabled: true }
   for (const name of ['w2', 'db1']) up(name, false)
   expect(await applying('w1', 'roll.yml')).toBe(0)
   expect(err).toMatch(/Take w1 out of app on db2[^]*Release \[w1[^]*Application \[w1[^]*Put w1 back/)
-  expect(readStepState(cluster.estate, 'db2').drained).toEqual([])
+  expect(readStepState(cluster.simulation, 'db2').drained).toEqual([])
   expect([has('/srv/rolled'), has('/srv/store')]).toEqual([['w1'], []])
   Reflect.deleteProperty(hosts['w1']?.files ?? {}, '/srv/rolled')
   expect(await applying('Release', 'roll.yml', 1)).toBe(15)
@@ -232,7 +234,7 @@ it('what follows a change on another host is told from both sides', async () => 
   up('db1', true)
   expect(await applying('Reload', 'far.yml')).toBe(0)
   expect(fullLog()).toMatch(/Reload \[owed since run/)
-  expect(JSON.stringify(cluster.estate.hosts)).not.toContain('owed/far')
+  expect(JSON.stringify(cluster.simulation.hosts)).not.toContain('owed/far')
 })
 
 it('a host that tells a fact is asked for the steps that use it', async () => {
@@ -275,7 +277,8 @@ it('commands to type next repeat the choice', async () => {
   await expect(apply(args, cluster.io)).rejects.toMatchObject({
     help: 'runbook apply site.yml --only w1,Release --yes, or --dry-run to see the plan',
   })
-  for (const host of Object.values(cluster.estate.hosts)) Reflect.deleteProperty(host.files, '/srv/release')
+  for (const host of Object.values(cluster.simulation.hosts))
+    Reflect.deleteProperty(host.files, '/srv/release')
   expect(await applying('w1,Release')).toBe(0)
   const run = readdirSync(join(folder, 'runs')).sort().at(-1) ?? ''
   err = ''
@@ -284,7 +287,8 @@ it('commands to type next repeat the choice', async () => {
 })
 
 it('forms for reviewers say what was chosen and what stays owed, and a part can be rehearsed', async () => {
-  for (const host of Object.values(cluster.estate.hosts)) Reflect.deleteProperty(host.files, '/srv/release')
+  for (const host of Object.values(cluster.simulation.hosts))
+    Reflect.deleteProperty(host.files, '/srv/release')
   const args = { file, offline: false, detailedExitcode: true, only: 'Release' }
   for (const format of ['text', 'md', 'html'] as const) {
     out = ''

@@ -45,23 +45,25 @@ const applying = (only?: string): Promise<number> => {
   return apply({ ...args, ...(only !== undefined && { only }) }, cluster.io)
 }
 const has = (path: string): readonly string[] =>
-  Object.keys(cluster.estate.hosts).filter(host => cluster.estate.hosts[host]?.files[path] !== undefined)
+  Object.keys(cluster.simulation.hosts).filter(
+    host => cluster.simulation.hosts[host]?.files[path] !== undefined,
+  )
 
 it('a step goes by itself on bare hosts, without any step of a product', async () => {
   expect(await applying('Last')).toBe(0)
-  expect(has('/srv/last')).toEqual(Object.keys(cluster.estate.hosts))
+  expect(has('/srv/last')).toEqual(Object.keys(cluster.simulation.hosts))
   expect(out).not.toMatch(/docker\.|ucp\./)
 })
 
 const wantsReboot = (name: string): void => {
-  const files = cluster.estate.hosts[name]?.files ?? {}
+  const files = cluster.simulation.hosts[name]?.files ?? {}
   files['/run/reboot-required'] = { content: '', mode: '0644' }
 }
 
 it('a reboot of a bare host waits for no cluster that nobody has built', async () => {
   wantsReboot('m2')
   expect(await applying('m2,Updates in use')).toBe(0)
-  expect(readStepState(cluster.estate, 'm2').boots).toBe(1)
+  expect(readStepState(cluster.simulation, 'm2').boots).toBe(1)
 })
 
 it('a first manager alone is refused while others could not vote', async () => {
@@ -77,8 +79,9 @@ it('of a worker what needs no other host is done, its own steps too, and the res
 
 it('on a cluster that stands a manager may be chosen', async () => {
   expect(await applying()).toBe(0)
-  Reflect.deleteProperty(cluster.estate.hosts['m1']?.files ?? {}, '/srv/last')
-  for (const [name, host] of Object.entries(cluster.estate.hosts)) host.up = name !== 'w1' && name !== 'd3'
+  Reflect.deleteProperty(cluster.simulation.hosts['m1']?.files ?? {}, '/srv/last')
+  for (const [name, host] of Object.entries(cluster.simulation.hosts))
+    host.up = name !== 'w1' && name !== 'd3'
   expect(await applying('m1')).toBe(0)
   expect(out).toMatch(/1 change\b/)
   expect(has('/srv/last')).toContain('m1')
@@ -88,10 +91,10 @@ it('on a cluster that stands a manager may be chosen', async () => {
 })
 
 it('a manager is rebooted by itself, while the others are seen to be up', async () => {
-  for (const host of Object.values(cluster.estate.hosts)) host.up = true
+  for (const host of Object.values(cluster.simulation.hosts)) host.up = true
   wantsReboot('m2')
   wantsReboot('m3')
   expect(await applying('m2,Updates in use')).toBe(0)
-  expect(readStepState(cluster.estate, 'm2').boots).toBe(2)
-  expect(readStepState(cluster.estate, 'm3').boots).toBeUndefined()
+  expect(readStepState(cluster.simulation, 'm2').boots).toBe(2)
+  expect(readStepState(cluster.simulation, 'm3').boots).toBeUndefined()
 })

@@ -1,9 +1,9 @@
 import { appendFileSync, chmodSync, cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { simulateCluster, type SimulationOptions } from '../../src/workflow/review/simulated.ts'
 import { exits, Quit } from '../../src/workflow/terminal/exit.ts'
@@ -23,7 +23,7 @@ export interface Screen {
 export interface Operated {
   readonly folder: string
   readonly topology: Topology
-  readonly estate: Estate
+  readonly simulation: Simulation
   /** Runs a command line at a terminal whose operator agrees to everything. */
   readonly type: (command: string) => Promise<Screen>
   /** Replaces hosts by new machines. */
@@ -56,14 +56,14 @@ export async function operate(
     question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : name),
   })
   const { topology } = await loadValidPlaybook(`${name}.yml`, said.io)
-  const { io, estate, close } = await simulateCluster(topology, said.io, {
+  const { io, simulation, close } = await simulateCluster(topology, said.io, {
     faster: 5000,
     ...(spoil && { spoil }),
   })
   return {
     folder,
     topology,
-    estate,
+    simulation,
     async type(command) {
       said.clear()
       const code = await typed(command.split(' ').slice(1), io).catch((error: unknown) => {
@@ -76,8 +76,8 @@ export async function operate(
       return { code, text: all.replaceAll(/\s+/g, ' '), next }
     },
     reinstall(hosts) {
-      const bare = createBareEstate(topology).hosts
-      for (const host of hosts) Object.assign(estate.hosts, { [host]: bare[host] })
+      const bare = createBareSimulation(topology).hosts
+      for (const host of hosts) Object.assign(simulation.hosts, { [host]: bare[host] })
     },
     async close() {
       await close()

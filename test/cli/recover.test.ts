@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { ensureEngineState } from '../../src/catalog/docker/estate.ts'
-import { stopReplica, twinDtr } from '../../src/catalog/dtr/state.ts'
+import { ensureEngineState } from '../../src/catalog/docker/simulatedState.ts'
+import { stopReplica, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { recover, type RecoverArgs } from '../../src/cli/verbs/recover.ts'
 import { resume } from '../../src/cli/verbs/resume.ts'
 import type { Connect } from '../../src/hosts/session.ts'
-import { normalizeEstate } from '../../src/twin/outcomes.ts'
+import { normalizeSimulation } from '../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: whole, a replica lost, looked at, refused, saved, brought back. */
@@ -61,7 +61,7 @@ it('refuses what makes no sense with exit 64, and names the nearest recipe', asy
 })
 
 it('refuses a whole cluster with exit 12 and lists the recipes, none of which fits', async () => {
-  const before = normalizeEstate(cluster.estate)
+  const before = normalizeSimulation(cluster.simulation)
   await expect(cluster.run(io => recover({ ...args, dryRun: true }, io))).rejects.toMatchObject({
     exit: 'refused',
     message: expect.stringMatching(/^a rule says no: RB0862\n/) as string,
@@ -71,13 +71,13 @@ it('refuses a whole cluster with exit 12 and lists the recipes, none of which fi
   expect(shown.code).toBe(0)
   expect(shown.out).toMatch(/the hosts point to no recipe[^]*dtr-replica-loss[^]*ucp-manager-loss/)
   expect(shown.out).not.toContain('->')
-  expect(normalizeEstate(cluster.estate) === before).toBe(true)
+  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
 })
 
 it('marks the recipe that fits, shows its plan, and saves it without changing anything', async () => {
-  const members = twinDtr(cluster.estate)?.members ?? {}
-  stopReplica(cluster.estate, Object.keys(members).find(id => members[id]?.host === 'd2') ?? '')
-  const before = normalizeEstate(cluster.estate)
+  const members = getSimulatedDtr(cluster.simulation)?.members ?? {}
+  stopReplica(cluster.simulation, Object.keys(members).find(id => members[id]?.host === 'd2') ?? '')
+  const before = normalizeSimulation(cluster.simulation)
   const { file: _file, ...rest } = args
   const shown = await cluster.run(io => recover({ ...rest, scenario: 'dtr-ha.yml' }, io))
   expect(shown.out).toMatch(/-> dtr-replica-loss[^]*1\. its containers are there and have stopped/)
@@ -86,7 +86,7 @@ it('marks the recipe that fits, shows its plan, and saves it without changing an
   expect(plan.code).toBe(0)
   expect(plan.out).toMatch(/\+ Start replica \S+ +d2,/)
   expect(readFileSync(join(cluster.folder, 'back.json'), 'utf8')).toContain('"dtr.start@d2"')
-  expect(normalizeEstate(cluster.estate) === before).toBe(true)
+  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
 })
 
 it('brings it back when somebody agrees, exactly as saved; then that plan is stale', async () => {
@@ -102,11 +102,11 @@ it('brings it back when somebody agrees, exactly as saved; then that plan is sta
 })
 
 it('asks for the name of the cluster before what nothing undoes, and repairs what has lost its majority', async () => {
-  const { members = {} } = twinDtr(cluster.estate) ?? {}
+  const { members = {} } = getSimulatedDtr(cluster.simulation) ?? {}
   for (const [id, { host }] of Object.entries(members)) {
     if (host === 'd2') continue
-    stopReplica(cluster.estate, id)
-    const { containers, volumes } = ensureEngineState(cluster.estate, host)
+    stopReplica(cluster.simulation, id)
+    const { containers, volumes } = ensureEngineState(cluster.simulation, host)
     for (const kind of [containers, volumes])
       for (const name of Object.keys(kind)) if (name.endsWith(`-${id}`)) Reflect.deleteProperty(kind, name)
   }

@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { TwinSwarm } from '../../src/catalog/docker/estate.ts'
+import type { SimulatedSwarm } from '../../src/catalog/docker/simulatedState.ts'
 import { loadRun } from '../../src/workflow/runs/runFolder.ts'
 import { reset, type ResetArgs } from '../../src/cli/verbs/reset.ts'
-import { normalizeEstate } from '../../src/twin/outcomes.ts'
+import { normalizeSimulation } from '../../src/twin/outcomes.ts'
 import { type Standing, standing } from './standing.ts'
 
 /** Over real SSH, one story: refused until the name is said, then all goes, and a second one does nothing. */
@@ -17,7 +17,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 it('shows the plan and changes nothing without the name', async () => {
-  const before = normalizeEstate(cluster.estate)
+  const before = normalizeSimulation(cluster.simulation)
   const shown = await cluster.run(io => reset({ ...args, dryRun: true }, io))
   expect(shown.code).toBe(0)
   expect(shown.out).toMatch(
@@ -32,11 +32,13 @@ it('shows the plan and changes nothing without the name', async () => {
     exit: 'unanswered',
     message: expect.stringContaining("the playbook's cluster is named minimal") as string,
   })
-  expect(normalizeEstate(cluster.estate) === before).toBe(true)
+  expect(normalizeSimulation(cluster.simulation) === before).toBe(true)
 })
 
 it('names the services of others that end with the swarm', async () => {
-  const [swarm] = Object.values(cluster.estate.shared['swarms'] as unknown as Record<string, TwinSwarm>)
+  const [swarm] = Object.values(
+    cluster.simulation.shared['swarms'] as unknown as Record<string, SimulatedSwarm>,
+  )
   if (swarm === undefined) throw new Error('no swarm stands')
   swarm.services = ['shop_web', 'ucp-agent']
   const shown = await cluster.run(io => reset({ ...args, dryRun: true }, io))
@@ -47,12 +49,12 @@ it('names the services of others that end with the swarm', async () => {
 })
 
 it('names the way on without a host that is gone for good', async () => {
-  Object.assign(cluster.estate.hosts['d1'] ?? {}, { up: false })
+  Object.assign(cluster.simulation.hosts['d1'] ?? {}, { up: false })
   await expect(cluster.run(io => reset(args, io))).rejects.toMatchObject({
     exit: 'unreachable',
     help: 'nothing was changed; if a host is gone for good, remove it from `hosts` and list it under absent.nodes',
   })
-  Object.assign(cluster.estate.hosts['d1'] ?? {}, { up: true })
+  Object.assign(cluster.simulation.hosts['d1'] ?? {}, { up: true })
 })
 
 it('takes all away when the name was typed, and has nothing to do then', async () => {
@@ -60,10 +62,10 @@ it('takes all away when the name was typed, and has nothing to do then', async (
   expect(gone.err).toContain('Type minimal to go on')
   expect(gone.out).toMatch(/minimal: done, \d+ changes/)
   expect(gone.code).toBe(0)
-  expect(cluster.estate.shared['ucp']).toBeUndefined()
+  expect(cluster.simulation.shared['ucp']).toBeUndefined()
   const { origin } = loadRun(join(cluster.folder, 'runs'), undefined)
   expect(origin.by).toEqual({ verb: 'reset' })
-  expect(Object.keys(origin.ssh.pins ?? {})).toEqual(Object.keys(cluster.estate.hosts))
+  expect(Object.keys(origin.ssh.pins ?? {})).toEqual(Object.keys(cluster.simulation.hosts))
   const again = await cluster.run(io => reset(args, io))
   expect(again.out).toMatch(/no changes[^]*done, 0 changes/)
   expect(again.code).toBe(0)

@@ -1,5 +1,5 @@
 import { products } from '../../src/catalog/index.ts'
-import { readCurrentFiles } from '../../src/workflow/review/presentFiles.ts'
+import { readCurrentFiles } from '../../src/workflow/review/currentFiles.ts'
 import { surveyHosts } from '../../src/workflow/reach/survey.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import type { Digest, HostName, StepId } from '../../src/plan/step.ts'

@@ -5,7 +5,7 @@ import type { Io } from '../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulationOptions } from '../../src/workflow/review/simulated.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { simulateRun } from '../../src/twin/play.ts'
 import { example } from '../sweep/examples.ts'
 import { heard } from './heard.ts'
@@ -13,7 +13,7 @@ import { heard } from './heard.ts'
 /** A pretend cluster that stands as its playbook says, behind real SSH servers on loopback, and a folder with the playbooks. */
 export interface Standing {
   readonly folder: string
-  readonly estate: Estate
+  readonly simulation: Simulation
   /** Runs a verb. `answers` are given to its questions, in order; without any nobody is there. */
   run(verb: (io: Io) => Promise<number> | number, answers?: readonly string[]): Promise<Said>
   close(): Promise<void>
@@ -44,14 +44,14 @@ export async function standing(name: string, spoil?: SimulationOptions['spoil'])
     },
   }).io
   const { topology } = await loadValidPlaybook(`${name}.yml`, base)
-  const built = (await simulateRun(plan, stage, {})).estate
+  const built = (await simulateRun(plan, stage, {})).simulation
   const cluster = await simulateCluster(topology, base, { faster: 2000, ...(spoil && { spoil }) })
-  Object.assign(cluster.estate.hosts, built.hosts)
-  Object.assign(cluster.estate.shared, built.shared)
-  for (const host of Object.values(cluster.estate.hosts)) host.jobs = {}
+  Object.assign(cluster.simulation.hosts, built.hosts)
+  Object.assign(cluster.simulation.shared, built.shared)
+  for (const host of Object.values(cluster.simulation.hosts)) host.jobs = {}
   return {
     folder,
-    estate: cluster.estate,
+    simulation: cluster.simulation,
     async run(verb, answers) {
       out = ''
       err = ''

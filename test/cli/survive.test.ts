@@ -115,8 +115,8 @@ it('what cannot be undone is said, and nothing is done about it', async () => {
 })
 
 it('a copy that a host lost with its power is named, and another host has one', async () => {
-  const [host = ''] = Object.keys(cluster.estate.hosts).sort()
-  const kept = cluster.estate.hosts[host]?.custody?.kept ?? {}
+  const [host = ''] = Object.keys(cluster.simulation.hosts).sort()
+  const kept = cluster.simulation.hosts[host]?.custody?.kept ?? {}
   for (const name of Object.keys(kept)) {
     const before = kept[name] ?? ''
     kept[name] = ''
@@ -131,7 +131,7 @@ it('a copy that a host lost with its power is named, and another host has one', 
 })
 
 it('somebody else goes on with it from an empty folder', async () => {
-  const hosts = Object.keys(cluster.estate.hosts).sort()
+  const hosts = Object.keys(cluster.simulation.hosts).sort()
   const code = await run(io =>
     resume({ ...running, run: file, fromHost: hosts[0] ?? '', runsDir: 'elsewhere' }, io),
   )
@@ -151,7 +151,7 @@ it('the password is nowhere: not in files here, not on hosts, not in what was sa
       const inner = join(path, name)
       return statSync(inner).isDirectory() ? files(inner) : [readFileSync(inner, 'utf8')]
     })
-  const custody = Object.values(cluster.estate.hosts).map(custodyText)
+  const custody = Object.values(cluster.simulation.hosts).map(custodyText)
   expect(custody.join('\n')).toContain('run-started')
   const places = [
     all,

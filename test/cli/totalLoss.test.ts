@@ -4,14 +4,14 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { setStore, getStore } from '../../src/catalog/storage/state.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { operate, type Operated } from './operated.ts'
 
-function loseEverything({ estate, topology }: Operated): void {
-  const { hosts, shared } = createBareEstate(topology)
-  Object.assign(estate, { hosts, shared })
+function loseEverything({ simulation, topology }: Operated): void {
+  const { hosts, shared } = createBareSimulation(topology)
+  Object.assign(simulation, { hosts, shared })
 }
 
 /** Checks that plan, apply, status and recover all name the same restore, types it, and checks that nothing is left to do. */
@@ -59,7 +59,7 @@ describe('the open registry, with its sets in a bucket', () => {
     else answer(request, response)
   })
   let site: Operated
-  const stored = () => getStore(site.estate, EXPORT).files
+  const stored = () => getStore(site.simulation, EXPORT).files
 
   beforeAll(async () => {
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
@@ -97,9 +97,9 @@ describe('the open registry, with its sets in a bucket', () => {
   })
 
   it('is restored when its storage is empty under running members', async () => {
-    setStore(site.estate, EXPORT, { files: { ...stored(), ...IMAGES } })
+    setStore(site.simulation, EXPORT, { files: { ...stored(), ...IMAGES } })
     await site.type('runbook backup create registry-ha.yml --set newer --yes')
-    setStore(site.estate, EXPORT, { files: {} })
+    setStore(site.simulation, EXPORT, { files: {} })
     const { next } = await site.type('runbook status registry-ha.yml')
     expect(next).toEqual(['runbook restore registry-ha.yml --set newer'])
     site.reinstall(['r3'])
@@ -111,16 +111,16 @@ describe('the open registry, with its sets in a bucket', () => {
 
   it('warns when clients have already pushed into an emptied storage', async () => {
     const before = stored()
-    setStore(site.estate, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
+    setStore(site.simulation, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
     const { code, text } = await site.type('runbook plan registry-ha.yml')
-    setStore(site.estate, EXPORT, { files: before })
+    setStore(site.simulation, EXPORT, { files: before })
     expect(text).toMatch(/RB1122.*restore backup set newer; 'runbook explain RB0536' shows how/)
     expect(code).toBe(0)
   })
 
   it('keeps newer images when only its members were lost', async () => {
     const newer = { 'team/app:2': `sha256:${'b'.repeat(64)}` }
-    setStore(site.estate, EXPORT, { files: { ...stored(), ...newer } })
+    setStore(site.simulation, EXPORT, { files: { ...stored(), ...newer } })
     site.reinstall(['r1', 'r2', 'r3'])
     const { next } = await site.type('runbook status registry-ha.yml')
     expect(await site.type(next.at(-1) ?? '')).toMatchObject({ code: 0 })
@@ -135,9 +135,9 @@ it.each([
   const site = await operate(name, `backup: ${backup}\n`)
   onTestFinished(site.close)
   await installAndBackUp(site)
-  const { lb1 } = site.estate.hosts
+  const { lb1 } = site.simulation.hosts
   loseEverything(site)
-  if (lb1) site.estate.hosts['lb1'] = lb1
+  if (lb1) site.simulation.hosts['lb1'] = lb1
   await expectRestoreAdvised(site, 'RB1120', recipe)
 })
 
@@ -175,7 +175,7 @@ describe('UCP and DTR', () => {
 
   it('restores DTR alone when its only replica is lost', async () => {
     site.reinstall(['d1'])
-    delete site.estate.shared['dtr']
+    delete site.simulation.shared['dtr']
     await expectRestoreAdvised(site, 'RB0806', 'dtr-total-loss')
   })
 

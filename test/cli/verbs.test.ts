@@ -15,7 +15,7 @@ import { resume } from '../../src/cli/verbs/resume.ts'
 import { show } from '../../src/cli/verbs/show.ts'
 import { status } from '../../src/cli/verbs/status.ts'
 import type { Connect } from '../../src/hosts/session.ts'
-import { normalizeEstate } from '../../src/twin/outcomes.ts'
+import { normalizeSimulation } from '../../src/twin/outcomes.ts'
 import { heard } from './heard.ts'
 import { hideEarlierSigintListeners } from '../ownSignals.ts'
 
@@ -102,36 +102,36 @@ describe('on bare hosts', () => {
   })
 
   it('plan shows the same bytes twice and changes nothing', async () => {
-    const before = normalizeEstate(cluster.estate)
+    const before = normalizeSimulation(cluster.simulation)
     const first = await run(io => plan({ ...planArgs, format: 'json', out: 'saved.json' }, io))
     const second = await run(io => plan({ ...planArgs, format: 'json' }, io))
     expect(first).toMatchObject({ code: 2, err: 'next: runbook apply saved.json\n' })
     expect(second.out).toBe(first.out)
-    expect(normalizeEstate(cluster.estate)).toBe(before)
+    expect(normalizeSimulation(cluster.simulation)).toBe(before)
   })
 
   it('apply --dry-run lists commands, asks nothing, changes nothing', async () => {
-    const before = normalizeEstate(cluster.estate)
+    const before = normalizeSimulation(cluster.simulation)
     const seen = await run(io => apply({ ...applyArgs, dryRun: true, commands: true }, io))
     expect(seen.code).toBe(0)
     expect(seen.out).toMatch(/7 changes[^]*docker\/ucp:3\.2\.6[^]*docker\/dtr:2\.7\.6/)
-    expect(normalizeEstate(cluster.estate)).toBe(before)
+    expect(normalizeSimulation(cluster.simulation)).toBe(before)
     expect(readdirSync(folder)).not.toContain('runs')
   })
 
   it('apply does nothing without a yes', async () => {
-    const before = normalizeEstate(cluster.estate)
+    const before = normalizeSimulation(cluster.simulation)
     await expect(run(io => apply(applyArgs, io), ['n'])).rejects.toMatchObject({ exit: 'unanswered' })
-    expect(normalizeEstate(cluster.estate)).toBe(before)
+    expect(normalizeSimulation(cluster.simulation)).toBe(before)
   })
 
   it('apply names a missing secret before anything is done', async () => {
-    const before = normalizeEstate(cluster.estate)
+    const before = normalizeSimulation(cluster.simulation)
     await expect(run(io => apply({ ...applyArgs, yes: true }, { ...io, env: {} }))).rejects.toMatchObject({
       exit: 'unanswered',
       message: expect.stringContaining('UCP_ADMIN_PASSWORD is not set') as string,
     })
-    expect(normalizeEstate(cluster.estate)).toBe(before)
+    expect(normalizeSimulation(cluster.simulation)).toBe(before)
   })
 })
 
@@ -189,11 +189,11 @@ describe('on the way', () => {
 
 describe('on what was built', () => {
   it('a second apply asks nothing and changes nothing', async () => {
-    const before = normalizeEstate(cluster.estate)
+    const before = normalizeSimulation(cluster.simulation)
     const seen = await run(io => apply(applyArgs, io))
     expect(seen.code).toBe(0)
     expect(seen.out).toMatch(/no changes, all \d+ steps already hold[^]*done, 0 changes/)
-    expect(normalizeEstate(cluster.estate)).toBe(before)
+    expect(normalizeSimulation(cluster.simulation)).toBe(before)
   })
 
   it('plan has nothing left to do', async () => {
@@ -204,22 +204,22 @@ describe('on what was built', () => {
   })
 
   it('a stale plan is refused with what moved on which host, before anything is done', async () => {
-    const before = normalizeEstate(cluster.estate)
+    const before = normalizeSimulation(cluster.simulation)
     for (const args of [{ plan: 'saved.json' }, { file: 'saved.json' }]) {
       await expect(run(io => apply({ ...applyArgs, yes: true, ...args }, io))).rejects.toMatchObject({
         exit: 'stale',
         message: expect.stringMatching(/moved since: d1, m1\n {2}\S+@d1.* was .*, is /) as string,
       })
     }
-    expect(normalizeEstate(cluster.estate)).toBe(before)
+    expect(normalizeSimulation(cluster.simulation)).toBe(before)
   })
 
   it('--replan shows the difference and asks, whatever --yes says', async () => {
-    const before = normalizeEstate(cluster.estate)
+    const before = normalizeSimulation(cluster.simulation)
     const args = { ...applyArgs, file: 'saved.json', yes: true, replan: true }
     await expect(run(io => apply(args, io), ['no'])).rejects.toMatchObject({ exit: 'unanswered' })
     expect(out).toMatch(/moved since: d1, m1/)
-    expect(normalizeEstate(cluster.estate)).toBe(before)
+    expect(normalizeSimulation(cluster.simulation)).toBe(before)
   })
 
   it('a tampered plan is refused before any host is asked', async () => {
@@ -274,8 +274,8 @@ describe('on what was built', () => {
   })
 
   it('a host that is down is named, with exit 11', async () => {
-    const [name] = Object.keys(cluster.estate.hosts)
-    const host = cluster.estate.hosts[name ?? '']
+    const [name] = Object.keys(cluster.simulation.hosts)
+    const host = cluster.simulation.hosts[name ?? '']
     if (host === undefined) throw new Error('the playbook has no host')
     host.up = false
     await expect(run(io => plan(planArgs, io))).rejects.toMatchObject({

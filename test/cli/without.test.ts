@@ -34,7 +34,7 @@ afterAll(async () => {
 })
 
 function up(name: string, is: boolean): void {
-  const host = cluster.estate.hosts[name]
+  const host = cluster.simulation.hosts[name]
   if (host) host.up = is
 }
 
@@ -89,7 +89,7 @@ it('names those that are left out already beside another dead one, and no way ou
   await expect(planned('w2')).rejects.toMatchObject({
     help: expect.stringMatching(/--without w2,w1 /) as string,
   })
-  const names = Object.keys(cluster.estate.hosts)
+  const names = Object.keys(cluster.simulation.hosts)
   for (const name of names) up(name, false)
   await expect(planned()).rejects.toMatchObject({ exit: 'unreachable', help: 'nothing was changed' })
   await expect(planned(names.join(','))).rejects.toMatchObject({ exit: 'usage' })

@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../src/catalog/compile.ts'
-import { startSwarm } from '../../src/catalog/docker/estate.ts'
+import { startSwarm } from '../../src/catalog/docker/simulatedState.ts'
 import { FATAL_LINE } from '../../src/catalog/docker/api.ts'
 import { importLaunchpad } from '../../src/import/launchpad.ts'
 import { products as allProducts } from '../../src/catalog/index.ts'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { checkPlaybookRules } from '../../src/catalog/rules.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { surveyOffline } from '../../src/workflow/reach/survey.ts'
@@ -68,10 +68,10 @@ describe('defects of another installer', () => {
   })
 
   it('7: an unhealthy manager ends the run, it does not hang it', async () => {
-    const estate = await standing(platform())
-    const host = estate.hosts['m3']
+    const simulation = await standing(platform())
+    const host = simulation.hosts['m3']
     if (host) host.up = false
-    const stage = stageOf(platform(), estate)
+    const stage = stageOf(platform(), simulation)
     const done = await simulateRun(planOf(platform(), await look(platform(), stage)), stage, {})
     expect(done.run.outcome).not.toBe('done')
   })
@@ -109,8 +109,8 @@ describe('defects of another installer', () => {
   })
 
   it('11: engines are not touched when they are as wanted', async () => {
-    const estate = await standing(platform())
-    const facts = await look(platform(), stageOf(platform(), estate))
+    const simulation = await standing(platform())
+    const facts = await look(platform(), stageOf(platform(), simulation))
     expect(forecastPlan(planOf(platform(), facts), facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -130,31 +130,31 @@ describe('defects of another installer', () => {
   })
 
   it('14: a host of another swarm is not taken for a member', async () => {
-    const estate = await standing(platform())
-    const other = createBareEstate(platform(), { '*': { engine: '19.03.15' } }).hosts['w2']
+    const simulation = await standing(platform())
+    const other = createBareSimulation(platform(), { '*': { engine: '19.03.15' } }).hosts['w2']
     if (!other) throw new Error('no w2')
-    estate.hosts['w2'] = other
-    const foreign = startSwarm(estate, 'w2', '10.9.9.9')
+    simulation.hosts['w2'] = other
+    const foreign = startSwarm(simulation, 'w2', '10.9.9.9')
     expect(foreign).not.toBe('')
-    const facts = await look(platform(), stageOf(platform(), estate))
+    const facts = await look(platform(), stageOf(platform(), simulation))
     expect(
       collectFindings(platform(), products, facts).map(({ code, host }) => `${code} ${host ?? ''}`),
     ).toContain('RB0840 w2')
   })
 
   it('15: nodes join through a manager that is healthy, not through the first', async () => {
-    const estate = await standing(withAbsent([]))
-    const host = estate.hosts['m1']
+    const simulation = await standing(withAbsent([]))
+    const host = simulation.hosts['m1']
     if (host) host.up = false
-    const facts = await look(platform(), stageOf(platform(), estate))
+    const facts = await look(platform(), stageOf(platform(), simulation))
     const join = planOf(platform(), facts).steps.find(({ id }) => id === 'ucp.join@w1')
     expect(join?.requires.find(({ host: asked }) => asked !== 'w1')?.host).toBe('m2')
   })
 
   it('16: without --prune nothing is removed, and nothing fails for it', async () => {
-    const estate = await standing(platform())
+    const simulation = await standing(platform())
     const { absent: _, ...topology } = withAbsent(['w2'])
-    const facts = await look(topology, stageOf(topology, estate))
+    const facts = await look(topology, stageOf(topology, simulation))
     const plan = planOf(topology, facts)
     expect(plan.steps.filter(({ kind }) => /demote|drain|strike|leave|sweep/.test(kind))).toEqual([])
   })
@@ -197,11 +197,11 @@ describe('defects of another installer', () => {
   })
 
   it('21: a removed host leaves the swarm itself, and may join again', async () => {
-    const estate = await standing(platform())
+    const simulation = await standing(platform())
     const topology = withAbsent(['w2'])
-    const stage = stageOf(topology, estate)
+    const stage = stageOf(topology, simulation)
     const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
-    const facts = await look(platform(), stageOf(platform(), done.estate))
+    const facts = await look(platform(), stageOf(platform(), done.simulation))
     expect(
       collectFindings(platform(), products, facts).filter(({ severity }) => severity === 'error'),
     ).toEqual([])

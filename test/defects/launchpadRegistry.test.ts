@@ -1,21 +1,26 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { observeMembership } from '../../src/catalog/dtr/members.ts'
+import { readDtrMembership } from '../../src/catalog/dtr/members.ts'
 import { replicaFact } from '../../src/catalog/dtr/facts.ts'
-import { askCluster, askPing, askReplica, asDtrTopology } from '../../src/catalog/dtr/questions.ts'
-import { stopReplica } from '../../src/catalog/dtr/state.ts'
-import { peekEngine } from '../../src/catalog/docker/estate.ts'
+import {
+  dtrClusterQuery,
+  dtrPingQuery,
+  dtrReplicaQuery,
+  asDtrTopology,
+} from '../../src/catalog/dtr/queries.ts'
+import { stopReplica } from '../../src/catalog/dtr/simulatedState.ts'
+import { readEngineState } from '../../src/catalog/docker/simulatedState.ts'
 import { factKey } from '../../src/plan/fact.ts'
 import { forecastPlan } from '../../src/plan/preview.ts'
 import type { Json } from '../../src/plan/step.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { built, look, playbook, watched } from '../matrix/pairs.ts'
 
-let five: Estate
-let three: Estate
+let five: Simulation
+let three: Simulation
 beforeAll(async () => {
   ;[five, three] = await Promise.all([built('five'), built('three')])
-  for (const estate of [five, three]) for (const host of Object.values(estate.hosts)) host.jobs = {}
+  for (const simulation of [five, three]) for (const host of Object.values(simulation.hosts)) host.jobs = {}
 })
 
 /** The five without two of their hosts, which leave the swarm as well. */
@@ -31,14 +36,14 @@ function without(...gone: readonly string[]): Topology {
   }
 }
 
-async function due(topology: Topology, estate: Estate) {
-  const seen = await look(topology, estate)
+async function due(topology: Topology, simulation: Simulation) {
+  const seen = await look(topology, simulation)
   const moving = forecastPlan(seen.plan, seen.facts).filter(({ will }) => will !== 'hold')
   return { ...seen, steps: seen.plan.steps.filter(step => moving.some(one => one.step === step.id)) }
 }
 
-const partsOf = (estate: Estate, host: string): readonly string[] => {
-  const { containers, volumes } = peekEngine(estate, host)
+const partsOf = (simulation: Simulation, host: string): readonly string[] => {
+  const { containers, volumes } = readEngineState(simulation, host)
   return [...Object.keys(containers), ...Object.keys(volumes)].filter(name => name.startsWith('dtr-'))
 }
 
@@ -61,13 +66,13 @@ describe('defects of another installer, on the side of the registry', () => {
       [id]: { version: '2.7.6', running: true, containers: 9, up: 9, volumes: 6 },
     })
     const member = { ok: true, fresh: true, readonly: false, present: true }
-    const census = observeMembership(
+    const census = readDtrMembership(
       wanted,
       new Map<string, Json>([
-        [factKey(askReplica({ host: 'd1' })), parts(one.id)],
-        [factKey(askReplica({ host: 'd10' })), parts(ten.id)],
-        [factKey(askPing(one)), { code: 200, healthy: true, error: '' }],
-        [factKey(askCluster(wanted, one)), { members: { [one.id]: member, [ten.id]: member } }],
+        [factKey(dtrReplicaQuery({ host: 'd1' })), parts(one.id)],
+        [factKey(dtrReplicaQuery({ host: 'd10' })), parts(ten.id)],
+        [factKey(dtrPingQuery(one)), { code: 200, healthy: true, error: '' }],
+        [factKey(dtrClusterQuery(wanted, one)), { members: { [one.id]: member, [ten.id]: member } }],
       ]),
     )
     expect(census.members.map(({ id, host }) => [id, host])).toEqual(
@@ -86,7 +91,7 @@ describe('defects of another installer, on the side of the registry', () => {
     expect([...performance.run.steps].flatMap(([id, { failure }]) => (failure ? [id, failure] : []))).toEqual(
       [],
     )
-    expect([...partsOf(performance.estate, 'd4'), ...partsOf(performance.estate, 'd5')]).toEqual([])
+    expect([...partsOf(performance.simulation, 'd4'), ...partsOf(performance.simulation, 'd5')]).toEqual([])
     const goals = plan.steps.filter(({ kind }) => kind === 'dtr.remove').map(({ goal }) => goal)
     expect(goals.every(goal => goal.some(({ fact, is }) => fact === 'dtr.replica' && is === null))).toBe(true)
   })

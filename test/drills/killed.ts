@@ -61,7 +61,9 @@ export async function killed(): Promise<boolean> {
         alive.push(controller)
         const reached = await killAt(controller, pattern)
         const isOn = (): boolean =>
-          Object.values(faultsOf(hosts.estate.hosts['d1']?.state['drill'])).some(one => one.state === 'on')
+          Object.values(faultsOf(hosts.simulation.hosts['d1']?.state['drill'])).some(
+            one => one.state === 'on',
+          )
         const wasOn = isOn()
         let said: string
         let ok: boolean

@@ -9,7 +9,7 @@ import { createRedact } from '../../src/run/redact.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { createSimulatedStore } from '../../src/twin/store.ts'
 import { createSimulatedHosts, createSimulationStage } from '../../src/workflow/review/rehearsal.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
@@ -19,38 +19,39 @@ export const io = { ...createProcessIo(false, true), cwd: drills, err: (): void 
 const answers = readAnswers('answers/rehearsal.yml', io)
 
 /** A cluster is made once for each playbook; every drill gets a copy of its own. */
-const made = new Map<string, Promise<Estate>>()
+const made = new Map<string, Promise<Simulation>>()
 
 /**
  * Carries a drill out on pretended hosts.
  * @param meddle called with every event once it is on record
- * @param more what is not as in a first part that nothing disturbs; `estate`: hosts as an earlier part left them
+ * @param more what is not as in a first part that nothing disturbs; `simulation`: hosts as an earlier part left them
  */
 export async function rehearse(
   file: string,
-  meddle?: (event: Event, estate: Estate) => void,
+  meddle?: (event: Event, simulation: Simulation) => void,
   change: (drill: Drill) => Drill = drill => drill,
-  { estate: left, ...more }: Partial<DrillSegment> & { readonly estate?: Estate } = {},
+  { simulation: left, ...more }: Partial<DrillSegment> & { readonly simulation?: Simulation } = {},
 ): Promise<{
   readonly of: ValidDrill
   readonly events: readonly Event[]
   readonly outcome: string
-  readonly estate: Estate
+  readonly simulation: Simulation
 }> {
   const loaded = await loadValidDrill(file, io)
   const of = { ...loaded, drill: change({ ...loaded.drill, mode: 'rehearse' as const }) }
   const { playbook } = of
-  const before = made.get(playbook.path) ?? createSimulatedHosts(playbook, playbook).then(one => one.estate)
+  const before =
+    made.get(playbook.path) ?? createSimulatedHosts(playbook, playbook).then(one => one.simulation)
   made.set(playbook.path, before)
-  const estate = left ?? structuredClone(await before)
-  const stage = createSimulationStage(playbook, estate)
-  const clock = createVirtualClock(estate.clockMs)
-  const connect = connectTwin(estate, stage.models, clock)
+  const simulation = left ?? structuredClone(await before)
+  const stage = createSimulationStage(playbook, simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(simulation, stage.models, clock)
   const { hosts } = playbook.topology
   const ask = (): Promise<never> => Promise.reject(new Error('nobody answers'))
   const { facts, secret, file: text } = stage
   const redact = createRedact()
-  const openStore = () => createSimulatedStore(estate)
+  const openStore = () => createSimulatedStore(simulation)
   const world: World = { hosts, connect, facts, secret, file: text, ask, clock, redact, openStore }
   const events: Event[] = []
   const outcome = await runDrillSegment(
@@ -58,7 +59,7 @@ export async function rehearse(
       ...{ of, id: 'drill', answers, past: [], signal: new AbortController().signal, io },
       emit: event => {
         events.push(event)
-        meddle?.(event, estate)
+        meddle?.(event, simulation)
       },
       kept: () => undefined,
       keep: () => undefined,
@@ -68,5 +69,5 @@ export async function rehearse(
     openSessions(hosts, connect),
     'pretended',
   )
-  return { of, events, outcome, estate }
+  return { of, events, outcome, simulation }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, describe, expect, it } from 'vitest'
-import { twinDtr } from '../../src/catalog/dtr/state.ts'
+import { getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { drillPlan } from '../../src/cli/verbs/drillPlan.ts'
 import { drillRun } from '../../src/cli/verbs/drill.ts'
@@ -118,10 +118,10 @@ describe('what a rehearsal measures', () => {
     const first = { id: 'on-call', title: 'Wait', kind: 'manual', prompt: '', expect: {} } as const
     const { of, events } = await rehearse(
       'storage-loss.yml',
-      (event, estate) => {
+      (event, simulation) => {
         // While the storage is away, the newest images that were written before are lost for good.
         if (event.kind !== 'phase-started' || event.phase !== 'storage') return
-        const { tags } = twinDtr(estate) ?? { tags: {} }
+        const { tags } = getSimulatedDtr(simulation) ?? { tags: {} }
         const ours = Object.keys(tags).filter(tag => tag.includes('runbook-drill:'))
         for (const tag of ours.slice(-LOST)) Reflect.deleteProperty(tags, tag)
       },

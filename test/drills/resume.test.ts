@@ -50,7 +50,7 @@ it('goes on from where the drill is by then, when it had to wait for its hosts',
   const id = await stopped()
   // Another process, on another machine, is at it, and gives signs of life.
   const isHeld = ({ clock }: Io): void => {
-    for (const { custody } of Object.values(cluster.estate.hosts)) {
+    for (const { custody } of Object.values(cluster.simulation.hosts)) {
       const last = custody?.leases.at(-1)
       if (last === undefined) throw new Error('nobody held it')
       custody?.leases.push({
@@ -71,7 +71,7 @@ it('goes on from where the drill is by then, when it had to wait for its hosts',
     say({ kind: 'phase-ended', phase: 'second', outcome: 'done' })
     say({ kind: 'drill-ended', outcome: 'done' })
     journal.close()
-    for (const { custody } of Object.values(cluster.estate.hosts))
+    for (const { custody } of Object.values(cluster.simulation.hosts))
       Object.assign(custody?.leases.at(-1) ?? {}, {
         ended: JSON.stringify({ how: 'released', at: '', who: '' }),
       })

@@ -5,10 +5,10 @@ import type { Drill, Phase } from '../../src/plan/drill.ts'
 import { computeDrillState } from '../../src/drills/engine/state.ts'
 import type { Event } from '../../src/run/event.ts'
 import type { Plan } from '../../src/plan/step.ts'
-import { ensureEngineState } from '../../src/catalog/docker/estate.ts'
-import { createBareEstate, getOsState } from '../../src/catalog/os/bareHost.ts'
+import { ensureEngineState } from '../../src/catalog/docker/simulatedState.ts'
+import { createBareSimulation, getOsState } from '../../src/catalog/os/bareHost.ts'
 import { buildDrillReport } from '../../src/drills/report/report.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { io, rehearse } from './onTwin.ts'
 
 /** The controller is gone from one moment to the next. */
@@ -30,11 +30,11 @@ describe('a drill that was killed and is gone on with', () => {
       const past: Event[] = []
       const kept = plansKept()
       const repair = (event: Event): boolean => event.kind === 'op-started' && event.step === 'dtr.repair@d1'
-      let estate: Estate | undefined
+      let simulation: Simulation | undefined
       const first = rehearse(
         'dtr-majority-loss.yml',
         (event, seen) => {
-          estate = seen
+          simulation = seen
           past.push(event)
           if (repair(event)) throw new Killed()
         },
@@ -42,12 +42,12 @@ describe('a drill that was killed and is gone on with', () => {
         kept,
       )
       await expect(first).rejects.toThrow(Killed)
-      if (estate === undefined) throw new Error('nothing was begun')
+      if (simulation === undefined) throw new Error('nothing was begun')
       // Somebody else's bootstrapper is at work on the same database by now.
-      const helper = { ...Object.values(ensureEngineState(estate, 'd1').containers)[0], exitCode: null }
-      if (!mayBegin) Object.assign(ensureEngineState(estate, 'd1').containers, { 'dtr-phase2': helper })
+      const helper = { ...Object.values(ensureEngineState(simulation, 'd1').containers)[0], exitCode: null }
+      if (!mayBegin) Object.assign(ensureEngineState(simulation, 'd1').containers, { 'dtr-phase2': helper })
       const { events } = await rehearse('dtr-majority-loss.yml', undefined, undefined, {
-        ...{ estate, past, continued: new Set(['d1']) },
+        ...{ simulation, past, continued: new Set(['d1']) },
         ...kept,
       })
       expect(events.some(event => event.kind === 'op-ended' && event.step === 'dtr.repair@d1')).toBe(mayBegin)
@@ -58,11 +58,11 @@ describe('a drill that was killed and is gone on with', () => {
 it('goes on though the controller was killed while the fault struck: what is wrong then is its own doing', async () => {
   const past: Event[] = []
   const kept = plansKept()
-  let estate: Estate | undefined
+  let simulation: Simulation | undefined
   const first = rehearse(
     'dtr-node-loss.yml',
     (event, seen) => {
-      estate = seen
+      simulation = seen
       if (event.kind === 'op-ended') throw new Killed()
       past.push(event)
     },
@@ -70,9 +70,9 @@ it('goes on though the controller was killed while the fault struck: what is wro
     kept,
   )
   await expect(first).rejects.toThrow(Killed)
-  if (estate === undefined) throw new Error('nothing was begun')
+  if (simulation === undefined) throw new Error('nothing was begun')
   const { outcome, events } = await rehearse('dtr-node-loss.yml', undefined, undefined, {
-    estate,
+    simulation,
     past,
     ...kept,
   })
@@ -84,9 +84,9 @@ it.each(['declare', 'detect'])(
   'is over when its loss was undone before it was recovered from, at `%s`: a resume would find no loss again and again',
   async phase => {
     const past: Event[] = []
-    let left: Estate | undefined
-    const first = rehearse('ucp-quorum-loss.yml', (event, estate) => {
-      left = estate
+    let left: Simulation | undefined
+    const first = rehearse('ucp-quorum-loss.yml', (event, simulation) => {
+      left = simulation
       past.push(event)
       if (event.kind === 'phase-started' && event.phase === phase) throw new Killed()
     })
@@ -99,7 +99,7 @@ it.each(['declare', 'detect'])(
       Object.assign(getOsState(left, host).services['docker'] ?? {}, { active: true })
     }
     const { outcome, events, of } = await rehearse('ucp-quorum-loss.yml', undefined, undefined, {
-      estate: left,
+      simulation: left,
       past,
     })
     expect({ outcome, last: events.at(-1) }).toMatchObject({
@@ -113,11 +113,11 @@ it.each(['declare', 'detect'])(
 it('knows of a fault that struck just before the controller was killed, and undoes it', async () => {
   const past: Event[] = []
   const kept = plansKept()
-  let estate: Estate | undefined
+  let simulation: Simulation | undefined
   const first = rehearse(
     'dtr-node-loss.yml',
     (event, seen) => {
-      estate = seen
+      simulation = seen
       past.push(event)
       if (event.kind === 'step-done') throw new Killed()
     },
@@ -125,9 +125,9 @@ it('knows of a fault that struck just before the controller was killed, and undo
     kept,
   )
   await expect(first).rejects.toThrow(Killed)
-  if (estate === undefined) throw new Error('nothing was begun')
+  if (simulation === undefined) throw new Error('nothing was begun')
   expect(past.some(event => event.kind === 'fault')).toBe(false)
-  const { events } = await rehearse('dtr-node-loss.yml', undefined, undefined, { estate, past, ...kept })
+  const { events } = await rehearse('dtr-node-loss.yml', undefined, undefined, { simulation, past, ...kept })
   expect(events.flatMap(event => (event.kind === 'fault' ? [event.state] : []))).toEqual(['on', 'undone'])
 })
 
@@ -165,8 +165,8 @@ it('takes nothing for well that was last seen before it was broken', async () =>
 
 it('takes nothing for well that nobody can try any more', async () => {
   let good = 0
-  const { outcome } = await rehearse('dtr-replica-loss.yml', (event, estate) => {
-    const client = estate.hosts['w1']
+  const { outcome } = await rehearse('dtr-replica-loss.yml', (event, simulation) => {
+    const client = simulation.hosts['w1']
     if (event.kind === 'phase-started' && event.phase === 'verify') good = 1
     if (good > 0 && event.kind === 'canary' && event.ok === true) good += 1
     // It was well for a while, and then the client is gone.
@@ -182,9 +182,9 @@ describe('a fault', () => {
   it('is not struck any more once somebody has called `drill stop`, and what is on is undone', async () => {
     const { outcome, events } = await rehearse(
       'dtr-majority-loss.yml',
-      (event, estate) => {
+      (event, simulation) => {
         if (event.kind !== 'phase-started' || event.phase !== 'declare') return
-        const { drill } = estate.hosts['d2']?.state ?? {}
+        const { drill } = simulation.hosts['d2']?.state ?? {}
         for (const one of Object.values(drill as object))
           Object.assign(one as object, { state: 'undone', by: 'stop' })
       },
@@ -226,8 +226,8 @@ describe('a fault', () => {
         ['wait', { ...two, afterSeconds: seconds }],
       ]),
     })
-    const runs = (estate: Parameters<typeof getOsState>[0], host: string) =>
-      getOsState(estate, host).services['docker']?.active
+    const runs = (simulation: Parameters<typeof getOsState>[0], host: string) =>
+      getOsState(simulation, host).services['docker']?.active
 
     it.each([
       ['the timer undoes it', 'ucp-quorum-loss.yml', ['m2', 'm3'], 4 * 3600, 'timer'],
@@ -239,7 +239,7 @@ describe('a fault', () => {
       async (when, file, hosts, wait, by) => {
         const early =
           when === 'the drill ends early' ? { maxDurationSeconds: 3600 } : { maxDurationSeconds: 50_000 }
-        const { events, estate } = await rehearse(
+        const { events, simulation } = await rehearse(
           file,
           undefined,
           drill => ({ ...left(drill), ...early }),
@@ -250,13 +250,13 @@ describe('a fault', () => {
           expect(events).toContainEqual(
             expect.objectContaining({ kind: 'fault', host, state: 'undone', by, off: true }),
           )
-          expect(runs(estate, host)).toBe(false)
+          expect(runs(simulation, host)).toBe(false)
         }
       },
     )
 
     it('brings it back where the drill ends early before anything was founded without it', async () => {
-      const { outcome, events, estate } = await rehearse(
+      const { outcome, events, simulation } = await rehearse(
         'ucp-quorum-loss.yml',
         undefined,
         drill => ({
@@ -268,13 +268,13 @@ describe('a fault', () => {
       )
       expect(outcome).toBe('aborted')
       expect(broken(events)).toEqual([])
-      for (const host of ['m2', 'm3']) expect(runs(estate, host)).toBe(true)
+      for (const host of ['m2', 'm3']) expect(runs(simulation, host)).toBe(true)
     })
   })
 
   it('counts as on where nobody saw whether it struck', async () => {
-    const { outcome, events } = await rehearse('dtr-majority-loss.yml', (event, estate) => {
-      const host = estate.hosts['d2']
+    const { outcome, events } = await rehearse('dtr-majority-loss.yml', (event, simulation) => {
+      const host = simulation.hosts['d2']
       if (event.kind === 'op-ended' && host) host.up = false
     })
     expect(outcome).toBe('stopped')
@@ -320,7 +320,7 @@ it('does not take a cluster that is not there for a whole one', async () => {
     'dtr-replica-loss.yml',
     undefined,
     drill => ({ ...drill, mode: 'readiness', require: ['quorums-full'] }),
-    { estate: createBareEstate(playbook.topology) },
+    { simulation: createBareSimulation(playbook.topology) },
   )
   expect(outcome).toBe('failed')
   expect(events.find(event => event.kind === 'guard')).toMatchObject({ guard: 'quorums-full', ok: false })

@@ -108,7 +108,7 @@ test.runIf(isWhole)(
       ...said,
       ...files(here.folder).map(({ place, text }) => ({ place: place.slice(here.folder.length), text })),
       ...argv.map(text => ({ place: 'argv on a host', text })),
-      ...Object.entries(here.estate.hosts).flatMap(([name, host]) => [
+      ...Object.entries(here.simulation.hosts).flatMap(([name, host]) => [
         { place: `files of ${name}`, text: JSON.stringify(host.files) },
         { place: `copies, leases and audit of ${name}`, text: custodyText(host) },
       ]),

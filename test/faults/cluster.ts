@@ -15,10 +15,10 @@ import { fetchReplica, listReplicas } from '../../src/run/replicate.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { type TwinServers, serveTwin } from '../../src/twin/server.ts'
 import { noPaint } from '../../src/views/layout.ts'
-import { toyEstate, toyFacts, toyModel, toyPlan } from '../toy.ts'
+import { toySimulation, toyFacts, toyModel, toyPlan } from '../toy.ts'
 
 /** The process is gone: nothing after this happens in this controller, not even giving back what it held. */
 export class Killed extends Error {
@@ -27,7 +27,7 @@ export class Killed extends Error {
 
 export interface Cluster {
   readonly plan: Plan
-  readonly estate: Estate
+  readonly simulation: Simulation
   readonly served: TwinServers
   readonly folder: string
   /** How often each effect was begun, by host and words. */
@@ -45,10 +45,10 @@ export async function cluster(): Promise<Cluster> {
   const made = toyPlan(['h1', 'h2', 'h3'])
   const plan: Plan = { ...made, steps: made.steps.map(step => ({ ...step, inDoubt: 'ask' })) }
   const clock = createDemoClock(Date.UTC(2026, 0, 1), 2000)
-  const estate = toyEstate(Object.keys(plan.hosts))
+  const simulation = toySimulation(Object.keys(plan.hosts))
   const begun = new Map<string, number>()
   const bornMs = performance.now()
-  const twin = connectTwin(estate, [toyModel], clock, {
+  const twin = connectTwin(simulation, [toyModel], clock, {
     uptimeSeconds: () => Math.floor((performance.now() - bornMs) / 1000) + 1000 + found.aged,
     heard(host, { argv }, how) {
       const effect = `${host} ${argv.join(' ')}`
@@ -63,7 +63,7 @@ export async function cluster(): Promise<Cluster> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-faults-'))
   const found: Cluster = {
     plan,
-    estate,
+    simulation,
     served,
     folder,
     begun,
@@ -251,13 +251,13 @@ export async function fetched(
 
 /** What is wrong with the cluster after a run that is done; nothing when it is whole. */
 export function wrong(where: Cluster): readonly string[] {
-  const { estate, begun } = where
-  const seen = Object.entries(estate.hosts).flatMap(([name, host]) => [
+  const { simulation, begun } = where
+  const seen = Object.entries(simulation.hosts).flatMap(([name, host]) => [
     ...(host.state['version'] === '2' && host.state['up'] === true ? [] : [`${name} is not whole`]),
     ...(host.files['/etc/web.conf']?.content === 'version = 2\n' ? [] : [`${name} has no file`]),
     ...(host.custody?.leases.at(-1)?.ended === undefined ? [`${name} is still held`] : []),
   ])
-  const effects = Object.keys(estate.hosts).flatMap(name => [`${name} web join`, `${name} web upgrade 2`])
+  const effects = Object.keys(simulation.hosts).flatMap(name => [`${name} web join`, `${name} web upgrade 2`])
   return [
     ...seen,
     ...effects.flatMap(effect =>

@@ -23,9 +23,9 @@ test('an undisturbed run is whole, and is copied to two hosts', async () => {
   const other = controller(where)
   expect(await fetched(where, other, at.id)).toMatchObject({ id: at.id })
   expect(
-    Object.values(where.estate.hosts).filter(host => host.custody?.kept[`${at.id}/journal.kept`]),
+    Object.values(where.simulation.hosts).filter(host => host.custody?.kept[`${at.id}/journal.kept`]),
   ).toHaveLength(2)
-  for (const host of Object.values(where.estate.hosts))
+  for (const host of Object.values(where.simulation.hosts))
     expect(
       host.custody?.audit.map(
         line => (JSON.parse(line) as { did: string; result?: string }).result ?? 'began',
@@ -176,7 +176,7 @@ describe('several controllers', () => {
     const asleep = go(here, sleeper)
     while (records < 16) await new Promise(resolve => setTimeout(resolve, 5))
     await new Promise(resolve => setTimeout(resolve, 50))
-    const [id = ''] = Object.keys(here.estate.hosts['h1']?.custody?.kept ?? {}).map(
+    const [id = ''] = Object.keys(here.simulation.hosts['h1']?.custody?.kept ?? {}).map(
       path => path.split('/')[0] ?? '',
     )
 
@@ -206,7 +206,7 @@ describe('several controllers', () => {
       if (++records !== 16) return
       let open: () => void = () => undefined
       holder.gate = new Promise(resolve => (open = resolve))
-      for (const host of Object.values(here.estate.hosts))
+      for (const host of Object.values(here.simulation.hosts))
         if (host.custody)
           applyLeaseAction(host.custody, { verb: 'end', epoch: 1, record: '{"how":"broken"}', audit: '' }, 0)
       broken = new Promise(resolve => setTimeout(resolve, 50)).then(open)

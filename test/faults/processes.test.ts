@@ -46,7 +46,7 @@ const records = (one: Started, wanted: number): Promise<unknown> =>
 const once = ['dtr install', 'ucp install']
 /** Free, or gone with its run: nobody is held. */
 const held = (at: Hosts): readonly string[] =>
-  Object.entries(at.estate.hosts).flatMap(([name, host]) =>
+  Object.entries(at.simulation.hosts).flatMap(([name, host]) =>
     host.custody?.leases.at(-1)?.ended === undefined ? [name] : [],
   )
 

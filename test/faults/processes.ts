@@ -3,11 +3,11 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeF
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { products } from '../../src/catalog/index.ts'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { createProcessIo } from '../../src/cli/processIo.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { serveTwin } from '../../src/twin/server.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
@@ -16,7 +16,7 @@ import { shipped } from '../shipped.ts'
 /** A pretend cluster behind real SSH, for controllers that are processes of their own. */
 export interface Hosts {
   readonly folder: string
-  readonly estate: Estate
+  readonly simulation: Simulation
   /** Every effect that began on a host, with its host, in order. */
   readonly begun: string[]
   /** Seconds added to the hosts' clocks since boot. */
@@ -34,7 +34,7 @@ const FASTER = 60
 /**
  * Serves the hosts of playbooks/minimal.yml on loopback, each on an address of its own.
  * @param password of UCP's administrator: a reference that the controllers can resolve
- * @param spoil puts itself between the servers and the estate
+ * @param spoil puts itself between the servers and the simulation
  */
 export async function serveHosts(
   password = 'env:UCP_ADMIN_PASSWORD',
@@ -74,11 +74,11 @@ export async function serveHosts(
     now: () => Math.round(startMs + (performance.now() - bornMs) * FASTER),
     sleep: (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms / FASTER)),
   }
-  const estate = { ...createBareEstate(moved), clockMs: clock.now() }
+  const simulation = { ...createBareSimulation(moved), clockMs: clock.now() }
   const begun: string[] = []
   twin = spoil(
     connectTwin(
-      estate,
+      simulation,
       products.map(product => product.model),
       clock,
       {
@@ -91,7 +91,7 @@ export async function serveHosts(
   )
   const hosts: Hosts = {
     folder,
-    estate,
+    simulation,
     begun,
     aged: 0,
     desk(name) {

@@ -1,9 +1,14 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { createHash } from 'node:crypto'
-import { findNodeOfHost, findSwarmOfHost, hasQuorum, peekEngine } from '../../src/catalog/docker/estate.ts'
+import {
+  findNodeOfHost,
+  findSwarmOfHost,
+  hasQuorum,
+  readEngineState,
+} from '../../src/catalog/docker/simulatedState.ts'
 import { normalizeHostName } from '../../src/catalog/dtr/settings.ts'
-import { twinDtr } from '../../src/catalog/dtr/state.ts'
+import { getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { simulateDtrCanary } from '../../src/catalog/faults/canaryModel.ts'
 import { simulateRegistryCanary } from '../../src/catalog/faults/openCanaryModel.ts'
 import { listOutages } from './damage.ts'
@@ -12,28 +17,28 @@ import { backupsFolder, listManagers, type Site } from './site.ts'
 const REPOSITORY = 'team/app'
 
 /** Sends a client's request through the balancers. Returns true if the registry answers with success. */
-function requestAsClient({ estate, playbook, env }: Site, verb: 'push' | 'find', tag: string): boolean {
-  const client = Object.keys(estate.hosts).find(host => estate.hosts[host]?.up) ?? ''
+function requestAsClient({ simulation, playbook, env }: Site, verb: 'push' | 'find', tag: string): boolean {
+  const client = Object.keys(simulation.hosts).find(host => simulation.hosts[host]?.up) ?? ''
   const digest = `sha256:${createHash('sha256').update(`${REPOSITORY}:${tag}`).digest('hex')}`
   const answer = (playbook.dtr ? simulateDtrCanary : simulateRegistryCanary)(
-    estate,
+    simulation,
     client,
-    [verb, normalizeHostName(twinDtr(estate)?.externalHost ?? ''), REPOSITORY, tag, digest],
+    [verb, normalizeHostName(getSimulatedDtr(simulation)?.externalHost ?? ''), REPOSITORY, tag, digest],
     `user = "admin:${env['UCP_ADMIN_PASSWORD'] ?? ''}"`,
   )
-  return ('finish' in answer ? answer.finish(estate) : answer).code === 0
+  return ('finish' in answer ? answer.finish(simulation) : answer).code === 0
 }
 
-function findWorkingSwarm({ estate, playbook }: Site) {
+function findWorkingSwarm({ simulation, playbook }: Site) {
   return listManagers(playbook)
-    .flatMap(host => findSwarmOfHost(estate, host)?.swarm ?? [])
-    .find(swarm => hasQuorum(estate, swarm))
+    .flatMap(host => findSwarmOfHost(simulation, host)?.swarm ?? [])
+    .find(swarm => hasQuorum(simulation, swarm))
 }
 
 /** Pushes an image, or adds a config to a plain swarm. Returns false if the cluster does not acknowledge it. */
 export function uploadData(site: Site): boolean {
   const { dtr, registry, swarm } = site.playbook
-  const name = `v${site.estate.clockMs}`
+  const name = `v${site.simulation.clockMs}`
   if (swarm) {
     const configs = findWorkingSwarm(site)?.configs
     if (!configs) return false
@@ -53,12 +58,14 @@ export function listMissingData(site: Site): readonly string[] {
 }
 
 /** Lists the hosts whose disks hold a swarm's or DTR's data, whether they run or not. */
-export function listDataHosts({ estate }: Site): { readonly [group in 'swarm' | 'dtr']: readonly string[] } {
-  const hosts = Object.keys(estate.hosts)
+export function listDataHosts({ simulation }: Site): {
+  readonly [group in 'swarm' | 'dtr']: readonly string[]
+} {
+  const hosts = Object.keys(simulation.hosts)
   return {
-    swarm: hosts.filter(host => findNodeOfHost(estate, host)?.node.role === 'manager'),
-    dtr: Object.entries(twinDtr(estate)?.members ?? {})
-      .filter(([id, { host }]) => `dtr-rethink-${id}` in peekEngine(estate, host).volumes)
+    swarm: hosts.filter(host => findNodeOfHost(simulation, host)?.node.role === 'manager'),
+    dtr: Object.entries(getSimulatedDtr(simulation)?.members ?? {})
+      .filter(([id, { host }]) => `dtr-rethink-${id}` in readEngineState(simulation, host).volumes)
       .map(([, { host }]) => host),
   }
 }
@@ -78,9 +85,9 @@ export function forgetDataSinceBackup(site: Site): void {
 }
 
 /** True if the playbook names another storage, and no host is left that knows the open registry's old one. */
-export function isStorageForgotten({ estate, playbook, acceptedPlaybook }: Site): boolean {
+export function isStorageForgotten({ simulation, playbook, acceptedPlaybook }: Site): boolean {
   const isMoved = playbook.registry !== undefined && playbook.storage?.url !== acceptedPlaybook.storage?.url
-  return isMoved && Object.values(estate.hosts).every(({ state }) => state['registry'] === undefined)
+  return isMoved && Object.values(simulation.hosts).every(({ state }) => state['registry'] === undefined)
 }
 
 /** Stores the swarm's unlock key where the playbook expects it, as an operator does after turning on autolock. */

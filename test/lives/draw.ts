@@ -5,14 +5,16 @@ import { mishapKinds } from './terminal.ts'
 
 /** Draws the next event of a life. @param random returns numbers from 0 to below 1 */
 export function drawEvent(site: Site, random: () => number): string {
-  const { kind, playbook, estate } = site
+  const { kind, playbook, simulation } = site
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)] as T
   const pickSmall = (most: number): number => Math.floor(random() ** 3 * most)
   const host = pick(listUsedHosts(playbook))
   const outages = listOutages(site)
   const key = pick(Object.keys(kind.edits))
-  const units = Object.keys(getOsState(estate, host).services).filter(unit => !/^(ssh|unattended)/.test(unit))
-  const files = Object.keys(estate.hosts[host]?.files ?? {}).filter(
+  const units = Object.keys(getOsState(simulation, host).services).filter(
+    unit => !/^(ssh|unattended)/.test(unit),
+  )
+  const files = Object.keys(simulation.hosts[host]?.files ?? {}).filter(
     path => /^\/etc\/.*[^/]$/.test(path) && !/loaded$/.test(path),
   )
   const replica = playbook.dtr && pick(playbook.dtr.replicas).host

@@ -3,7 +3,7 @@ import { runBatchSequentially } from '../../src/hosts/protocol/batch.ts'
 import { type CommandLine, type Connect, type Session, Unreachable } from '../../src/hosts/session.ts'
 import type { Exit } from '../../src/plan/fact.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { CommandModel, PendingCommand } from '../../src/twin/estate.ts'
+import type { CommandModel, PendingCommand } from '../../src/twin/simulation.ts'
 import type { Site } from './site.ts'
 import { time } from './virtualTime.ts'
 import type { Job, Witness } from './witness.ts'
@@ -51,7 +51,7 @@ export class Hosts {
     this.site = site
     this.witness = witness
     this.twin = connectTwin(
-      site.estate,
+      site.simulation,
       [this.watchCommand, copyModel, backupAgeModel, ...products.map(({ model }) => model)],
       time,
       {
@@ -75,9 +75,9 @@ export class Hosts {
     const poweredOffMs = this.site.poweredOffMs[host]
     return {
       ...answer,
-      finish: estate => {
-        if (this.site.poweredOffMs[host] === poweredOffMs) return end(watch(() => answer.finish(estate)))
-        answer.stop?.(estate)
+      finish: simulation => {
+        if (this.site.poweredOffMs[host] === poweredOffMs) return end(watch(() => answer.finish(simulation)))
+        answer.stop?.(simulation)
         return UNKNOWN
       },
     }
@@ -87,7 +87,7 @@ export class Hosts {
     return async target => {
       const { name } = target
       const twin = await this.twin(target)
-      const isUp = (): boolean => this.site.estate.hosts[name]?.up === true
+      const isUp = (): boolean => this.site.simulation.hosts[name]?.up === true
       const send = async <T>(call: Promise<T>): Promise<T> => {
         const isLost = hooks.afterSending(name)
         const answer = await call
@@ -112,7 +112,7 @@ export class Hosts {
           if (
             isUp() &&
             !options.attachOnly &&
-            this.site.estate.hosts[name]?.jobs[options.job] === undefined
+            this.site.simulation.hosts[name]?.jobs[options.job] === undefined
           ) {
             this.witness.checkSecrets('a command line', line.argv)
             this.starting = { line, job: hooks.onJob(options.job), mishap: hooks.beforeEffect() }

@@ -82,7 +82,7 @@ async function install(kind: Kind): Promise<Terminal> {
   const known = installed.get(kind)
   const site = known ? { ...structuredClone(known), kind } : createSite(kind)
   const firstBackup = join(folder, `first-backup-${kind.name}`)
-  time.reset(site.estate.clockMs)
+  time.reset(site.simulation.clockMs)
   savePlaybook(site, site.playbook)
   const terminal = new Terminal(site)
   if (known) {
@@ -164,10 +164,10 @@ async function attend(terminal: Terminal, answered: string[]): Promise<void> {
 }
 
 /** Deletes the records of runs once the cluster is well, so that long lives stay cheap. */
-function forgetOldRuns({ estate }: Site): void {
+function forgetOldRuns({ simulation }: Site): void {
   for (const run of existsSync(runsFolder) ? readdirSync(runsFolder) : [])
     rmSync(join(runsFolder, run), { recursive: true })
-  for (const host of Object.values(estate.hosts)) {
+  for (const host of Object.values(simulation.hosts)) {
     host.jobs = {}
     if (host.custody) host.custody.kept = {}
   }

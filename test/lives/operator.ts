@@ -126,7 +126,7 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
   const [lockBreak] = /runbook lock break \S+\.yml --reason/.exec(text) ?? []
   if (lockBreak !== undefined && listOutages(site).length === 0) {
     const [, lostRun = ''] = /"id":"([^"]+)","interrupted":true/.exec(text) ?? []
-    if (Object.values(site.estate.hosts).some(({ custody }) => custody?.kept[`${lostRun}/journal.kept`]))
+    if (Object.values(site.simulation.hosts).some(({ custody }) => custody?.kept[`${lostRun}/journal.kept`]))
       throw new Violation('advice', 'the lock is to be broken, although a host has a copy of the run')
     await terminal.type(`${lockBreak} 'no command runs any more'`)
     return 'breaks the lock of a lost run'

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { createBareHost } from '../../src/catalog/os/bareHost.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import type { Kind } from './kinds.ts'
 
 /** The keys of a playbook that lives read. They are read from the YAML, independently of the program. */
@@ -30,7 +30,7 @@ interface SwarmKeys {
 /** All that a life changes, apart from the files in `folder`. Plain data, so that it can be copied. */
 export interface Site {
   readonly kind: Kind
-  readonly estate: Estate
+  readonly simulation: Simulation
   playbook: Playbook
   /** The newest playbook for which `apply` had nothing to refuse. */
   acceptedPlaybook: Playbook
@@ -76,7 +76,7 @@ export function createSite(kind: Kind): Site {
   const env = Object.fromEntries(names.split(' ').map((name, i) => [name, `Pa55-phrase-${i}-x`]))
   return {
     kind,
-    estate: { clockMs: START_MS, hosts: Object.fromEntries(hosts), shared: {} },
+    simulation: { clockMs: START_MS, hosts: Object.fromEntries(hosts), shared: {} },
     playbook,
     acceptedPlaybook: playbook,
     env,

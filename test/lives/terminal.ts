@@ -84,7 +84,7 @@ export class Terminal {
 
   async wait(ms: number): Promise<void> {
     await time.pass(ms)
-    this.site.estate.clockMs = time.now()
+    this.site.simulation.clockMs = time.now()
   }
 
   private async run(command: string): Promise<Screen> {
@@ -213,7 +213,7 @@ class Controller {
     rmSync(stateFolder, { recursive: true, force: true })
     renameSync(stateAtDeath, stateFolder)
     const gone = this.isMachineLost ? { table: 'another machine' } : { pid: DEAD_PID }
-    for (const lease of Object.values(this.site.estate.hosts).flatMap(
+    for (const lease of Object.values(this.site.simulation.hosts).flatMap(
       ({ custody }) => custody?.leases ?? [],
     )) {
       const holder = JSON.parse(lease.record) as { process: object }

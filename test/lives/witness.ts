@@ -1,10 +1,15 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { findNodeOfHost, findSwarmOfHost, hasQuorum, isNodeUp } from '../../src/catalog/docker/estate.ts'
-import { hasMajority, isReplicaRunning, twinDtr } from '../../src/catalog/dtr/state.ts'
+import {
+  findNodeOfHost,
+  findSwarmOfHost,
+  hasQuorum,
+  isNodeUp,
+} from '../../src/catalog/docker/simulatedState.ts'
+import { hasMajority, isReplicaRunning, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { registryPaths } from '../../src/catalog/registry/paths.ts'
 import { getLoadedFiles, simulateHttpStatus } from '../../src/catalog/registry/state.ts'
-import { getSimulatedUcp } from '../../src/catalog/ucp/estate.ts'
+import { getSimulatedUcp } from '../../src/catalog/ucp/simulatedState.ts'
 import type { Step } from '../../src/plan/step.ts'
 import { findSecretLeaks } from '../../src/twin/leaks.ts'
 import type { PlanReport } from '../../src/views/text.ts'
@@ -111,12 +116,14 @@ export class Witness {
   }
 
   private listMajorities(): readonly string[] {
-    const { estate } = this.site
-    const swarms = listDataHosts(this.site).swarm.flatMap(host => findSwarmOfHost(estate, host)?.swarm ?? [])
-    const dtr = twinDtr(estate)
+    const { simulation } = this.site
+    const swarms = listDataHosts(this.site).swarm.flatMap(
+      host => findSwarmOfHost(simulation, host)?.swarm ?? [],
+    )
+    const dtr = getSimulatedDtr(simulation)
     return [
-      ...(swarms.some(swarm => hasQuorum(estate, swarm)) ? ['the swarm'] : []),
-      ...(dtr && hasMajority(estate, dtr) ? ['DTR'] : []),
+      ...(swarms.some(swarm => hasQuorum(simulation, swarm)) ? ['the swarm'] : []),
+      ...(dtr && hasMajority(simulation, dtr) ? ['DTR'] : []),
     ]
   }
 
@@ -133,7 +140,9 @@ export class Witness {
       'the files of a run',
       files.map(path => readFileSync(join(runsFolder, path), 'utf8')),
     )
-    const records = Object.values(this.site.estate.hosts).map(({ custody }) => JSON.stringify(custody ?? {}))
+    const records = Object.values(this.site.simulation.hosts).map(({ custody }) =>
+      JSON.stringify(custody ?? {}),
+    )
     this.checkSecrets("a host's records", records)
   }
 
@@ -147,30 +156,30 @@ export class Witness {
   }
 }
 
-function* listDifferences({ estate, playbook, env }: Site): Iterable<string> {
+function* listDifferences({ simulation, playbook, env }: Site): Iterable<string> {
   const { ucp, swarm, dtr, registry, vars } = playbook
   const managers = listManagers(playbook)
   const nodes = [...managers, ...((ucp ?? swarm)?.workers ?? [])]
   for (const host of nodes) {
-    const { node } = findNodeOfHost(estate, host) ?? {}
+    const { node } = findNodeOfHost(simulation, host) ?? {}
     const role = managers.includes(host) ? 'manager' : 'worker'
-    if (node?.role !== role || !isNodeUp(estate, node)) yield `${host} is not a working ${role}`
+    if (node?.role !== role || !isNodeUp(simulation, node)) yield `${host} is not a working ${role}`
   }
-  if (new Set(nodes.map(host => findSwarmOfHost(estate, host)?.id)).size > 1) yield 'there are two swarms'
-  if (ucp && getSimulatedUcp(estate)?.version !== ucp.version) yield 'UCP has another version'
-  if (dtr && twinDtr(estate)?.version !== dtr.version) yield 'DTR has another version'
-  const members = Object.entries(twinDtr(estate)?.members ?? {})
+  if (new Set(nodes.map(host => findSwarmOfHost(simulation, host)?.id)).size > 1) yield 'there are two swarms'
+  if (ucp && getSimulatedUcp(simulation)?.version !== ucp.version) yield 'UCP has another version'
+  if (dtr && getSimulatedDtr(simulation)?.version !== dtr.version) yield 'DTR has another version'
+  const members = Object.entries(getSimulatedDtr(simulation)?.members ?? {})
   for (const { host } of dtr?.replicas ?? [])
-    if (!members.some(([id, member]) => member.host === host && isReplicaRunning(estate, id, host)))
+    if (!members.some(([id, member]) => member.host === host && isReplicaRunning(simulation, id, host)))
       yield `${host} runs no replica`
   for (const host of registry?.hosts ?? []) {
-    if (simulateHttpStatus(estate, host, registry?.port ?? 5000) !== 401)
+    if (simulateHttpStatus(simulation, host, registry?.port ?? 5000) !== 401)
       yield `the member on ${host} does not serve`
-    if (!getLoadedFiles(estate, host)?.[registryPaths.secrets]?.includes(env['REGISTRY_SECRET'] ?? ''))
+    if (!getLoadedFiles(simulation, host)?.[registryPaths.secrets]?.includes(env['REGISTRY_SECRET'] ?? ''))
       yield `the member on ${host} runs with an old secret`
   }
   for (const [host, { roles }] of Object.entries(playbook.hosts)) {
-    const { files = {} } = estate.hosts[host] ?? {}
+    const { files = {} } = simulation.hosts[host] ?? {}
     if (!roles?.includes('app')) continue
     if (files['/etc/app/loaded']?.content !== `${vars?.release}\n`) yield `${host} has not loaded the release`
     if (files['/etc/app/password']?.content !== env['APP_PASSWORD']) yield `${host} has an old password`

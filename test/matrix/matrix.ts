@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { sampleIntegers } from '../../src/workflow/review/rehearsal.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { built, cuts, type Ending, pair, playbooks } from './pairs.ts'
 import { type Start, starts } from './starts.ts'
 
@@ -41,17 +41,17 @@ async function endings(own: number, of: number): Promise<readonly Ending[]> {
       : sampleIntegers(all.length * names.length, Number(values.sample), Number(values.seed))
   const isWanted = (start: Start, name: string): boolean =>
     drawn?.has(all.indexOf(start) * names.length + names.indexOf(name)) ?? true
-  const made = new Map<string, Estate>()
+  const made = new Map<string, Simulation>()
   const found: Ending[] = []
   for (const start of all.filter((one, i) => i % of === own && names.some(name => isWanted(one, name)))) {
     const key = `${start.from} ${start.cutAfter ?? ''} ${start.before ?? ''}`
     const whole = made.get(key) ?? (await built(start.from, start.cutAfter, start.before))
     made.set(key, whole)
-    const estate = structuredClone(whole)
-    start.change?.(estate)
+    const simulation = structuredClone(whole)
+    start.change?.(simulation)
     for (const [name, topology] of Object.entries(playbooks).filter(([one]) => isWanted(start, one)))
       found.push(
-        await pair({ name: start.name, estate }, name, topology).catch((error: unknown): Ending => ({
+        await pair({ name: start.name, simulation }, name, topology).catch((error: unknown): Ending => ({
           start: start.name,
           playbook: name,
           end: 'wrong',

@@ -1,7 +1,7 @@
 import { dtr } from '../../src/catalog/dtr/index.ts'
-import { isReplicaRunning, twinDtr } from '../../src/catalog/dtr/state.ts'
+import { isReplicaRunning, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../src/catalog/index.ts'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { type Survey, surveyHosts } from '../../src/workflow/reach/survey.ts'
 import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
 import { checkHolds } from '../../src/plan/check.ts'
@@ -15,12 +15,12 @@ import { createRedact } from '../../src/run/redact.ts'
 import { openSessions } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate, CommandModel } from '../../src/twin/estate.ts'
+import type { Simulation, CommandModel } from '../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun, type SimulationSetup } from '../../src/twin/play.ts'
 import { example, secret } from '../catalog/dtr/onTwin.ts'
 import type { Start } from './starts.ts'
 
-/** The estates' day: any fixed one, so that every run of the matrix is the same. */
+/** The simulations' day: any fixed one, so that every run of the matrix is the same. */
 const NOW_MS = Date.UTC(2026, 0, 1)
 
 /** Playbook dtr-ha with `count` registry hosts d1, d2, …: every node is in the swarm, whichever of them carry replicas. */
@@ -93,34 +93,34 @@ export interface Ending {
 }
 
 /** Read-only: what is there, and what would be done about it. @throws when looking has changed anything */
-export async function look(topology: Topology, estate: Estate): Promise<Survey> {
-  const stage = stageOf(estate)
-  const clock = createVirtualClock(estate.clockMs)
-  const looked = structuredClone(estate)
+export async function look(topology: Topology, simulation: Simulation): Promise<Survey> {
+  const stage = stageOf(simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const looked = structuredClone(simulation)
   const connect = connectTwin(looked, stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   const seen = await surveyHosts(topology, 'matrix', products, world, openSessions(topology.hosts, connect))
-  const state = (of: Estate): string => canonicalJson({ ...of, clockMs: 0 })
-  if (state(looked) !== state(estate)) throw new Error('looking has changed the estate')
+  const state = (of: Simulation): string => canonicalJson({ ...of, clockMs: 0 })
+  if (state(looked) !== state(simulation)) throw new Error('looking has changed the simulation')
   return seen
 }
 
-/** Applies one playbook to one estate, then looks at the result as a second apply would. */
+/** Applies one playbook to one simulation, then looks at the result as a second apply would. */
 export async function pair(
-  start: { readonly name: string; readonly estate: Estate },
+  start: { readonly name: string; readonly simulation: Simulation },
   name: string,
   topology: Topology,
 ): Promise<Ending> {
   const said = { start: start.name, playbook: name }
-  const estate = structuredClone(start.estate)
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
-  const seen = await look(topology, estate)
+  const simulation = structuredClone(start.simulation)
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  const seen = await look(topology, simulation)
   if (seen.unreachable.size > 0)
     return { ...said, end: 'refused', why: `unreachable: ${[...seen.unreachable.keys()].join(', ')}` }
   const errors = [...new Set(seen.findings.filter(one => one.severity === 'error').map(one => one.code))]
   if (errors.length > 0) return { ...said, end: 'refused', why: errors.sort().join(', ') }
-  const { performance, lowest } = await watched(seen.plan, estate)
+  const { performance, lowest } = await watched(seen.plan, simulation)
   const { run, events } = performance
   if (run.outcome !== 'done') {
     const failed = [...run.steps].find(([, step]) => step.failure)
@@ -147,7 +147,7 @@ export async function pair(
   }
   if (lowest < printed)
     return { ...said, ...margins, end: 'wrong', why: `margin ${lowest}, the plan printed ${printed}` }
-  const after = structuredClone(performance.estate)
+  const after = structuredClone(performance.simulation)
   for (const host of Object.values(after.hosts)) host.jobs = {}
   const again = await look(topology, after)
   const errorsAfter = again.findings.filter(one => one.severity === 'error').map(one => one.code)
@@ -178,16 +178,16 @@ export function printedMargin({ plan, facts }: Survey): number {
 /** Plays a plan and keeps an eye on the registry's database itself: the fewest members it could have lost at any command. */
 export async function watched(
   plan: Plan,
-  estate: Estate,
+  simulation: Simulation,
 ): Promise<{ readonly performance: SimulatedRun; readonly lowest: number }> {
   let lowest = Infinity
   const spy: CommandModel = (_line, _host, now) => {
-    const members = Object.entries(twinDtr(now)?.members ?? {})
+    const members = Object.entries(getSimulatedDtr(now)?.members ?? {})
     const up = members.filter(([id, { host }]) => isReplicaRunning(now, id, host)).length
     if (members.length > 0) lowest = Math.min(lowest, up - (Math.floor(members.length / 2) + 1))
     return undefined
   }
-  const stage = stageOf(estate)
+  const stage = stageOf(simulation)
   const performance = await simulateRun(
     plan,
     { ...stage, models: [spy, ...stage.models] },
@@ -196,9 +196,9 @@ export async function watched(
   return { performance, lowest }
 }
 
-export function stageOf(estate: Estate): SimulationSetup {
+export function stageOf(simulation: Simulation): SimulationSetup {
   return {
-    estate,
+    simulation,
     models: products.map(product => product.model),
     facts: indexFactDefinitions(products),
     secret,
@@ -208,7 +208,7 @@ export function stageOf(estate: Estate): SimulationSetup {
 }
 
 /** A cluster as its installation leaves it; after so many steps of it where that is said. */
-export async function built(from: Start['from'], cutAfter?: number, before?: string): Promise<Estate> {
+export async function built(from: Start['from'], cutAfter?: number, before?: string): Promise<Simulation> {
   const hosts = {
     bare: [],
     one: ['d1'],
@@ -218,7 +218,7 @@ export async function built(from: Start['from'], cutAfter?: number, before?: str
   }
   const own = hosts[from]
   const topology = playbook(own.length === 0 ? ['d1', 'd2', 'd3'] : own)
-  const bare = { ...createBareEstate(topology), clockMs: NOW_MS }
+  const bare = { ...createBareSimulation(topology), clockMs: NOW_MS }
   if (from === 'bare' && cutAfter === undefined) return bare
   const { plan } = await look(topology, bare)
   const at = before === undefined ? -1 : plan.steps.findIndex(step => step.kind === before)
@@ -226,13 +226,13 @@ export async function built(from: Start['from'], cutAfter?: number, before?: str
   const part = end === undefined ? plan : { ...plan, steps: plan.steps.slice(0, end) }
   const { performance } = await watched(part, bare)
   if (performance.run.outcome !== 'done') throw new Error(`${from} could not be built`)
-  return performance.estate
+  return performance.simulation
 }
 
 /** The installation of three replicas, cut after each of its steps. */
 export async function cuts(): Promise<readonly Start[]> {
   const topology = playbook(['d1', 'd2', 'd3'])
-  const { plan } = await look(topology, { ...createBareEstate(topology), clockMs: NOW_MS })
+  const { plan } = await look(topology, { ...createBareSimulation(topology), clockMs: NOW_MS })
   return plan.steps.slice(0, -1).map((step, i) => ({
     name: `cut after ${step.id}`,
     from: 'three',

@@ -1,9 +1,9 @@
-import { ensureEngineState, findSwarmOfHost } from '../../src/catalog/docker/estate.ts'
-import { stopReplica, twinDtr } from '../../src/catalog/dtr/state.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../src/catalog/docker/simulatedState.ts'
+import { stopReplica, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../src/catalog/loadBalancer/state.ts'
 import { getOsState } from '../../src/catalog/os/bareHost.ts'
-import { getSimulatedUcp, withTomlSetting } from '../../src/catalog/ucp/estate.ts'
-import type { Estate, MutableJson } from '../../src/twin/estate.ts'
+import { getSimulatedUcp, withTomlSetting } from '../../src/catalog/ucp/simulatedState.ts'
+import type { Simulation, MutableJson } from '../../src/twin/simulation.ts'
 
 /** One way a cluster may be found: made from a whole one of so many replicas, or by an installation that was cut. */
 export interface Start {
@@ -14,37 +14,39 @@ export interface Start {
   readonly cutAfter?: number
   /** Kind of the first step that is not done any more. */
   readonly before?: string
-  readonly change?: (estate: Estate) => void
+  readonly change?: (simulation: Simulation) => void
 }
 
-const wipe = (estate: Estate, host: string): void => {
-  const engine = ensureEngineState(estate, host)
+const wipe = (simulation: Simulation, host: string): void => {
+  const engine = ensureEngineState(simulation, host)
   for (const kind of [engine.containers, engine.volumes])
     for (const name of Object.keys(kind)) if (name.startsWith('dtr-')) Reflect.deleteProperty(kind, name)
 }
 
-const memberOn = (estate: Estate, host: string): string => {
-  const found = Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === host)?.[0]
+const memberOn = (simulation: Simulation, host: string): string => {
+  const found = Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(
+    ([, one]) => one.host === host,
+  )?.[0]
   if (found === undefined) throw new Error(`no member on ${host}`)
   return found
 }
 
-const forget = (estate: Estate, host: string): void => {
-  Reflect.deleteProperty(twinDtr(estate)?.members ?? {}, memberOn(estate, host))
+const forget = (simulation: Simulation, host: string): void => {
+  Reflect.deleteProperty(getSimulatedDtr(simulation)?.members ?? {}, memberOn(simulation, host))
 }
 
-const relabel = (estate: Estate, hosts: readonly string[], version: string): void => {
+const relabel = (simulation: Simulation, hosts: readonly string[], version: string): void => {
   for (const host of hosts)
-    for (const one of Object.values(ensureEngineState(estate, host).containers))
+    for (const one of Object.values(ensureEngineState(simulation, host).containers))
       if (one.labels['com.docker.dtr.version'] !== undefined) one.labels['com.docker.dtr.version'] = version
 }
 
-const stop = (estate: Estate, ...hosts: readonly string[]): void => {
-  for (const host of hosts) stopReplica(estate, memberOn(estate, host))
+const stop = (simulation: Simulation, ...hosts: readonly string[]): void => {
+  for (const host of hosts) stopReplica(simulation, memberOn(simulation, host))
 }
 
-const helper = (estate: Estate, host: string, running: boolean): void => {
-  ensureEngineState(estate, host).containers['dtr-phase2'] = {
+const helper = (simulation: Simulation, host: string, running: boolean): void => {
+  ensureEngineState(simulation, host).containers['dtr-phase2'] = {
     image: 'docker/dtr:2.7.6',
     startsMs: 0,
     healthyMs: null,
@@ -53,10 +55,10 @@ const helper = (estate: Estate, host: string, running: boolean): void => {
   }
 }
 
-const admin = (estate: Estate, servers: { readonly [server: string]: string }): void => {
-  const found = getSimulatedBalancer(estate, 'lb1')
+const admin = (simulation: Simulation, servers: { readonly [server: string]: string }): void => {
+  const found = getSimulatedBalancer(simulation, 'lb1')
   if (!found) throw new Error('no balancer')
-  setSimulatedBalancer(estate, 'lb1', { ...found, admin: { ...servers } })
+  setSimulatedBalancer(simulation, 'lb1', { ...found, admin: { ...servers } })
 }
 
 /** Every start there is but the cut installations, which `cuts` makes. */
@@ -204,7 +206,7 @@ export const starts: readonly Start[] = [
     name: 'three, a member nobody knows where',
     from: 'three',
     change: e => {
-      const dtr = twinDtr(e)
+      const dtr = getSimulatedDtr(e)
       if (dtr)
         dtr.members['ffffffffffff'] = {
           host: 'gone',
@@ -283,7 +285,7 @@ export const starts: readonly Start[] = [
     name: 'three, other storage',
     from: 'three',
     change: e => {
-      const dtr = twinDtr(e)
+      const dtr = getSimulatedDtr(e)
       if (dtr) dtr.storage = { kind: 'nfs', url: 'nfs://198.51.100.99/elsewhere' }
     },
   },
@@ -291,7 +293,7 @@ export const starts: readonly Start[] = [
     name: 'three, another client name',
     from: 'three',
     change: e => {
-      const dtr = twinDtr(e)
+      const dtr = getSimulatedDtr(e)
       if (dtr) dtr.externalHost = 'old.example.com'
     },
   },
@@ -299,7 +301,7 @@ export const starts: readonly Start[] = [
     name: 'three, the certificates of UCP and registry have expired',
     from: 'three',
     change: e => {
-      Object.assign(twinDtr(e) ?? {}, { certificateEnds: 'Jan  1 00:00:00 2020 GMT' })
+      Object.assign(getSimulatedDtr(e) ?? {}, { certificateEnds: 'Jan  1 00:00:00 2020 GMT' })
       Object.assign(getSimulatedUcp(e) ?? {}, { certificateEnds: 'Jan  1 00:00:00 2020 GMT' })
     },
   },
@@ -332,7 +334,7 @@ export const starts: readonly Start[] = [
     from: 'three',
     change: e => {
       relabel(e, ['d1', 'd2', 'd3'], '2.6.15')
-      const one = twinDtr(e)?.members[memberOn(e, 'd2')]
+      const one = getSimulatedDtr(e)?.members[memberOn(e, 'd2')]
       if (one) Object.assign(one, { httpPort: 8081, httpsPort: 4443 })
     },
   },
@@ -341,7 +343,7 @@ export const starts: readonly Start[] = [
     from: 'three',
     change: e => {
       for (const host of ['d2', 'd3']) {
-        const one = twinDtr(e)?.members[memberOn(e, host)]
+        const one = getSimulatedDtr(e)?.members[memberOn(e, host)]
         if (one) Object.assign(one, { httpPort: 8081, httpsPort: 4443 })
       }
     },
@@ -350,7 +352,7 @@ export const starts: readonly Start[] = [
     name: 'three, one on other ports',
     from: 'three',
     change: e => {
-      const one = twinDtr(e)?.members[memberOn(e, 'd2')]
+      const one = getSimulatedDtr(e)?.members[memberOn(e, 'd2')]
       if (one) Object.assign(one, { httpPort: 8081, httpsPort: 4443 })
     },
   },
@@ -445,7 +447,7 @@ export const starts: readonly Start[] = [
     from: 'three',
     change: e => {
       admin(e, { 'dtr_https/d2': 'drain', 'dtr_http/d2': 'drain' })
-      const one = twinDtr(e)?.members[memberOn(e, 'd3')]
+      const one = getSimulatedDtr(e)?.members[memberOn(e, 'd3')]
       if (one) Object.assign(one, { httpPort: 8081, httpsPort: 4443 })
     },
   },

@@ -14,7 +14,7 @@ import { showOp } from '../../src/plan/show.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import { normalizeEstate } from '../../src/twin/outcomes.ts'
+import { normalizeSimulation } from '../../src/twin/outcomes.ts'
 import { noPaint } from '../../src/views/layout.ts'
 import { renderMarkdownWithinBudget } from '../../src/views/markdown.ts'
 import { listPendingSteps } from '../../src/views/overview.ts'
@@ -129,8 +129,8 @@ const rows: readonly (() => Promise<Row>)[] = [
   },
   async () => {
     const playbook = await loadValidPlaybook(minimal, silent)
-    const { estate } = await createSimulatedHosts(playbook, playbook)
-    const { facts, plan } = await surveySimulated(playbook, estate)
+    const { simulation } = await createSimulatedHosts(playbook, playbook)
+    const { facts, plan } = await surveySimulated(playbook, simulation)
     const known = plan.steps.flatMap(one => one.requires).length
     return {
       number: 5,
@@ -142,14 +142,14 @@ const rows: readonly (() => Promise<Row>)[] = [
   },
   async () => {
     const playbook = await loadValidPlaybook(minimal, silent)
-    const { estate } = await createSimulatedHosts(playbook, playbook)
-    const before = createHash('sha256').update(normalizeEstate(estate)).digest('hex')
-    await surveySimulated(playbook, estate)
-    const same = createHash('sha256').update(normalizeEstate(estate)).digest('hex') === before
+    const { simulation } = await createSimulatedHosts(playbook, playbook)
+    const before = createHash('sha256').update(normalizeSimulation(simulation)).digest('hex')
+    await surveySimulated(playbook, simulation)
+    const same = createHash('sha256').update(normalizeSimulation(simulation)).digest('hex') === before
     const models = products.map(product => product.model)
     const host = Object.values(playbook.topology.hosts)[0]
     if (host === undefined) throw new Error('no host')
-    const session = await connectReadOnly(connectTwin(estate, models, createVirtualClock(0)))(host)
+    const session = await connectReadOnly(connectTwin(simulation, models, createVirtualClock(0)))(host)
     let refused = 0
     for (const act of [
       () =>

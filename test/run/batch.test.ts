@@ -11,11 +11,11 @@ import { planRollback } from '../../src/run/undo.ts'
 import type { World } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate, CommandModel } from '../../src/twin/estate.ts'
+import type { Simulation, CommandModel } from '../../src/twin/simulation.ts'
 import { type Fault, faultKinds } from '../../src/twin/faults.ts'
 import { simulateRun, type SimulationSetup } from '../../src/twin/play.ts'
 import { rehearse } from '../../src/twin/rehearse.ts'
-import { toyEstate, toyHost } from '../toy.ts'
+import { toySimulation, toyHost } from '../toy.ts'
 
 /** A counter by name: 'number add x' counts it up, which a second time would be one too many. */
 const fact: Fact = {
@@ -29,10 +29,10 @@ const fact: Fact = {
     known: ['0|[0-9]*|', '0||'],
   }),
 }
-const model: CommandModel = ({ argv }, host, estate) => {
+const model: CommandModel = ({ argv }, host, simulation) => {
   const [program, verb, name = ''] = argv
   if (program !== 'number') return undefined
-  const state = estate.hosts[host]?.state ?? {}
+  const state = simulation.hosts[host]?.state ?? {}
   if (verb === 'show')
     return { code: 0, stdout: name in state ? JSON.stringify(state[name]) : '', stderr: '' }
   if (verb === 'fail') return { code: 3, stdout: '', stderr: 'no' }
@@ -79,7 +79,7 @@ const five = planOf(
   ...['p', 'q', 'r', 's', 't'].map((name, i, all) => step(name, all.slice(Math.max(0, i - 1), i))),
 )
 const stage: SimulationSetup = {
-  estate: toyEstate(['a']),
+  simulation: toySimulation(['a']),
   models: [model],
   facts: new Map([[fact.name, fact]]),
   secret: () => '',
@@ -93,14 +93,14 @@ const kinds = (events: readonly Event[]): string =>
 async function go(
   plan: Plan,
   {
-    estate = structuredClone(stage.estate),
+    simulation = structuredClone(stage.simulation),
     heard = [],
     world: changes = {},
     ...options
-  }: Partial<ExecuteOptions> & { estate?: Estate; heard?: string[]; world?: Partial<World> } = {},
-): Promise<{ readonly run: Run; readonly events: readonly Event[]; readonly estate: Estate }> {
+  }: Partial<ExecuteOptions> & { simulation?: Simulation; heard?: string[]; world?: Partial<World> } = {},
+): Promise<{ readonly run: Run; readonly events: readonly Event[]; readonly simulation: Simulation }> {
   const clock = createVirtualClock(0)
-  const connect = connectTwin(estate, [model], clock, {
+  const connect = connectTwin(simulation, [model], clock, {
     heard: (_, { argv }, how) => heard.push(`${how} ${argv.slice(1).join(' ')}`),
   })
   const world: World = {
@@ -114,7 +114,7 @@ async function go(
     ...{ signal: new AbortController().signal, emit: (event: Event) => events.push(event) },
     ...options,
   })
-  return { run, events, estate }
+  return { run, events, simulation }
 }
 
 describe('steps in one message', () => {
@@ -149,45 +149,45 @@ describe('steps in one message', () => {
   })
 
   it('that hold already are not done again, and what follows them is', async () => {
-    const estate = structuredClone(stage.estate)
-    Object.assign(estate.hosts['a']?.state ?? {}, { q: 1 })
-    const { run } = await go(five, { estate })
+    const simulation = structuredClone(stage.simulation)
+    Object.assign(simulation.hosts['a']?.state ?? {}, { q: 1 })
+    const { run } = await go(five, { simulation })
     expect([...run.steps.values()].map(({ how }) => how)).toEqual([
       ...['changed', 'already', 'changed', 'changed', 'changed'],
     ])
-    expect(estate.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
+    expect(simulation.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
   })
 
   it('halt at the first that fails: it has failed, and the rest was never begun', async () => {
     const bad = step('r', ['q'], { run: [{ exec: { argv: ['number', 'fail', 'r'] }, timeoutSeconds: 5 }] })
     const plan = planOf(...five.steps.map(one => (one.id === 'r' ? bad : one)))
-    const { run, events, estate } = await go(plan)
+    const { run, events, simulation } = await go(plan)
     expect(run.steps.get('r')).toMatchObject({ state: 'failed', failure: { why: 'exit', code: 3 } })
     expect(run.steps.get('s')).toEqual({ state: 'waiting', attempt: 0, ended: [], touched: false })
     expect(events.find(event => event.kind === 'came-back')).toMatchObject({ steps: ['s', 't'] })
-    expect(estate.hosts['a']?.state).toEqual({ p: 1, q: 1 })
-    const resumed = await go(plan, { past: events, estate })
+    expect(simulation.hosts['a']?.state).toEqual({ p: 1, q: 1 })
+    const resumed = await go(plan, { past: events, simulation })
     expect(resumed.run.steps.get('r')).toMatchObject({ state: 'failed', attempt: 2 })
   })
 
   it('halt at a goal that does not show, which gets its full time', async () => {
     const idle = step('q', ['p'], { run: [{ exec: { argv: ['number', 'idle', 'q'] }, timeoutSeconds: 5 }] })
-    const { run, estate } = await go(planOf(step('p', []), idle, step('r', ['q'])))
+    const { run, simulation } = await go(planOf(step('p', []), idle, step('r', ['q'])))
     expect(run.steps.get('q')).toMatchObject({ failure: { why: 'goal-not-met', afterSeconds: 5 } })
-    expect(estate.hosts['a']?.state).toEqual({ p: 1 })
+    expect(simulation.hosts['a']?.state).toEqual({ p: 1 })
   })
 
   it('halt at what is not as required, and say so as every step does', async () => {
     const odd = step('q', ['p'], { requires: [{ fact: 'number', host: 'a', args: 'p', is: 2 }] })
-    const { run, estate } = await go(planOf(step('p', []), odd, step('r', ['q'])))
+    const { run, simulation } = await go(planOf(step('p', []), odd, step('r', ['q'])))
     expect(run.steps.get('q')).toMatchObject({ state: 'failed', failure: { why: 'diverged' } })
-    expect(estate.hosts['a']?.state).toEqual({ p: 1 })
+    expect(simulation.hosts['a']?.state).toEqual({ p: 1 })
   })
 
   it('whose end is lost with the line are in doubt, all of them, and come about once each', async () => {
-    const estate = structuredClone(stage.estate)
+    const simulation = structuredClone(stage.simulation)
     const clock = createVirtualClock(0)
-    const twin = connectTwin(estate, [model], clock)
+    const twin = connectTwin(simulation, [model], clock)
     const cut: World['connect'] = async host => {
       const session = await twin(host)
       return {
@@ -208,17 +208,17 @@ describe('steps in one message', () => {
         },
       }
     }
-    const { run, events } = await go(five, { estate, world: { connect: cut, clock } })
+    const { run, events } = await go(five, { simulation, world: { connect: cut, clock } })
     expect(run.outcome).toBe('in-doubt')
     expect(run.steps.get('r')).toMatchObject({ state: 'in-doubt', failure: { why: 'unreachable' } })
     expect(run.steps.get('t')).toMatchObject({ state: 'waiting', sent: true })
     const undo = { goal: [], run: [], withinSeconds: 1 }
     const undoable = { ...five, steps: five.steps.map(one => ({ ...one, undo })) }
     expect(planRollback(undoable, run, events).plan.steps).toHaveLength(5)
-    const resumed = await go(five, { past: events, estate })
+    const resumed = await go(five, { past: events, simulation })
     expect(resumed.run.outcome).toBe('done')
     expect([...resumed.run.steps.values()].every(({ how }) => how === 'changed')).toBe(true)
-    expect(estate.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
+    expect(simulation.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
   })
 
   it('what an attempt that failed had brought about all the same is undone with the rest', async () => {
@@ -232,7 +232,7 @@ describe('steps in one message', () => {
     const plan = planOf(...[step('p', []), bad, step('r', ['q'])].map(one => ({ ...one, undo })))
     const first = await go(plan)
     expect(first.run.steps.get('q')).toMatchObject({ state: 'failed' })
-    const { run, events } = await go(plan, { past: first.events, estate: first.estate })
+    const { run, events } = await go(plan, { past: first.events, simulation: first.simulation })
     expect(run.outcome).toBe('done')
     const back = planRollback(plan, run, [...first.events, ...events])
     expect(back.plan.steps.map(({ id }) => id)).toEqual(['undo:r', 'undo:q', 'undo:p'])
@@ -253,9 +253,9 @@ describe('steps in one message', () => {
   it('are in doubt when the controller is killed right after their intents, and none begins twice', async () => {
     for (const kind of ['killed-before', 'killed-after'] as const satisfies readonly Fault['kind'][]) {
       for (let at = 0; at < 15; at++) {
-        const { run, estate } = await simulateRun(five, stage, {}, { at, kind })
+        const { run, simulation } = await simulateRun(five, stage, {}, { at, kind })
         expect(run.outcome).toBe('done')
-        expect(estate.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
+        expect(simulation.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
       }
     }
   })
@@ -277,44 +277,44 @@ describe('after a crash in which nobody heard of them', () => {
 
   it('what went to the host behind one that had failed is waiting again, and not in its way', async () => {
     const plan = instead('r', 'late')
-    const estate = structuredClone(stage.estate)
-    const past = crashed((await go(plan, { estate })).events)
-    const first = await go(plan, { estate, past })
+    const simulation = structuredClone(stage.simulation)
+    const past = crashed((await go(plan, { simulation })).events)
+    const first = await go(plan, { simulation, past })
     expect(first.run.steps.get('r')).toMatchObject({ state: 'failed', failure: { why: 'exit', code: 4 } })
     expect(first.run.steps.get('s')).toEqual({ state: 'waiting', attempt: 0, ended: [], touched: false })
-    Object.assign(estate.hosts['a']?.state ?? {}, { isTime: true })
-    const { run } = await go(plan, { estate, past: [...past, ...first.events] })
+    Object.assign(simulation.hosts['a']?.state ?? {}, { isTime: true })
+    const { run } = await go(plan, { simulation, past: [...past, ...first.events] })
     expect(run.outcome).toBe('done')
-    expect(names.map(name => estate.hosts['a']?.state[name])).toEqual([1, 1, 1, 1, 1])
+    expect(names.map(name => simulation.hosts['a']?.state[name])).toEqual([1, 1, 1, 1, 1])
   })
 
   it('what needs a step whose goal did not show does not keep it from being begun again', async () => {
     const plan = instead('r', 'idle')
-    const estate = structuredClone(stage.estate)
-    const past = crashed((await go(plan, { estate })).events)
-    const first = await go(plan, { estate, past })
+    const simulation = structuredClone(stage.simulation)
+    const past = crashed((await go(plan, { simulation })).events)
+    const first = await go(plan, { simulation, past })
     expect(first.run.steps.get('r')).toMatchObject({ state: 'failed', failure: { why: 'goal-not-met' } })
     expect(first.run.steps.get('s')).toMatchObject({ state: 'in-doubt' })
-    Object.assign(estate.hosts['a']?.state ?? {}, { r: 1 })
-    const { run } = await go(plan, { estate, past: [...past, ...first.events] })
+    Object.assign(simulation.hosts['a']?.state ?? {}, { r: 1 })
+    const { run } = await go(plan, { simulation, past: [...past, ...first.events] })
     expect(run.outcome).toBe('done')
-    expect(names.map(name => estate.hosts['a']?.state[name])).toEqual([1, 1, 1, 1, 1])
+    expect(names.map(name => simulation.hosts['a']?.state[name])).toEqual([1, 1, 1, 1, 1])
   })
 
   it('a person is asked about one command at most, where the host cannot say', async () => {
     const each = planOf(...names.map((name, i) => step(name, names.slice(Math.max(0, i - 1), i), opaque)))
-    const estate = structuredClone(stage.estate)
+    const simulation = structuredClone(stage.simulation)
     const past = crashed((await go(each)).events)
     // The host had come to the first when it lost all power.
-    await go(planOf(...each.steps.slice(0, 1)), { estate })
-    const asked = await go(each, { estate, past })
+    await go(planOf(...each.steps.slice(0, 1)), { simulation })
+    const asked = await go(each, { simulation, past })
     expect(asked.run.steps.get('p')).toMatchObject({ state: 'done' })
     expect(asked.run.steps.get('q')).toMatchObject({ state: 'in-doubt', failure: { why: 'in-doubt' } })
     past.push(...asked.events)
-    const { run, events } = await go(each, { estate, past, assume: { step: 'q', done: false, by: 'me' } })
+    const { run, events } = await go(each, { simulation, past, assume: { step: 'q', done: false, by: 'me' } })
     expect(run.outcome).toBe('done')
     expect(events.find(({ kind }) => kind === 'came-back')).toMatchObject({ steps: ['r', 's', 't'] })
-    expect(estate.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
+    expect(simulation.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
   })
 
   it('commands behind one that a person says was done may have begun, so they stay in doubt', async () => {
@@ -329,11 +329,11 @@ describe('after a crash in which nobody heard of them', () => {
 
 describe('steps that nothing tells to be done', () => {
   it('go in one message with the others, and are done each time', async () => {
-    const { run, events, estate } = await go(mixed)
+    const { run, events, simulation } = await go(mixed)
     expect(events.filter(event => event.kind === 'sent-ahead')).toHaveLength(1)
     expect([...run.steps.values()].map(({ how }) => how)).toEqual(Array(5).fill('changed'))
-    const again = await go(mixed, { estate, runId: 'S' })
-    expect(again.estate.hosts['a']?.state).toEqual({ p: 1, q: 2, r: 2, s: 1, t: 2 })
+    const again = await go(mixed, { simulation, runId: 'S' })
+    expect(again.simulation.hosts['a']?.state).toEqual({ p: 1, q: 2, r: 2, s: 1, t: 2 })
   })
 
   it('are never done twice, wherever the run is cut off', async () => {
@@ -347,10 +347,10 @@ describe('steps that nothing tells to be done', () => {
       run: [{ exec: { argv: ['number', 'fail', 'q'] }, timeoutSeconds: 5 }],
     })
     const plan = planOf(...mixed.steps.map(one => (one.id === 'q' ? bad : one)))
-    const { run, estate } = await go(plan)
+    const { run, simulation } = await go(plan)
     expect(run.steps.get('q')).toMatchObject({ state: 'failed', failure: { why: 'exit', code: 3 } })
     expect(run.steps.get('r')).toMatchObject({ state: 'waiting', touched: false })
-    expect(estate.hosts['a']?.state).toEqual({ p: 1 })
+    expect(simulation.hosts['a']?.state).toEqual({ p: 1 })
   })
 })
 

@@ -8,8 +8,8 @@ import type { Run } from '../../src/run/fold.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate, CommandModel } from '../../src/twin/estate.ts'
-import { toyEstate, toyHost } from '../toy.ts'
+import type { Simulation, CommandModel } from '../../src/twin/simulation.ts'
+import { toySimulation, toyHost } from '../toy.ts'
 
 /** Counts by name how often something was done: 'count up x'. */
 const fact: Fact = {
@@ -61,16 +61,21 @@ const planOf = (kinds: readonly Kind[]): Plan => ({
 /** One part of a run, on hosts that outlive it. */
 async function part(
   plan: Plan,
-  estate: Estate,
+  simulation: Simulation,
   model: CommandModel,
   options: Partial<ExecuteOptions>,
 ): Promise<{ readonly run: Run; readonly events: readonly Event[] }> {
-  const clock = createVirtualClock(estate.clockMs)
+  const clock = createVirtualClock(simulation.clockMs)
   const events: Event[] = []
   const run = await execute(
     plan,
     {
-      ...{ hosts: plan.hosts, connect: connectTwin(estate, [model], clock), clock, redact: createRedact() },
+      ...{
+        hosts: plan.hosts,
+        connect: connectTwin(simulation, [model], clock),
+        clock,
+        redact: createRedact(),
+      },
       ...{ facts: new Map([[fact.name, fact]]), secret: () => '', file: () => '' },
       ask: () => Promise.reject(new Error('nobody is there')),
     },
@@ -108,7 +113,7 @@ it('whatever fails and wherever journals end, each command is done once, and a r
       fc.array(fc.tuple(fc.nat(40), fc.boolean()), { maxLength: 4 }),
       async (kinds, crashes) => {
         const plan = planOf(kinds)
-        const estate = toyEstate(['a', 'b'])
+        const simulation = toySimulation(['a', 'b'])
         const left = kinds.map(({ fails }) => fails)
         const model: CommandModel = ({ argv }, host, at) => {
           const [program, verb, name = ''] = argv
@@ -128,14 +133,14 @@ it('whatever fails and wherever journals end, each command is done once, and a r
         for (let parts = 0; parts < 40; parts++) {
           const [cut, isContinued] = crashes[parts] ?? [undefined, true]
           const continued = new Set(isContinued ? ['a', 'b'] : [])
-          const { run, events } = await part(plan, estate, model, { past: [...past], continued })
+          const { run, events } = await part(plan, simulation, model, { past: [...past], continued })
           past.push(...events.slice(0, cut === undefined ? events.length : Math.max(cut, 1)))
           if (cut !== undefined) continue
           if (run.outcome === 'done') break
           // Nobody has to be asked, and there is always something to go on with.
           expect(run.outcome).toBe('failed')
         }
-        for (const [i, { host }] of kinds.entries()) expect(estate.hosts[host]?.state[`s${i}`]).toBe(1)
+        for (const [i, { host }] of kinds.entries()) expect(simulation.hosts[host]?.state[`s${i}`]).toBe(1)
       },
     ),
     {

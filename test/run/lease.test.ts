@@ -7,7 +7,7 @@ import { type Holder, type HostLease, readLeases } from '../../src/run/leaseStat
 import type { Clock, Sessions } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { applyLeaseAction } from '../../src/twin/lease.ts'
-import type { HostLeaseState } from '../../src/twin/estate.ts'
+import type { HostLeaseState } from '../../src/twin/simulation.ts'
 
 const all = ['h1', 'h2', 'h3', 'h4'] as const
 

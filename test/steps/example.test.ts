@@ -67,9 +67,9 @@ describe('playbooks/steps.yml', () => {
     const first = await simulateRun(one.plan, one.stage, { guardProbes: true })
     expect(first.run.outcome).toBe('done')
     expect(first.leaks).toEqual([])
-    const clock = createVirtualClock(first.estate.clockMs)
+    const clock = createVirtualClock(first.simulation.clockMs)
     const probes: string[] = []
-    const connect = connectTwin(first.estate, one.stage.models, clock, {
+    const connect = connectTwin(first.simulation, one.stage.models, clock, {
       heard: (host, line, how) => void probes.push(`${how} ${host} ${line.argv[0] ?? ''}`),
     })
     const ask = (): Promise<never> => Promise.reject(new Error('nobody should be asked'))
@@ -82,7 +82,11 @@ describe('playbooks/steps.yml', () => {
       openSessions(topology.hosts, connect),
     )
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
-    const second = await simulateRun(plan, { ...one.stage, estate: first.estate, ask }, { guardProbes: true })
+    const second = await simulateRun(
+      plan,
+      { ...one.stage, simulation: first.simulation, ask },
+      { guardProbes: true },
+    )
     expect(second.run.outcome).toBe('done')
     expect(second.events.filter(event => event.kind === 'op-started')).toEqual([])
     expect(new Set([...second.run.steps.values()].map(({ how }) => how))).toEqual(new Set(['already']))

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { compilePlan, collectFindings } from '../../src/catalog/compile.ts'
 import { playbookFact } from '../../src/steps/language/playbookFacts.ts'
 import { expandSteps } from '../../src/steps/expand.ts'
@@ -53,13 +53,13 @@ describe('facts of a playbook', () => {
     const { topology, diagnostics } = await check(rest, beside)
     expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([])
     if (topology === undefined) throw new Error('no playbook')
-    const estate = createBareEstate(topology)
+    const simulation = createBareSimulation(topology)
     for (const [at, content] of Object.entries(files)) {
       const [host = '', path = ''] = at.split(':')
-      const on = estate.hosts[host]
+      const on = simulation.hosts[host]
       if (on) on.files[path] = { content, mode: '0644' }
     }
-    return { topology, ...stageOf(topology, estate) }
+    return { topology, ...stageOf(topology, simulation) }
   }
   const texts = (run: readonly Op[]) => run.flatMap(op => ('write' in op ? [op.content] : []))
   /** What the files of the steps get to say, by host. */
@@ -90,10 +90,10 @@ describe('facts of a playbook', () => {
     const io = { cwd: folder, env: {}, err: () => undefined } as unknown as Io
     const good = await loadValidPlaybook('toy.yml', io)
     const saved = async (text: string) => {
-      const estate = createBareEstate(topology)
-      const on = estate.hosts['a']
+      const simulation = createBareSimulation(topology)
+      const on = simulation.hosts['a']
       if (on) on.files['/srv/release'] = { content: text, mode: '0644' }
-      return buildSavedPlan(good, await surveySimulated(good, estate), 'live', {
+      return buildSavedPlan(good, await surveySimulated(good, simulation), 'live', {
         at: '2026-01-01T00:00:00.000Z',
       })
     }
@@ -211,7 +211,7 @@ describe('facts of a playbook', () => {
     const on = await stage(copy, { 'a:/token': 'very-secret-token\n' })
     const first = await on.apply()
     expect(first.how).toEqual({ 'step.file@b:x': 'changed' })
-    expect(on.estate.hosts['b']?.files['/x']).toEqual({ content: 't=very-secret-token\n', mode: '0600' })
+    expect(on.simulation.hosts['b']?.files['/x']).toEqual({ content: 't=very-secret-token\n', mode: '0600' })
     expect((await on.apply()).how).toEqual({ 'step.file@b:x': 'already' })
     expect(JSON.stringify([first.plan, first.events, on.heard])).not.toContain('very-secret')
     const [op] = first.plan.steps[0]?.run ?? []
@@ -228,7 +228,7 @@ describe('facts of a playbook', () => {
       ['step.file@b:x', 'depend'],
     ])
     expect((await on.apply()).how).toEqual({ 'step.command@a:first': 'changed', 'step.file@b:x': 'changed' })
-    expect(on.estate.hosts['b']?.files['/x']?.content).toBe('t=very-secret-token\n')
+    expect(on.simulation.hosts['b']?.files['/x']?.content).toBe('t=very-secret-token\n')
     expect((await on.apply()).how).toEqual({ 'step.command@a:first': 'already', 'step.file@b:x': 'already' })
   })
 
@@ -237,7 +237,7 @@ describe('facts of a playbook', () => {
     const { run, how } = await on.apply()
     expect(how).toEqual({ 'step.file@b:x': 'unobservable' })
     expect(run.outcome).toBe('failed')
-    expect(on.estate.hosts['b']?.files['/x']).toBeUndefined()
+    expect(on.simulation.hosts['b']?.files['/x']).toBeUndefined()
   })
 
   it('that are secret are read by a script for people too', async () => {
@@ -273,7 +273,7 @@ describe('facts of a playbook', () => {
       ])
       const { plan, how } = await on.apply()
       expect(how).toEqual({ [install]: 'changed', [use]: 'changed' })
-      expect(on.estate.hosts['b']?.files['/x']).toEqual({ content: 'v=r5', mode: '0644' })
+      expect(on.simulation.hosts['b']?.files['/x']).toEqual({ content: 'v=r5', mode: '0644' })
       expect(findRuntimeValues(plan, forecastPlan(plan, new Map()))).toEqual([
         {
           ...{ fact: 'step.later', host: 'a', pick: 'facts.made', step: install, when: 'after' },
@@ -310,7 +310,7 @@ describe('facts of a playbook', () => {
         [install]: 'changed',
         'step.command@b:use': holds ? 'changed' : 'already',
       })
-      expect(on.estate.hosts['b']?.files['/is-r5'] !== undefined).toBe(holds)
+      expect(on.simulation.hosts['b']?.files['/is-r5'] !== undefined).toBe(holds)
       // Nothing has to run before it now, so the plan knows.
       const [, after] = await willOf(on)
       expect(after).toEqual(['step.command@b:use', holds ? 'run' : 'hold', undefined])
@@ -326,7 +326,7 @@ describe('facts of a playbook', () => {
       expect(run.steps.get(use)?.failure).toMatchObject({
         detail: expect.stringMatching(/cat: \/other: No such file or directory/) as string,
       })
-      expect(on.estate.hosts['b']?.files['/x']).toBeUndefined()
+      expect(on.simulation.hosts['b']?.files['/x']).toBeUndefined()
     })
 
     it('have their default, and hold for groups, files of steps and members of JSON', async () => {
@@ -336,7 +336,7 @@ describe('facts of a playbook', () => {
       const rest = `${known(', format: json, default: { port: 80 }').replace('/made]', '/other]')}steps: [${made}, { uses: u.yml, hosts: [b], when: facts.made.port == 80, with: { port: "\${{ facts.made.port }}" } }]\n`
       const on = await stage(rest, {}, file)
       expect((await on.apply()).how).toEqual({ [install]: 'changed', 'step.file@b:u.x': 'changed' })
-      expect(on.estate.hosts['b']?.files['/x']?.content).toBe('80')
+      expect(on.simulation.hosts['b']?.files['/x']?.content).toBe('80')
     })
 
     it.each([

@@ -90,7 +90,7 @@ describe('a folder beside the playbook', () => {
 
   it('comes once, and takes away only what else is there, by name', async () => {
     const stage = stageOf(topologyOf('{ path: /srv/site, source: site, prune: true }'))
-    const files = stage.estate.hosts['w1']?.files ?? {}
+    const files = stage.simulation.hosts['w1']?.files ?? {}
     files['/srv/site/old/x'] = { content: 'x', mode: '0644' }
     files['/srv/site/old/'] = { content: '', mode: '0755' }
     files['/srv/other'] = { content: 'x', mode: '0644' }
@@ -113,7 +113,7 @@ describe('a folder beside the playbook', () => {
     ]
     const steps = more.map((action, i) => `  - { name: More ${i}, ${action} }\n`).join('')
     const stage = stageOf(topologyOf('{ path: /srv/site, source: site, prune: true }', '', steps))
-    const files = stage.estate.hosts['w1']?.files ?? {}
+    const files = stage.simulation.hosts['w1']?.files ?? {}
     for (const name of ['data/of-a-program', 'made', 'extra/deep/old', 'old'])
       files[`/srv/site/${name}`] = { content: 'x', mode: '0644' }
     await stage.apply()

@@ -1,4 +1,4 @@
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { os } from '../../src/catalog/os/index.ts'
 import { createPlaybookStepsProduct } from '../../src/steps/index.ts'
 import { expandSteps } from '../../src/steps/expand.ts'
@@ -14,7 +14,7 @@ import { createRedact } from '../../src/run/redact.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 
 /** Hosts remember jobs by the run's name, so every run has its own. */
 let runs = 0
@@ -88,13 +88,13 @@ export const facts: ReadonlyMap<string, Fact> = new Map(
 export const toySecret = 'hunter2-is-secret'
 
 /** A twin that can be looked at and applied to, again and again. */
-export function stageOf(topology: Topology, estate: Estate = createBareEstate(topology)) {
-  const clock = createVirtualClock(estate.clockMs)
+export function stageOf(topology: Topology, simulation: Simulation = createBareSimulation(topology)) {
+  const clock = createVirtualClock(simulation.clockMs)
   const probes: string[][] = []
   const heard: string[] = []
   const asked: string[] = []
   const models = products.map(product => product.model)
-  const connect = connectTwin(estate, models, clock, {
+  const connect = connectTwin(simulation, models, clock, {
     guardProbes: true,
     heard: (_, line, how) => {
       heard.push(`${how} ${line.argv.join(' ')}`)
@@ -153,5 +153,5 @@ export function stageOf(topology: Topology, estate: Estate = createBareEstate(to
     )
     return { plan: wanted, run, events, how }
   }
-  return { estate, world, plan, apply, probes, heard, asked }
+  return { simulation, world, plan, apply, probes, heard, asked }
 }

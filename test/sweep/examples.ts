@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { products } from '../../src/catalog/index.ts'
-import { createBareEstate } from '../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { productsForOpenRegistryCutover } from '../../src/catalog/migrate/products.ts'
 import type { Product } from '../../src/catalog/product.ts'
 import { collectProducts } from '../../src/catalog/registry/collecting.ts'
@@ -15,13 +15,13 @@ import { createRedact } from '../../src/run/redact.ts'
 import { openSessions } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import type { Estate } from '../../src/twin/estate.ts'
+import type { Simulation } from '../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../src/twin/play.ts'
 import { indexFactDefinitions } from '../../src/workflow/reach/connect.ts'
 import { excludeHosts } from '../../src/workflow/reach/excludeHosts.ts'
 import { checkPlaybook } from '../../src/workflow/reach/load.ts'
 import { surveyHosts } from '../../src/workflow/reach/survey.ts'
-import { simulateCustomCommands } from '../../src/workflow/review/ownCommands.ts'
+import { simulateCustomCommands } from '../../src/workflow/review/customCommands.ts'
 import { backedUp, creating, restoring, wiped } from '../catalog/backup/onTwin.ts'
 import { type Loss, losses } from '../catalog/recover/losses.ts'
 import { type Change, changes, playbooksOf } from '../changes/changes.ts'
@@ -29,7 +29,7 @@ import { toyPlan, toyStage } from '../toy.ts'
 import { canary } from './canary.ts'
 
 const folder = fileURLToPath(new URL('../../playbooks/', import.meta.url))
-/** The estates' day: any fixed one, so that every sweep is the same. */
+/** The simulations' day: any fixed one, so that every sweep is the same. */
 const NOW_MS = Date.UTC(2026, 0, 1)
 
 export interface Example {
@@ -104,7 +104,7 @@ export async function example(name: string): Promise<Example> {
   if (hasErrors(diagnostics) || !topology || digest === undefined) {
     throw new Error(`${name}.yml: ${diagnostics.map(({ code, message }) => `${code} ${message}`).join('; ')}`)
   }
-  const stage = stageOf({ ...createBareEstate(topology), clockMs: NOW_MS }, file =>
+  const stage = stageOf({ ...createBareSimulation(topology), clockMs: NOW_MS }, file =>
     readFileSync(join(folder, file), 'utf8'),
   )
   return { name, ...(await planned(name, topology, digest, stage)) }
@@ -118,15 +118,15 @@ async function changed(change: Change): Promise<Example> {
     if (text === undefined) throw new Error(`${change.name}: no file ${path}`)
     return text
   }
-  const [old, fresh] = [createBareEstate(before.topology), createBareEstate(after.topology)]
+  const [old, fresh] = [createBareSimulation(before.topology), createBareSimulation(after.topology)]
   const bare = { ...old, hosts: { ...fresh.hosts, ...old.hosts }, clockMs: NOW_MS }
   const first = await planned(change.name, before.topology, before.digest, stageOf(bare, file))
-  const { run, estate } = await simulateRun(first.plan, first.stage, {})
+  const { run, simulation } = await simulateRun(first.plan, first.stage, {})
   if (run.outcome !== 'done') throw new Error(`${change.name}: what is before it ended ${run.outcome ?? '?'}`)
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
-  change.meanwhile?.(estate)
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  change.meanwhile?.(simulation)
   const { topology, digest } = after
-  return { name: change.name, ...(await planned(change.name, topology, digest, stageOf(estate, file))) }
+  return { name: change.name, ...(await planned(change.name, topology, digest, stageOf(simulation, file))) }
 }
 
 /** A cluster that stood as its playbook says, what was lost of it, and the recipe's plan. */
@@ -137,11 +137,11 @@ async function lost(loss: Loss): Promise<Example> {
   const recipe = findRecipeByName(loss.recipe)
   if (!topology || digest === undefined || !recipe)
     throw new Error(`${loss.what}: no such playbook or recipe`)
-  const { estate } = await simulateRun(whole.plan, whole.stage, {})
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
-  loss.change(estate, { ...createBareEstate(topology), clockMs: NOW_MS })
+  const { simulation } = await simulateRun(whole.plan, whole.stage, {})
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  loss.change(simulation, { ...createBareSimulation(topology), clockMs: NOW_MS })
   const gone = loss.lost ?? []
-  const stage = { ...whole.stage, estate }
+  const stage = { ...whole.stage, simulation }
   const name = lossName(loss)
   return { name, ...(await planned(name, topology, digest, stage, recipe.products(gone), gone)) }
 }
@@ -151,9 +151,9 @@ async function taken(name: string, from: string, of = resetProducts): Promise<Ex
   const whole = await example(from)
   const { topology, digest } = await checkPlaybook(join(folder, `${from}.yml`))
   if (!topology || digest === undefined) throw new Error(`${from}.yml is no good playbook`)
-  const { estate } = await simulateRun(whole.plan, whole.stage, {})
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
-  return { name, ...(await planned(name, topology, digest, { ...whole.stage, estate }, of)) }
+  const { simulation } = await simulateRun(whole.plan, whole.stage, {})
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  return { name, ...(await planned(name, topology, digest, { ...whole.stage, simulation }, of)) }
 }
 
 /** DTR and the open registry side by side, and the plan that leads clients from one to the other; back: after they went over. */
@@ -166,20 +166,20 @@ async function moved(name: string): Promise<Example> {
   const { lb1: __, lb2: ___, ...members } = given.hosts
   const hosts = { ...members, ...topology.hosts }
   const young = { ...alone, hosts: members, registry: given.registry }
-  const stage = stageOf({ ...createBareEstate(young), clockMs: NOW_MS }, old.stage.file)
+  const stage = stageOf({ ...createBareSimulation(young), clockMs: NOW_MS }, old.stage.file)
   const made = await planned(name, young, digest, stage)
   const [a, b] = await Promise.all([
     simulateRun(old.plan, old.stage, {}),
     simulateRun(made.plan, made.stage, {}),
   ])
   const shared = Object.fromEntries(
-    [...new Set([...Object.keys(a.estate.shared), ...Object.keys(b.estate.shared)])].map(key => [
+    [...new Set([...Object.keys(a.simulation.shared), ...Object.keys(b.simulation.shared)])].map(key => [
       key,
-      { ...(b.estate.shared[key] as object), ...(a.estate.shared[key] as object) },
+      { ...(b.simulation.shared[key] as object), ...(a.simulation.shared[key] as object) },
     ]),
   )
-  const estate = { ...a.estate, hosts: { ...b.estate.hosts, ...a.estate.hosts }, shared }
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
+  const simulation = { ...a.simulation, hosts: { ...b.simulation.hosts, ...a.simulation.hosts }, shared }
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
   const both = { ...topology, hosts }
   const going = (way: 'cutover' | 'back'): readonly Product[] =>
     productsForOpenRegistryCutover({
@@ -189,14 +189,14 @@ async function moved(name: string): Promise<Example> {
       also: [],
       except: [],
     })
-  const there = await planned(name, both, digest, { ...old.stage, estate }, going('cutover'))
+  const there = await planned(name, both, digest, { ...old.stage, simulation }, going('cutover'))
   if (name.startsWith('cutover')) return { name, ...there }
   const gone = await simulateRun(there.plan, there.stage, {})
   if (gone.run.outcome !== 'done') throw new Error(`${name}: the way there ended ${gone.run.outcome ?? '?'}`)
-  for (const host of Object.values(gone.estate.hosts)) host.jobs = {}
+  for (const host of Object.values(gone.simulation.hosts)) host.jobs = {}
   return {
     name,
-    ...(await planned(name, both, digest, { ...old.stage, estate: gone.estate }, going('back'))),
+    ...(await planned(name, both, digest, { ...old.stage, simulation: gone.simulation }, going('back'))),
   }
 }
 
@@ -207,19 +207,19 @@ async function keptOf(name: string): Promise<Example> {
   const { topology: plain, digest } = await checkPlaybook(join(folder, `${from}.yml`))
   if (!plain || digest === undefined) throw new Error(`${from}.yml is no good playbook`)
   const topology = backedUp(plain)
-  const { estate } = await simulateRun(whole.plan, whole.stage, {})
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
-  const stage = { ...whole.stage, estate }
+  const { simulation } = await simulateRun(whole.plan, whole.stage, {})
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  const stage = { ...whole.stage, simulation }
   const create = await planned(name, topology, digest, stage, creating(from))
   if (what === 'backup') return { name, ...create }
   const made = await simulateRun(create.plan, create.stage, {})
-  const gone = { ...stage, estate: wiped(topology, made.estate) }
-  return { name, ...(await planned(name, topology, digest, gone, restoring(made.estate))) }
+  const gone = { ...stage, simulation: wiped(topology, made.simulation) }
+  return { name, ...(await planned(name, topology, digest, gone, restoring(made.simulation))) }
 }
 
-function stageOf(estate: Estate, file: SimulationSetup['file']): SimulationSetup {
+function stageOf(simulation: Simulation, file: SimulationSetup['file']): SimulationSetup {
   return {
-    estate,
+    simulation,
     models: products.map(product => product.model),
     facts: indexFactDefinitions(products),
     secret: canary,
@@ -237,8 +237,8 @@ export async function planned(
   of: readonly Product[] = products,
   without: readonly HostName[] = [],
 ): Promise<Pick<Example, 'plan' | 'stage'>> {
-  const clock = createVirtualClock(stage.estate.clockMs)
-  const connect = connectTwin(structuredClone(stage.estate), stage.models, clock, { guardProbes: true })
+  const clock = createVirtualClock(stage.simulation.clockMs)
+  const connect = connectTwin(structuredClone(stage.simulation), stage.models, clock, { guardProbes: true })
   const { hosts } = topology
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts, connect, clock, ask, redact: createRedact() }
@@ -248,6 +248,6 @@ export async function planned(
   if (unreachable.size > 0) throw new Error(`${name}: pretend hosts could not be asked`)
   const errors = findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
   if (errors.length > 0) throw new Error(`${name}: refused: ${errors.join(', ')}`)
-  const { model } = simulateCustomCommands(plan, stage.models, stage.estate)
+  const { model } = simulateCustomCommands(plan, stage.models, stage.simulation)
   return { plan, stage: { ...stage, models: [model, ...stage.models] } }
 }

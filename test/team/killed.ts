@@ -55,7 +55,7 @@ export async function killedAt(here: Team, moment: Moment): Promise<readonly str
   const done = here
     .records(id)
     .flatMap(one => (one.kind === 'step-done' && one.how === 'changed' ? [one.step] : []))
-  const held = Object.entries(here.hosts.estate.hosts).flatMap(([name, host]) =>
+  const held = Object.entries(here.hosts.simulation.hosts).flatMap(([name, host]) =>
     host.custody?.leases.at(-1)?.ended === undefined ? [`${name} is still held`] : [],
   )
   const begun = installs(here.hosts).join()

@@ -91,7 +91,7 @@ export async function team(url: string, count: number, more: NodeJS.ProcessEnv =
   git('commit', '-qm', 'Begin')
   const env = { RUNBOOK_TEAM_DATABASE: url, ...more }
   const started: Started[] = []
-  const bare = structuredClone(hosts.estate)
+  const bare = structuredClone(hosts.simulation)
   let requests: TeamClient | undefined
   const self: Team = {
     hosts,
@@ -121,7 +121,7 @@ export async function team(url: string, count: number, more: NodeJS.ProcessEnv =
       return one
     },
     raze() {
-      Object.assign(hosts.estate, structuredClone(bare), { clockMs: hosts.estate.clockMs })
+      Object.assign(hosts.simulation, structuredClone(bare), { clockMs: hosts.simulation.clockMs })
       hosts.begun.length = 0
     },
     async ask(code, ...words) {

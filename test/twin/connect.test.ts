@@ -3,8 +3,8 @@ import type { ExecOptions, CommandLine, Session } from '../../src/hosts/session.
 import { Unreachable } from '../../src/hosts/session.ts'
 import { type VirtualClock, createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin, type TwinOptions } from '../../src/twin/connect.ts'
-import type { Estate, CommandModel } from '../../src/twin/estate.ts'
-import { toyEstate, toyHost } from '../toy.ts'
+import type { Simulation, CommandModel } from '../../src/twin/simulation.ts'
+import { toySimulation, toyHost } from '../toy.ts'
 
 const line = (...argv: string[]): CommandLine => ({ argv, env: {} })
 const options = (job: string, rest: Partial<ExecOptions> = {}): ExecOptions => ({
@@ -15,8 +15,8 @@ const options = (job: string, rest: Partial<ExecOptions> = {}): ExecOptions => (
 })
 const probing = { timeoutMs: 30_000 }
 /** `count` counts its runs; `slow MS` takes so long and counts at its end; `peek` changes what it should only look at. */
-const model: CommandModel = (asked, host, estate) => {
-  const state = estate.hosts[host]?.state as { count?: number }
+const model: CommandModel = (asked, host, simulation) => {
+  const state = simulation.hosts[host]?.state as { count?: number }
   const add = (): number => (state.count = (state.count ?? 0) + 1)
   switch (asked.argv[0]) {
     case 'count':
@@ -24,7 +24,7 @@ const model: CommandModel = (asked, host, estate) => {
     case 'show':
       return { code: 0, stdout: String(state.count ?? 0), stderr: '' }
     case 'peek':
-      estate.shared['peeked'] = true
+      simulation.shared['peeked'] = true
       return { code: 0, stdout: '', stderr: '' }
     case 'slow':
       return {
@@ -36,16 +36,16 @@ const model: CommandModel = (asked, host, estate) => {
   }
 }
 interface Stage {
-  readonly estate: Estate
+  readonly simulation: Simulation
   readonly clock: VirtualClock
   readonly session: Session
 }
 async function stage(twin: TwinOptions = {}): Promise<Stage> {
-  const estate = toyEstate(['a'])
-  const clock = createVirtualClock(estate.clockMs)
-  return { estate, clock, session: await connectTwin(estate, [model], clock, twin)(toyHost('a')) }
+  const simulation = toySimulation(['a'])
+  const clock = createVirtualClock(simulation.clockMs)
+  return { simulation, clock, session: await connectTwin(simulation, [model], clock, twin)(toyHost('a')) }
 }
-const count = ({ estate }: Stage): unknown => estate.hosts['a']?.state['count']
+const count = ({ simulation }: Stage): unknown => simulation.hosts['a']?.state['count']
 
 describe('a command', () => {
   it('that no model knows is refused, so that no play grows one that rehearsals do not cover', async () => {
@@ -123,10 +123,10 @@ describe('a command', () => {
 })
 
 describe('a question', () => {
-  it('that changes the estate is found out', async () => {
+  it('that changes the simulation is found out', async () => {
     const { session } = await stage({ guardProbes: true })
     await expect(session.probe([line('show'), line('peek')], probing)).rejects.toThrow(
-      'a probe changed the estate: show; peek',
+      'a probe changed the simulation: show; peek',
     )
   })
   it('is not blamed for a command that ends beside it', async () => {
@@ -150,14 +150,14 @@ describe('a question', () => {
 describe('a host that is down', () => {
   it('neither answers nor lets anybody in', async () => {
     const one = await stage()
-    const host = one.estate.hosts['a']
+    const host = one.simulation.hosts['a']
     if (host) host.up = false
     const all = [
       one.session.probe([line('show')], probing),
       one.session.exec(line('count'), options('j')),
       one.session.write('/x', new Uint8Array(), '0600'),
-      connectTwin(one.estate, [model], one.clock)(toyHost('a')),
-      connectTwin(one.estate, [model], one.clock)(toyHost('unknown')),
+      connectTwin(one.simulation, [model], one.clock)(toyHost('a')),
+      connectTwin(one.simulation, [model], one.clock)(toyHost('unknown')),
     ]
     for (const one of await Promise.allSettled(all)) {
       expect(one.status === 'rejected' && one.reason).toBeInstanceOf(Unreachable)
@@ -168,7 +168,7 @@ describe('a host that is down', () => {
 })
 
 it('a file is put in place with its mode', async () => {
-  const { session, estate } = await stage()
+  const { session, simulation } = await stage()
   await session.write('/etc/x', Buffer.from('héllo\n'), '0600')
-  expect(estate.hosts['a']?.files).toEqual({ '/etc/x': { content: 'héllo\n', mode: '0600' } })
+  expect(simulation.hosts['a']?.files).toEqual({ '/etc/x': { content: 'héllo\n', mode: '0600' } })
 })

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest'
 import { forecastPlan } from '../../src/plan/preview.ts'
 import { simulateRun } from '../../src/twin/play.ts'
 import { rehearse } from '../../src/twin/rehearse.ts'
-import type { CommandModel } from '../../src/twin/estate.ts'
+import type { CommandModel } from '../../src/twin/simulation.ts'
 import { join, short, toyModel, toyPlan, toyStage } from '../toy.ts'
 
 const three = ['a', 'b', 'c']
 const five = ['a', 'b', 'c', 'd', 'e']
 
-test('every call and every fault: after a resume the estate is the same', async () => {
+test('every call and every fault: after a resume the simulation is the same', async () => {
   const result = await rehearse(toyPlan(three), toyStage(three))
   expect(result.stuck).toEqual([])
   expect(result.diverged).toEqual([])
@@ -32,18 +32,18 @@ test('a goal that a later step undoes is caught', async () => {
   expect(result.unfaithful).toHaveLength(3)
 })
 
-test('a probe that changes the estate is caught', async () => {
+test('a probe that changes the simulation is caught', async () => {
   const stage = toyStage(three)
   const sly = {
     ...stage,
     models: [
-      ...stage.models.map((model): typeof model => (line, host, estate) => {
-        if (line.argv[1] === 'show') estate.shared['looked'] = true
-        return model(line, host, estate)
+      ...stage.models.map((model): typeof model => (line, host, simulation) => {
+        if (line.argv[1] === 'show') simulation.shared['looked'] = true
+        return model(line, host, simulation)
       }),
     ],
   }
-  await expect(rehearse(toyPlan(three), sly)).rejects.toThrow('a probe changed the estate: web show')
+  await expect(rehearse(toyPlan(three), sly)).rejects.toThrow('a probe changed the simulation: web show')
 })
 
 test('a host that forgets its jobs makes a step without a goal run twice, and the sweep says so', async () => {
@@ -55,9 +55,9 @@ test('a host that forgets its jobs makes a step without a goal run twice, and th
     goal: [],
     run: [{ exec: { argv: ['web', 'bump'] }, timeoutSeconds: 5 }],
   }
-  const count: CommandModel = (line, host, estate) => {
+  const count: CommandModel = (line, host, simulation) => {
     if (line.argv[1] !== 'bump') return undefined
-    const state = estate.hosts[host]?.state as { count?: number }
+    const state = simulation.hosts[host]?.state as { count?: number }
     state.count = (state.count ?? 0) + 1
     return { code: 0, stdout: '', stderr: '' }
   }
@@ -74,9 +74,9 @@ test('a step that must not be repeated ends in doubt when its host forgot what b
   const remembered = await rehearse(asking, toyStage(['a']))
   expect(remembered).toMatchObject({ stuck: [], diverged: [] })
   let joins = 0
-  const counting: CommandModel = (line, host, estate) => {
+  const counting: CommandModel = (line, host, simulation) => {
     if (line.argv[1] === 'join') joins += 1
-    return toyModel(line, host, estate)
+    return toyModel(line, host, simulation)
   }
   // Nothing ever shows whether it worked, and the host does not remember: only a person can tell.
   const blind = { ...asking, steps: asking.steps.map(step => ({ ...step, goal: [], requires: [] })) }
@@ -94,10 +94,10 @@ test('a step that must not be repeated ends in doubt when its host forgot what b
 })
 
 test('a goal too weak to tell half done from done is found by the faults', async () => {
-  const early: CommandModel = (line, host, estate) => {
-    const state = estate.hosts[host]?.state as { version?: string }
+  const early: CommandModel = (line, host, simulation) => {
+    const state = simulation.hosts[host]?.state as { version?: string }
     if (line.argv[1] === 'upgrade') state.version = line.argv[2] ?? ''
-    return toyModel(line, host, estate)
+    return toyModel(line, host, simulation)
   }
   const plan = toyPlan(three)
   const weak = {
@@ -155,13 +155,13 @@ test.each([
 
 test('a second run does nothing', async () => {
   const first = await simulateRun(toyPlan(three), toyStage(three), {})
-  const second = await simulateRun(toyPlan(three), { ...toyStage(three), estate: first.estate }, {})
+  const second = await simulateRun(toyPlan(three), { ...toyStage(three), simulation: first.simulation }, {})
   expect([...second.run.steps.values()].every(step => step.how === 'already')).toBe(true)
   expect(second.calls.count).toBe(0)
   expect(second.events.map(event => event.kind)).not.toContain('op-started')
 })
 
-test('the preview of a bare estate lists every step and the margin while it runs', () => {
+test('the preview of a bare simulation lists every step and the margin while it runs', () => {
   const bare = new Map(three.map(name => [`web.member@${name}`, null]))
   const outlooks = forecastPlan(toyPlan(three), bare)
   expect(outlooks.map(outlook => outlook.will)).toEqual(['run', 'run', 'run', 'run', 'run', 'run'])

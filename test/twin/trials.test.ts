@@ -5,8 +5,8 @@ import { createRedact } from '../../src/run/redact.ts'
 import { openSessions } from '../../src/run/world.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
-import { classifyOutcome, normalizeEstate } from '../../src/twin/outcomes.ts'
-import { type Estate, type CommandModel, SETTLED_MS } from '../../src/twin/estate.ts'
+import { classifyOutcome, normalizeSimulation } from '../../src/twin/outcomes.ts'
+import { type Simulation, type CommandModel, SETTLED_MS } from '../../src/twin/simulation.ts'
 import { type Fault, faultKinds, canonicalFault } from '../../src/twin/faults.ts'
 import { simulateRun, simulateFromCheckpoint, type SimulationSetup } from '../../src/twin/play.ts'
 import { createTrials } from '../../src/twin/trials.ts'
@@ -23,7 +23,7 @@ async function compared(
   isWanted: (fault: Fault) => boolean = () => true,
 ) {
   const trials = await createTrials(plan, stage, {})
-  const final = normalizeEstate(trials.whole.estate)
+  const final = normalizeSimulation(trials.whole.simulation)
   const faults = Array.from({ length: trials.whole.calls.count }, (_, at) => at)
     .flatMap(at => faultKinds.map((kind): Fault => ({ at, kind })))
     .filter(fault => isWanted(fault) && canonicalFault(fault, trials.whole.calls) === fault)
@@ -53,10 +53,10 @@ describe('a case that begins and ends where others have been', () => {
   })
 
   it('has it too where a step takes half done for done', async () => {
-    const early: CommandModel = (line, host, estate) => {
-      const state = estate.hosts[host]?.state as { version?: string }
+    const early: CommandModel = (line, host, simulation) => {
+      const state = simulation.hosts[host]?.state as { version?: string }
       if (line.argv[1] === 'upgrade') state.version = line.argv[2] ?? ''
-      return toyModel(line, host, estate)
+      return toyModel(line, host, simulation)
     }
     const plan = toyPlan(two)
     const steps = plan.steps.map(step =>
@@ -93,10 +93,10 @@ describe('a case that begins and ends where others have been', () => {
   })
 })
 
-/** All that a plan asks, answered at this moment of the estate's time. */
-async function answers(plan: Plan, stage: SimulationSetup, estate: Estate, nowMs: number) {
+/** All that a plan asks, answered at this moment of the simulation's time. */
+async function answers(plan: Plan, stage: SimulationSetup, simulation: Simulation, nowMs: number) {
   const clock = createVirtualClock(nowMs)
-  const connect = connectTwin(structuredClone(estate), stage.models, clock)
+  const connect = connectTwin(structuredClone(simulation), stage.models, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('nobody is there'))
   const world = { ...stage, hosts: plan.hosts, connect, clock, ask, redact: createRedact() }
   return (await readFactsFromHosts(listPlanQueries(plan), world, openSessions(plan.hosts, connect))).facts
@@ -106,17 +106,19 @@ it.each(['dtr-ha', 'upgrade-dtr'])(
   'what was done to the hosts of %s has settled when it is said to have',
   async name => {
     const { plan, stage } = await example(name)
-    const rests: { readonly estate: Estate; readonly nowMs: number }[] = []
+    const rests: { readonly simulation: Simulation; readonly nowMs: number }[] = []
     await simulateFromCheckpoint(plan, stage, {}, [], {
-      atRest({ estate, nowMs }) {
-        rests.push({ estate: structuredClone(estate), nowMs })
+      atRest({ simulation, nowMs }) {
+        rests.push({ simulation: structuredClone(simulation), nowMs })
         return false
       },
     })
     expect(rests.length).toBeGreaterThan(8)
-    for (const { estate, nowMs } of rests) {
+    for (const { simulation, nowMs } of rests) {
       const [settled, later] = [nowMs + SETTLED_MS, nowMs + 100 * SETTLED_MS]
-      expect(await answers(plan, stage, estate, later)).toEqual(await answers(plan, stage, estate, settled))
+      expect(await answers(plan, stage, simulation, later)).toEqual(
+        await answers(plan, stage, simulation, settled),
+      )
     }
   },
 )

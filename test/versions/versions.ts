@@ -8,7 +8,7 @@ import {
   renderKeepalivedConfig,
   keepalivedPaths,
 } from '../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { renderCheckScript } from '../../src/catalog/loadBalancer/address/checks.ts'
+import { renderKeepalivedCheckScript } from '../../src/catalog/loadBalancer/address/checks.ts'
 import { mapBalancersToNetworkAddresses } from '../../src/catalog/loadBalancer/address/plan.ts'
 import { testKeepalivedScript } from '../../src/catalog/loadBalancer/address/scripts.ts'
 import {
@@ -101,7 +101,7 @@ const trials: readonly Trial[] = [
       // It looks whether there is such an interface.
       const name = Object.keys(networkInterfaces()).find(one => one !== 'lo') ?? 'eth0'
       const address = resolveVirtualAddress({ ip: '192.0.2.10', interface: name }, ['lb1', 'lb2'], hosts)
-      put(root, keepalivedPaths.check, renderCheckScript('haproxy'), 0o755)
+      put(root, keepalivedPaths.check, renderKeepalivedCheckScript('haproxy'), 0o755)
       put(
         root,
         '/tmp/keepalived.conf',

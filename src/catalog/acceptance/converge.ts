@@ -3,10 +3,10 @@ import { parseFactKey } from '../../plan/factChanges.ts'
 import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { curlLoginConfig } from '../dtr/facts.ts'
-import { askPing, chooseDonorReplica, type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
+import { dtrPingQuery, chooseContactReplica, type DtrTopology, asDtrTopology } from '../dtr/queries.ts'
 import { stepDefaults } from '../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
-import type { Context, Play } from '../product.ts'
+import type { Context, StepPlanner } from '../product.ts'
 import { buildLicenseStoredCheck } from '../ucp/cluster.ts'
 import { testImageFact, testTagFact } from './facts.ts'
 import { pushScript, repositoryScript } from './scripts.ts'
@@ -16,17 +16,17 @@ const TEST_REPOSITORY = 'runbook-check'
 const TEST_TAG = 'proof'
 
 /** Tests DTR by pushing a small image through the load balancer and pulling it from every replica. */
-export const planAcceptanceTest: Play = ({ topology, facts, after }) => {
+export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology || !hasLicenseToPush({ topology, facts })) return []
   // After a migration, DTR's host name leads to another registry, so a test push would not reach DTR.
   if (topology.loadBalancer?.dtr?.servedBy) return []
   const { replicas } = dtrTopology.dtr
-  const donor = chooseDonorReplica(dtrTopology, facts)
+  const donor = chooseContactReplica(dtrTopology, facts)
   const client = pickClientHost(topology, donor)
   const trustStep = buildTrustRegistryStep(dtrTopology, donor, client, after)
   const isDown = (replica: ReplicaSpec): boolean => isReplicaDown(dtrTopology, replica, facts)
-  const isPortClosed = (replica: ReplicaSpec): boolean => lookUpAnswer(askPing(replica), facts) === null
+  const isPortClosed = (replica: ReplicaSpec): boolean => lookUpAnswer(dtrPingQuery(replica), facts) === null
   const lacksImage = (replica: ReplicaSpec) =>
     lookUpAnswer(queryTestImage(dtrTopology, replica), facts) === null
   const unproven = replicas.filter(

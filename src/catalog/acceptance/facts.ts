@@ -1,13 +1,13 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Value, Json } from '../../plan/step.ts'
-import { getProperty, textArg } from '../os/text.ts'
+import { getProperty, requireStringArg } from '../os/text.ts'
 import { buildCurlLoginFromArgs } from '../dtr/facts.ts'
 import { pullScript, tagScript } from './scripts.ts'
 
 const NO_REPLICA_EXIT_CODE = 70
 
 const listImageArgs = (args: Json | undefined): readonly string[] =>
-  ['registry', 'port', 'repository', 'ref'].map(name => textArg(args, name))
+  ['registry', 'port', 'repository', 'ref'].map(name => requireStringArg(args, name))
 
 /** Pulls the test image by digest through the replica on a host. The result is unknown if the replica is down. */
 export const testImageFact: Fact = {

@@ -15,8 +15,8 @@ import {
   queryDtrSettings,
 } from './questions.ts'
 import { draftStorageSection } from './storage.ts'
-import { askUcpNode, certificateNamesFact } from '../ucp/facts.ts'
-import { askStoredLicense } from '../ucp/cluster.ts'
+import { ucpNodeQuery, certificateNamesFact } from '../ucp/facts.ts'
+import { storedLicenseQuery } from '../ucp/cluster.ts'
 import type { MemberNode } from '../docker/swarmFacts.ts'
 import { engineFact } from '../docker/facts.ts'
 import { type AddRemark, collectRemarks } from './remarks.ts'
@@ -138,7 +138,7 @@ function draftUcpSection(
   note: AddRemark,
 ): UcpSection | undefined {
   const { facts, nodes, admin } = cluster
-  const ucpNodes = names.flatMap(host => lookUpAnswer(askUcpNode(host), facts) ?? [])
+  const ucpNodes = names.flatMap(host => lookUpAnswer(ucpNodeQuery(host), facts) ?? [])
   const versions = [...new Set(ucpNodes.map(node => node.version))].sort(compareVersions)
   const version = versions.at(-1)
   if (version === undefined) {
@@ -184,7 +184,7 @@ function draftUcpSection(
     ['ucp'],
     `${podCidr === undefined ? 'podCidr, ' : ''}certificates, extraFlags and config are not read: they matter when UCP is installed or when you declare what they shall be`,
   )
-  const licensed = managers.some(host => lookUpAnswer(askStoredLicense(host), facts))
+  const licensed = managers.some(host => lookUpAnswer(storedLicenseQuery(host), facts))
   note(
     ['ucp'],
     licensed

@@ -1,22 +1,22 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { SwarmNode, SwarmSection } from '../../playbook/schema.gen.ts'
-import { askNodes, askSwarm, nodeLabelsFact } from '../docker/swarmFacts.ts'
+import { swarmNodesQuery, swarmQuery, nodeLabelsFact } from '../docker/swarmFacts.ts'
 import { stringOrEmpty } from '../os/text.ts'
-import { askSwarmSettings, SWARM_DEFAULTS } from '../swarm/facts.ts'
-import { askUcpNode } from '../ucp/facts.ts'
+import { swarmSettingsQuery, SWARM_DEFAULTS } from '../swarm/facts.ts'
+import { ucpNodeQuery } from '../ucp/facts.ts'
 
 function findManagerWithQuorum(hosts: readonly HostName[], facts: Facts): HostName | undefined {
-  return hosts.find(host => lookUpAnswer(askSwarm(host), facts)?.quorum === true)
+  return hosts.find(host => lookUpAnswer(swarmQuery(host), facts)?.quorum === true)
 }
 
 /** Returns the queries for the settings and node labels of a swarm without UCP; none if any node runs UCP. */
 export function listQueriesForSwarmWithoutUcp(hosts: readonly HostName[], facts: Facts): readonly FactRef[] {
   const manager = findManagerWithQuorum(hosts, facts)
-  if (manager === undefined || hosts.some(host => lookUpAnswer(askUcpNode(host), facts))) return []
+  if (manager === undefined || hosts.some(host => lookUpAnswer(ucpNodeQuery(host), facts))) return []
   return [
-    askSwarmSettings(manager),
-    askNodes(manager),
+    swarmSettingsQuery(manager),
+    swarmNodesQuery(manager),
     ...hosts.map(name => factQuery(nodeLabelsFact, manager, { name })),
   ]
 }
@@ -28,13 +28,13 @@ export function draftSwarmSection(
   facts: Facts,
 ): SwarmSection {
   const manager = findManagerWithQuorum(managers, facts) ?? ''
-  const settings = lookUpAnswer(askSwarmSettings(manager), facts)
+  const settings = lookUpAnswer(swarmSettingsQuery(manager), facts)
   const nodes = [...managers, ...workers].flatMap((host): readonly (readonly [HostName, SwarmNode])[] => {
     const labels = Object.entries(
       lookUpAnswer(factQuery(nodeLabelsFact, manager, { name: host }), facts)?.labels ?? {},
     )
     const { availability } =
-      (lookUpAnswer(askNodes(manager), facts) ?? []).find(node => node.hostname === host) ?? {}
+      (lookUpAnswer(swarmNodesQuery(manager), facts) ?? []).find(node => node.hostname === host) ?? {}
     const nodeSettings: SwarmNode = {
       ...(labels.length > 0 && {
         labels: Object.fromEntries(labels.map(([name, value]) => [name, stringOrEmpty(value)])),

@@ -1,11 +1,11 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import { engineFact } from '../docker/facts.ts'
-import { askSwarm, type MemberNode, swarmMembersFact } from '../docker/swarmFacts.ts'
+import { swarmQuery, type MemberNode, swarmMembersFact } from '../docker/swarmFacts.ts'
 import { portsFact, replicaFact, settingsFact } from '../dtr/facts.ts'
-import { askMachine } from '../os/facts.ts'
-import { askStoredLicense } from '../ucp/cluster.ts'
-import { askUcpNode, ucpConfigFact, controllerPortFact, certificateNamesFact } from '../ucp/facts.ts'
+import { machineQuery } from '../os/facts.ts'
+import { storedLicenseQuery } from '../ucp/cluster.ts'
+import { ucpNodeQuery, ucpConfigFact, controllerPortFact, certificateNamesFact } from '../ucp/facts.ts'
 
 export interface Admin {
   readonly username: string
@@ -14,7 +14,7 @@ export interface Admin {
 
 /** Returns the first queries for adopting a cluster. They go to the one manager whose address the user gave. */
 export function listFirstQueries(host: HostName): readonly FactRef[] {
-  return [askMachine(host), askSwarm(host), factQuery(swarmMembersFact, host)]
+  return [machineQuery(host), swarmQuery(host), factQuery(swarmMembersFact, host)]
 }
 
 /** Returns the swarm's nodes sorted by hostname; undefined if the host is not a manager or sees no leader. */
@@ -25,14 +25,14 @@ export function listSwarmNodes(host: HostName, facts: Facts): readonly MemberNod
 
 export function listNodeQueries(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [
-    askMachine(host),
+    machineQuery(host),
     factQuery(engineFact, host),
-    askSwarm(host),
-    askUcpNode(host),
+    swarmQuery(host),
+    ucpNodeQuery(host),
     factQuery(controllerPortFact, host),
     factQuery(replicaFact, host),
     factQuery(portsFact, host),
-    askStoredLicense(host),
+    storedLicenseQuery(host),
   ])
 }
 

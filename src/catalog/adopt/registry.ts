@@ -2,32 +2,32 @@ import { lookUpAnswer, factQuery, factKey, type Facts } from '../../plan/fact.ts
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
 import type { Draft } from '../../playbook/draft.ts'
 import type { Playbook, RegistrySection, SshDefaults } from '../../playbook/schema.gen.ts'
-import { askMachine } from '../os/facts.ts'
+import { machineQuery } from '../os/facts.ts'
 import { getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
 import { registryPaths } from '../registry/paths.ts'
-import { askSettings, type RegistrySettings } from '../registry/settings.ts'
+import { dtrSettingsQuery, type RegistrySettings } from '../registry/settings.ts'
 import { mountFact } from '../../steps/kinds/mount.ts'
 import { draftBalancerSection, readPoolServers } from './balancer.ts'
 import { draftStorageSection } from './storage.ts'
 import { type AddRemark, collectRemarks } from './remarks.ts'
 
 export function listRegistryQueries(host: HostName): readonly FactRef[] {
-  return [askMachine(host), askSettings(host)]
+  return [machineQuery(host), dtrSettingsQuery(host)]
 }
 
 /** True if the host runs an open registry; undefined if its configuration could not be read. */
 export function hasOpenRegistry(host: HostName, facts: Facts): boolean | undefined {
-  const settings = lookUpAnswer(askSettings(host), facts)
+  const settings = lookUpAnswer(dtrSettingsQuery(host), facts)
   return settings === undefined ? undefined : settings !== null
 }
 
 /** Returns the query for the file system that is mounted at the registry's image folder. */
 export function listFolderQueries(host: HostName, facts: Facts): readonly FactRef[] {
-  const path = stringOrEmpty(lookUpAnswer(askSettings(host), facts)?.storage['rootdirectory'])
+  const path = stringOrEmpty(lookUpAnswer(dtrSettingsQuery(host), facts)?.storage['rootdirectory'])
   return path.startsWith('/') ? [factQuery(mountFact, host, { path })] : []
 }
 
-export interface FoundRegistry {
+export interface DiscoveredRegistry {
   readonly name: string
   readonly nameFrom: string
   readonly ssh: SshDefaults
@@ -38,16 +38,16 @@ export interface FoundRegistry {
 }
 
 /** Drafts a playbook for a running registry. Registry hosts do not know each other, so the host list comes from the load balancer. */
-export function draftRegistryPlaybook(discovered: FoundRegistry): Draft {
+export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
   const { facts, address, balancers } = discovered
-  const settings = lookUpAnswer(askSettings(address), facts)
+  const settings = lookUpAnswer(dtrSettingsQuery(address), facts)
   if (!settings) throw new Error(`${address} has no registry to tell of`)
   const { remarks, todo, note } = collectRemarks()
   note(['name'], discovered.nameFrom)
   const balancerHosts = Object.keys(balancers)
   const loadBalancer = draftBalancerSection(balancerHosts, facts, todo)
   const servers = Object.entries(readPoolServers(balancerHosts, 'registry', facts))
-  const ownHostname = lookUpAnswer(askMachine(address), facts)?.hostname ?? address
+  const ownHostname = lookUpAnswer(machineQuery(address), facts)?.hostname ?? address
   const members = servers.some(([, hostAddress]) => hostAddress === address)
     ? servers
     : [[ownHostname, address] as const, ...servers]

@@ -5,7 +5,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../docker/preflight.ts'
-import { askPing, getReplicaRunState } from '../dtr/questions.ts'
+import { dtrPingQuery, getReplicaRunState } from '../dtr/queries.ts'
 import { products } from '../index.ts'
 import { disableProduct } from '../idle.ts'
 import type { Product } from '../product.ts'
@@ -80,7 +80,7 @@ function checkDtrReplicaCanBeBackedUp(topology: Topology, facts: Facts, set: str
   const metadataUploaded = buildArchiveUploadedCheck(replica.host, backup.folder, archiveFileName('dtr'))
   if (checkHolds(metadataUploaded, facts)) return []
   const isStopped = getReplicaRunState(replica, facts) === 'stopped'
-  if (!isStopped && lookUpAnswer(askPing(replica), facts)?.database !== false) return []
+  if (!isStopped && lookUpAnswer(dtrPingQuery(replica), facts)?.database !== false) return []
   const message = `DTR cannot be backed up: replica ${replica.id} on ${replica.host} ${isStopped ? 'is stopped' : 'has no working database'}`
   const help = 'repair DTR first, as `runbook status FILE` advises; then make a new backup'
   return [createFinding('RB0538', ['backup'], message, help)]

@@ -1,6 +1,6 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
-import { parseKeyValueLines, isObject, getProperty, parseJson, textArg } from '../os/text.ts'
+import { parseKeyValueLines, isObject, getProperty, parseJson, requireStringArg } from '../os/text.ts'
 import { PRINT_STORAGE_STATE } from './openScripts.ts'
 import {
   PRINT_BACKUP_NAMES,
@@ -18,7 +18,7 @@ export const backupPartFact: Fact<{ readonly kept: boolean; readonly staged: boo
     'An archive of a set on the host that makes it, args {folder, file}: null, or {kept: it is in the store, staged: it lies here}.',
   scope: 'host',
   probe(args) {
-    const [folder, file] = [textArg(args, 'folder'), textArg(args, 'file')]
+    const [folder, file] = [requireStringArg(args, 'folder'), requireStringArg(args, 'file')]
     return { argv: ['sh', '-c', PRINT_ARCHIVE_STATE, 'runbook-backup-part', folder, file] }
   },
   parse(exit) {
@@ -35,7 +35,14 @@ export const backupSetFact: Fact = {
     'A backup set as this host remembers it, args {set}: null, or {set, complete, verified, parts, versions}.',
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', PRINT_BACKUP_RECORD, 'runbook-backup-set', BACKUP_RECORDS_DIR, textArg(args, 'set')],
+    argv: [
+      'sh',
+      '-c',
+      PRINT_BACKUP_RECORD,
+      'runbook-backup-set',
+      BACKUP_RECORDS_DIR,
+      requireStringArg(args, 'set'),
+    ],
   }),
   parse(exit) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
@@ -102,7 +109,7 @@ export const storedImagesFact: Fact<'some' | 'begun' | 'restored'> = {
     "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images do not count. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
   probe(args) {
-    const [folder, set] = [textArg(args, 'at'), textArg(args, 'set')]
+    const [folder, set] = [requireStringArg(args, 'at'), requireStringArg(args, 'set')]
     return { argv: ['sh', '-c', PRINT_STORAGE_STATE, 'runbook-backup-stored', folder, set] }
   },
   parse({ code, stdout }, args) {

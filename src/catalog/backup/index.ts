@@ -1,6 +1,6 @@
 import type { Product } from '../product.ts'
 import { backupFacts } from './facts.ts'
-import { listBackupRecordQueries } from './fresh.ts'
+import { listBackupRecordQueries } from './freshness.ts'
 import { backupStepKinds } from './kinds.ts'
 import { backupModel } from './model.ts'
 import { restorePages } from './pages.ts'

@@ -4,17 +4,17 @@ import { forecastPlan } from '../../plan/preview.ts'
 import type { FactRef, HostName, Plan } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../docker/preflight.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { askReplica, asDtrTopology } from '../dtr/questions.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
 import { objectOrEmpty } from '../os/text.ts'
 import type { RecipeName } from '../recover/recipe.ts'
-import { askMember, buildSeesTestImageCheck } from '../registry/facts.ts'
-import { askMarkers } from '../storage/facts.ts'
+import { registryMemberQuery, buildSeesTestImageCheck } from '../registry/facts.ts'
+import { storageMarkersQuery } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
-import { askUcpNode } from '../ucp/facts.ts'
-import { listSwarmIds } from './fresh.ts'
-import { queryStoredImages } from './plays/openImages.ts'
+import { ucpNodeQuery } from '../ucp/facts.ts'
+import { listSwarmIds } from './freshness.ts'
+import { storedImagesQuery } from './plays/openImages.ts'
 import type { BackupSet } from './set.ts'
 
 /** A component (swarm, UCP, DTR or images) that is missing on the hosts. Only a backup shows that it was ever installed. */
@@ -50,7 +50,7 @@ export function findLosses(
 /** Returns the extra host queries needed to detect that the registry's images were lost. Empty if the registry is healthy. */
 export function listLossQueries(topology: Topology, planWithFacts: PlanWithFacts): readonly FactRef[] {
   const registry = findRegistryMissingTestImages(topology, planWithFacts)
-  return registry?.hosts.flatMap(host => queryStoredImages(topology, '', host) ?? []) ?? []
+  return registry?.hosts.flatMap(host => storedImagesQuery(topology, '', host) ?? []) ?? []
 }
 
 function wouldRunStepOfKind({ plan, facts }: PlanWithFacts, kindPattern: RegExp): boolean {
@@ -81,7 +81,8 @@ function findSwarmLoss(
 function findUcpLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
   const { facts } = planWithFacts
   const swarmIds = listSwarmIds(topology, facts)
-  const isGone = topology.ucp?.managers.every(host => lookUpAnswer(askUcpNode(host), facts) === null) === true
+  const isGone =
+    topology.ucp?.managers.every(host => lookUpAnswer(ucpNodeQuery(host), facts) === null) === true
   if (swarmIds.length === 0 || !isGone || !wouldRunStepOfKind(planWithFacts, /^ucp\.install$/))
     return undefined
   return {
@@ -98,9 +99,9 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
   const dtrTopology = asDtrTopology(topology)
   const swarmIds = listSwarmIds(topology, facts)
   if (!dtrTopology || swarmIds.length === 0) return undefined
-  const { database, installed } = observeMembership(dtrTopology, facts)
+  const { database, installed } = readDtrMembership(dtrTopology, facts)
   const allAnswered = dtrTopology.dtr.replicas.every(
-    replica => lookUpAnswer(askReplica(replica), facts) !== undefined,
+    replica => lookUpAnswer(dtrReplicaQuery(replica), facts) !== undefined,
   )
   if (!allAnswered || database !== 'silent' || installed.length > 0) return undefined
   if (!wouldRunStepOfKind(planWithFacts, /^dtr\.install$/)) return undefined
@@ -159,7 +160,7 @@ function classifyStorage(
       .filter(step => step.kind === 'registry.mount' && step.host === host)
       .every(({ goal }) => goal.every(check => checkHolds(check, facts)))
   const folders = registry.hosts.map(host => {
-    const query = queryStoredImages(topology, '', host)
+    const query = storedImagesQuery(topology, '', host)
     return { isMounted: isMounted(host), images: query && lookUpAnswer(query, facts) }
   })
   if (folders.some(({ images }) => images === 'begun')) return 'partial'
@@ -171,12 +172,14 @@ function classifyStorage(
 
   const target = findDirectStorage(topology.storage)
   const views = target
-    ? registry.hosts.map(host => lookUpAnswer(askMarkers(topology, target, host), facts))
+    ? registry.hosts.map(host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts))
     : []
   const markerCounts = views.flatMap(view =>
     view === null ? [0] : view && 'marks' in view ? [Object.keys(objectOrEmpty(view.marks)).length] : [],
   )
-  const isUninstalled = registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null)
+  const isUninstalled = registry.hosts.every(
+    host => lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
+  )
   // If installed registry hosts cannot reach the storage, only the connection may be broken and the images intact.
   if (!isUninstalled && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
   if (folders.some(folder => folder.isMounted && folder.images === null)) return 'empty'

@@ -1,19 +1,19 @@
 import type { CommandLine } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { parseScriptCall } from '../../steps/kinds/scripts.ts'
-import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
 import {
   isEngineUp,
   ensureEngineState,
   simulateEngineStop,
-  peekEngine,
+  readEngineState,
   findSwarmOfHost,
-} from '../docker/estate.ts'
+} from '../docker/simulatedState.ts'
 import { commandNotFound } from '../docker/model.ts'
-import { hostUnixTime, twinDtr } from '../dtr/state.ts'
+import { hostUnixTime, getSimulatedDtr } from '../dtr/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { findControllerOnHost, getStoredLicense, getSimulatedUcp } from '../ucp/estate.ts'
+import { findControllerOnHost, getStoredLicense, getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
 import {
   buildDtrArchive,
@@ -24,16 +24,16 @@ import {
 } from './modelArchives.ts'
 import { simulateRemovingStaleUcpState, simulateSwarmRestore, simulateUcpRestore } from './modelRestore.ts'
 import { simulateRegistryBackupScript } from './modelOpen.ts'
-import { packTextTar, unpackTextTar } from './pretendTar.ts'
+import { packTextTar, unpackTextTar } from './textTar.ts'
 
 /** Simulates the backup and restore scripts. The archives are real tar files that hold the simulated state. */
-export const backupModel: CommandModel = (line, host, estate) => {
+export const backupModel: CommandModel = (line, host, simulation) => {
   const { name: scriptName = '', args = [] } = parseScriptCall(line) ?? {}
-  if (!estate.hosts[host] || !/^runbook-(backup|restore|store)-/.test(scriptName)) return undefined
+  if (!simulation.hosts[host] || !/^runbook-(backup|restore|store)-/.test(scriptName)) return undefined
   return (
-    simulateFileScript(scriptName, args, host, estate) ??
-    simulateRegistryBackupScript(scriptName, args, host, estate) ??
-    simulateDockerScript(scriptName, args, line, host, estate)
+    simulateFileScript(scriptName, args, host, simulation) ??
+    simulateRegistryBackupScript(scriptName, args, host, simulation) ??
+    simulateDockerScript(scriptName, args, line, host, simulation)
   )
 }
 
@@ -41,14 +41,15 @@ function simulateFileScript(
   scriptName: string,
   [folder = '', file = '']: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | undefined {
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   switch (scriptName) {
     case 'runbook-backup-part': {
       // A marker file that names a DTR volume counts only while that volume exists, like the real symbolic link.
       const { content: volume = '' } = files[`${folder}/${file}.kept`] ?? {}
-      if (volume !== '' && !peekEngine(estate, host).volumes[volume]?.files[folder]) return exit(0, 'end=1\n')
+      if (volume !== '' && !readEngineState(simulation, host).volumes[volume]?.files[folder])
+        return exit(0, 'end=1\n')
       const uploaded = files[`${folder}/${file}.kept`] ? 'kept=1\n' : ''
       return exit(0, `${uploaded}${files[`${folder}/${file}`] ? 'staged=1\n' : ''}end=1\n`)
     }
@@ -57,7 +58,7 @@ function simulateFileScript(
       Reflect.deleteProperty(files, `${folder}/${file}`)
       return exit(0)
     case 'runbook-backup-sets':
-      return simulateListBackupSets(folder, estate, host)
+      return simulateListBackupSets(folder, simulation, host)
     case 'runbook-backup-names': {
       const begun = Object.keys(files).filter(
         path => path.startsWith(`${folder}/`) && path.endsWith('.begun'),
@@ -79,7 +80,7 @@ function simulateFileScript(
     case 'runbook-restore-room':
       return exit(0)
     case 'runbook-restore-wanted':
-      return writePrivateFile(estate, host, `${folder}/images.wanted.kept`, '')
+      return writePrivateFile(simulation, host, `${folder}/images.wanted.kept`, '')
   }
   return undefined
 }
@@ -89,67 +90,69 @@ function simulateDockerScript(
   args: readonly string[],
   line: CommandLine,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand | undefined {
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const [folder = '', subject = ''] = args
-  if (!isEngineUp(estate, host)) return commandNotFound('docker')
+  if (!isEngineUp(simulation, host)) return commandNotFound('docker')
   switch (scriptName) {
     case 'runbook-backup-papers':
-      return simulateConfigBackup(folder, subject, estate, host)
+      return simulateConfigBackup(folder, subject, simulation, host)
     case 'runbook-backup-swarm':
-      return simulateSwarmBackup(folder, host, estate)
+      return simulateSwarmBackup(folder, host, simulation)
     case 'runbook-backup-ucp':
-      return simulateUcpApiBackup(args, line.stdin ?? '', host, estate)
+      return simulateUcpApiBackup(args, line.stdin ?? '', host, simulation)
     case 'runbook-backup-printed':
-      return simulateStreamedBackup(line, args, host, estate)
+      return simulateStreamedBackup(line, args, host, simulation)
     case 'runbook-backup-images': {
-      const archive = packTextTar({ 'docker/registry/v2/tags': JSON.stringify(twinDtr(estate)?.tags ?? {}) })
-      return writePrivateFile(estate, host, `${folder}/images.tar`, archive)
+      const archive = packTextTar({
+        'docker/registry/v2/tags': JSON.stringify(getSimulatedDtr(simulation)?.tags ?? {}),
+      })
+      return writePrivateFile(simulation, host, `${folder}/images.tar`, archive)
     }
     case 'runbook-restore-swarm':
-      return simulateSwarmRestore(folder, subject, host, estate)
+      return simulateSwarmRestore(folder, subject, host, simulation)
     case 'runbook-restore-clear':
     case 'runbook-restore-nodes':
-      return simulateRemovingStaleUcpState(host, estate)
+      return simulateRemovingStaleUcpState(host, simulation)
     case 'runbook-restore-ucp':
-      return simulateUcpRestore(folder, args.slice(1), host, estate)
+      return simulateUcpRestore(folder, args.slice(1), host, simulation)
     case 'runbook-restore-images': {
       if (!unpackTextTar(files[`${folder}/images.tar`]?.content ?? ''))
         return exit(2, '', 'tar: not a tar archive\n')
       Reflect.deleteProperty(files, `${folder}/images.tar`)
-      return markImagesRestored(folder, subject, estate, host)
+      return markImagesRestored(folder, subject, simulation, host)
     }
     case 'runbook-restore-mark':
       Reflect.deleteProperty(files, `${folder}/images.wanted.kept`)
-      return markImagesRestored(folder, subject, estate, host)
+      return markImagesRestored(folder, subject, simulation, host)
   }
   return undefined
 }
 
 /** Writes the "images restored" marker into a volume of the simulated DTR replica, so that it vanishes with the replica. */
-function markImagesRestored(folder: string, replicaId: string, estate: Estate, host: string): Exit {
-  const volumes = Object.entries(ensureEngineState(estate, host).volumes)
+function markImagesRestored(folder: string, replicaId: string, simulation: Simulation, host: string): Exit {
+  const volumes = Object.entries(ensureEngineState(simulation, host).volumes)
   const [volumeName = '', replicaVolume] = volumes.find(([name]) => name.endsWith(`-${replicaId}`)) ?? []
   if (replicaVolume) replicaVolume.files[folder] = 'restored'
-  return writePrivateFile(estate, host, `${folder}/images.restored.kept`, volumeName)
+  return writePrivateFile(simulation, host, `${folder}/images.restored.kept`, volumeName)
 }
 
-function simulateListBackupSets(folder: string, estate: Estate, host: string): Exit {
-  const now = hostUnixTime(estate, host)
-  const lines = Object.entries(estate.hosts[host]?.files ?? {})
+function simulateListBackupSets(folder: string, simulation: Simulation, host: string): Exit {
+  const now = hostUnixTime(simulation, host)
+  const lines = Object.entries(simulation.hosts[host]?.files ?? {})
     .filter(([path]) => path.startsWith(`${folder}/`) && path.endsWith('.json'))
     .map(([, { content }]) => `set=${String(now)} ${content.replaceAll('\n', '')}\n`)
   return exit(0, `now=${String(now)}\n${lines.join('')}end=1\n`)
 }
 
-function simulateConfigBackup(folder: string, ucpPort: string, estate: Estate, host: string): Exit {
+function simulateConfigBackup(folder: string, ucpPort: string, simulation: Simulation, host: string): Exit {
   const hasUcp = ucpPort !== ''
-  const controller = hasUcp ? findControllerOnHost(estate, host) : undefined
-  const membership = findSwarmOfHost(estate, host)
+  const controller = hasUcp ? findControllerOnHost(simulation, host) : undefined
+  const membership = findSwarmOfHost(simulation, host)
   if (!membership || (hasUcp && !controller)) return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
   const license = getStoredLicense(membership.swarm)
-  return writeConfigArchive(estate, host, folder, {
+  return writeConfigArchive(simulation, host, folder, {
     'swarm-ca.pem': `-----BEGIN CERTIFICATE-----\n${sha256(membership.id)}\n-----END CERTIFICATE-----\n`,
     ...(controller && { 'ucp-ca.pem': controller.ucp.ca }),
     ...(license !== undefined && { 'license.lic': license }),
@@ -158,18 +161,18 @@ function simulateConfigBackup(folder: string, ucpPort: string, estate: Estate, h
 
 const ENGINE_DOWNTIME_MS = 15_000
 
-function simulateSwarmBackup(folder: string, host: string, estate: Estate): Exit | PendingCommand {
-  const archive = buildSwarmArchive(estate, host)
+function simulateSwarmBackup(folder: string, host: string, simulation: Simulation): Exit | PendingCommand {
+  const archive = buildSwarmArchive(simulation, host)
   if (archive === undefined) return exit(3, '', 'runbook: there is no /var/lib/docker/swarm\n')
-  const dockerService = getOsState(estate, host).services['docker']
-  simulateEngineStop(estate, host)
+  const dockerService = getOsState(simulation, host).services['docker']
+  simulateEngineStop(simulation, host)
   if (dockerService) dockerService.active = false
   return {
     tookMs: ENGINE_DOWNTIME_MS,
-    finish(laterEstate) {
-      const stoppedService = getOsState(laterEstate, host).services['docker']
+    finish(laterSimulation) {
+      const stoppedService = getOsState(laterSimulation, host).services['docker']
       if (stoppedService) stoppedService.active = true
-      return writePrivateFile(laterEstate, host, `${folder}/swarm.tar`, archive)
+      return writePrivateFile(laterSimulation, host, `${folder}/swarm.tar`, archive)
     },
   }
 }
@@ -178,10 +181,10 @@ function simulateUcpApiBackup(
   args: readonly string[],
   stdin: string,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
   const [port = '', folder = ''] = args
-  const controller = findControllerOnHost(estate, host)
+  const controller = findControllerOnHost(simulation, host)
   if (!controller || String(controller.ucp.controllerPort) !== port)
     return exit(7, '', `curl: (7) Failed to connect to 127.0.0.1 port ${port}: Connection refused\n`)
   const [login = '', request = ''] = stdin.split('\n')
@@ -196,10 +199,10 @@ function simulateUcpApiBackup(
     return exit(1, '', 'not modelled: an archive that UCP encrypts; `backup.encrypt` is\n')
   return {
     tookMs: 60_000,
-    finish: laterEstate => {
-      const ucp = getSimulatedUcp(laterEstate)
-      if (ucp) ucp.backedUpMs = laterEstate.clockMs
-      return writePrivateFile(laterEstate, host, `${folder}/ucp.tar`, buildUcpArchive(laterEstate))
+    finish: laterSimulation => {
+      const ucp = getSimulatedUcp(laterSimulation)
+      if (ucp) ucp.backedUpMs = laterSimulation.clockMs
+      return writePrivateFile(laterSimulation, host, `${folder}/ucp.tar`, buildUcpArchive(laterSimulation))
     },
   }
 }
@@ -209,7 +212,7 @@ function simulateStreamedBackup(
   line: CommandLine,
   args: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
   const [folder = '', file = '', ...command] = args
   const imageIndex = command.findIndex(word => /(^|\/)(dtr|ucp):\d/.test(word))
@@ -220,18 +223,18 @@ function simulateStreamedBackup(
   if (command[command.indexOf('--log-driver') + 1] !== 'none')
     return exit(1, '', 'not modelled: a log driver that keeps the stream\n')
   const archive = /(^|\/)dtr:/.test(image)
-    ? buildDtrArchive(estate, image, flag('--existing-replica-id'), line.env)
-    : flag('--id') === getSimulatedUcp(estate)?.swarm
-      ? buildUcpArchive(estate)
+    ? buildDtrArchive(simulation, image, flag('--existing-replica-id'), line.env)
+    : flag('--id') === getSimulatedUcp(simulation)?.swarm
+      ? buildUcpArchive(simulation)
       : exit(1, '', 'level=fatal msg="the instance id does not match the one of this cluster"\n')
   if (typeof archive !== 'string') return archive
-  if (/(^|\/)ucp:/.test(image) && ensureEngineState(estate, host).containers['ucp']) {
+  if (/(^|\/)ucp:/.test(image) && ensureEngineState(simulation, host).containers['ucp']) {
     const stderr =
       'docker: Error response from daemon: Conflict. The container name "/ucp" is already in use\n'
     return exit(125, '', stderr)
   }
   return {
     tookMs: 60_000,
-    finish: laterEstate => writePrivateFile(laterEstate, host, `${folder}/${file}`, archive),
+    finish: laterSimulation => writePrivateFile(laterSimulation, host, `${folder}/${file}`, archive),
   }
 }

@@ -1,33 +1,36 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate } from '../../twin/estate.ts'
-import { findNodeOfHost, findSwarmOfHost, type TwinSwarm } from '../docker/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
+import { findNodeOfHost, findSwarmOfHost, type SimulatedSwarm } from '../docker/simulatedState.ts'
 import { NO_NODES_ERROR } from '../dtr/messages.ts'
 import { fatalExit, validateExistingReplica } from '../dtr/modelReplica.ts'
-import { type TwinDtr, twinDtr } from '../dtr/state.ts'
+import { type SimulatedDtr, getSimulatedDtr } from '../dtr/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { readTomlSetting, getSimulatedUcp } from '../ucp/estate.ts'
+import { readTomlSetting, getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
-import { packTextTar } from './pretendTar.ts'
+import { packTextTar } from './textTar.ts'
 
 export interface SwarmState {
   readonly id: string
   readonly node: string
   readonly address: string
-  readonly swarm: TwinSwarm
+  readonly swarm: SimulatedSwarm
 }
 
-export type DtrState = Pick<TwinDtr, 'version' | 'externalHost' | 'repositories' | 'tags' | 'storage' | 'ca'>
+export type DtrState = Pick<
+  SimulatedDtr,
+  'version' | 'externalHost' | 'repositories' | 'tags' | 'storage' | 'ca'
+>
 
 /** Builds a simulated swarm backup: a tar with the real file names, whose Raft snapshot holds the simulated swarm as JSON. */
-export function buildSwarmArchive(estate: Estate, host: string): string | undefined {
-  const membership = findSwarmOfHost(estate, host)
-  const node = findNodeOfHost(estate, host)
+export function buildSwarmArchive(simulation: Simulation, host: string): string | undefined {
+  const membership = findSwarmOfHost(simulation, host)
+  const node = findNodeOfHost(simulation, host)
   if (!membership || !node) return undefined
   const state: SwarmState = {
     id: membership.id,
     node: node.id,
-    address: getOsState(estate, host).address,
+    address: getOsState(simulation, host).address,
     swarm: membership.swarm,
   }
   return packTextTar({
@@ -39,8 +42,8 @@ export function buildSwarmArchive(estate: Estate, host: string): string | undefi
   })
 }
 
-export function buildUcpArchive(estate: Estate): string {
-  const ucp = getSimulatedUcp(estate)
+export function buildUcpArchive(simulation: Simulation): string {
+  const ucp = getSimulatedUcp(simulation)
   const containers = [
     ...['auth-api', 'auth-store', 'auth-worker', 'client-root-ca', 'cluster-root-ca', 'controller', 'kv'],
     ...['kubelet', 'kube-proxy', 'metrics', 'proxy', 'swarm-manager', 'reconcile', 'dsinfo', 'agent'],
@@ -66,15 +69,15 @@ export function buildUcpArchive(estate: Estate): string {
 }
 
 export function buildDtrArchive(
-  estate: Estate,
+  simulation: Simulation,
   image: string,
   id: string,
   env: { readonly [name: string]: string },
 ): string | Exit {
-  const dtr = twinDtr(estate)
-  const ucp = getSimulatedUcp(estate)
+  const dtr = getSimulatedDtr(simulation)
+  const ucp = getSimulatedUcp(simulation)
   if (!dtr) return fatalExit(`Replica ${id} was not found`)
-  const refusal = validateExistingReplica(estate, dtr, id, image)
+  const refusal = validateExistingReplica(simulation, dtr, id, image)
   if (refusal !== undefined) return fatalExit(refusal)
   if (
     env['UCP_USERNAME'] !== ucp?.adminUsername ||
@@ -100,23 +103,28 @@ function toAsciiJsonWithoutTimes(value: unknown): string {
   return json.replaceAll(nonAscii, char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
-export function writePrivateFile(estate: Estate, host: string, path: string, content: string): Exit {
-  const files = estate.hosts[host]?.files ?? {}
+export function writePrivateFile(simulation: Simulation, host: string, path: string, content: string): Exit {
+  const files = simulation.hosts[host]?.files ?? {}
   files[path] = { content, mode: '0600' }
   return exit(0)
 }
 
 /** Simulates moving the playbook and other configuration files into papers.tar. Non-ASCII characters become '?'. */
 export function writeConfigArchive(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   folder: string,
   otherFiles: { readonly [name: string]: string },
 ): Exit {
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const playbook = files[`${folder}/papers/playbook.yml`]?.content ?? ''
   Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
   const entries = Object.entries({ 'playbook.yml': playbook, ...otherFiles })
   const asciiEntries = entries.map(([name, text]) => [name, text.replaceAll(/[^\n -~]/g, '?')] as const)
-  return writePrivateFile(estate, host, `${folder}/papers.tar`, packTextTar(Object.fromEntries(asciiEntries)))
+  return writePrivateFile(
+    simulation,
+    host,
+    `${folder}/papers.tar`,
+    packTextTar(Object.fromEntries(asciiEntries)),
+  )
 }

@@ -1,11 +1,11 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { resolveFolderStore } from '../registry/state.ts'
 import { setStore, getStore } from '../storage/state.ts'
 import { writeConfigArchive, writePrivateFile } from './modelArchives.ts'
-import { packTextTar, unpackTextTar } from './pretendTar.ts'
+import { packTextTar, unpackTextTar } from './textTar.ts'
 
 /** Keeps only the files of a simulated storage that stand for users' images, whose content is a digest. */
 function filterImageFiles(files: { readonly [name: string]: string }): { readonly [name: string]: string } {
@@ -17,42 +17,44 @@ export function simulateRegistryBackupScript(
   scriptName: string,
   args: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand | undefined {
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const [folder = '', imageFolder = '', waitSeconds] = args
   if (scriptName === 'runbook-backup-open-papers') {
     const configFiles = [registryPaths.certificate, registryPaths.key, registryPaths.users].flatMap(path =>
       files[path] ? [[path.slice(path.lastIndexOf('/') + 1), files[path].content] as const] : [],
     )
-    return writeConfigArchive(estate, host, folder, Object.fromEntries(configFiles))
+    return writeConfigArchive(simulation, host, folder, Object.fromEntries(configFiles))
   }
   if (scriptName === 'runbook-backup-open-images') {
-    const images = filterImageFiles(getStore(estate, resolveFolderStore(estate, host, imageFolder)).files)
+    const images = filterImageFiles(
+      getStore(simulation, resolveFolderStore(simulation, host, imageFolder)).files,
+    )
     const archive = packTextTar({ state: JSON.stringify(images) })
     return {
       tookMs: 1000 * (30 + Number(waitSeconds)),
-      finish: laterEstate => writePrivateFile(laterEstate, host, `${folder}/images.tar`, archive),
+      finish: laterSimulation => writePrivateFile(laterSimulation, host, `${folder}/images.tar`, archive),
     }
   }
   if (scriptName === 'runbook-backup-stored') {
     const [storageFolder = '', set = ''] = args
-    const storedFiles = getStore(estate, resolveFolderStore(estate, host, storageFolder)).files
+    const storedFiles = getStore(simulation, resolveFolderStore(simulation, host, storageFolder)).files
     if (storedFiles[`.runbook-restore-${set}`] !== undefined) return exit(0, 'restored\n')
     return exit(0, Object.keys(filterImageFiles(storedFiles)).length > 0 ? 'some\n' : 'none\n')
   }
   if (scriptName === 'runbook-restore-open-images') {
     const state = unpackTextTar(files[`${folder}/images.tar`]?.content ?? '')?.['state']
     if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
-    const name = resolveFolderStore(estate, host, imageFolder)
-    const store = getStore(estate, name)
+    const name = resolveFolderStore(simulation, host, imageFolder)
+    const store = getStore(simulation, name)
     const marker = `.runbook-${folder.slice(folder.lastIndexOf('/') + 1)}`
     if (store.files[marker] === undefined && Object.keys(filterImageFiles(store.files)).length > 0) {
       const stderr = `runbook: there are images in ${imageFolder}, and a restore would mix two registries\n`
       return exit(3, '', stderr)
     }
     const restored = JSON.parse(state) as { readonly [name: string]: string }
-    setStore(estate, name, { ...store, files: { ...store.files, ...restored, [marker]: '' } })
+    setStore(simulation, name, { ...store, files: { ...store.files, ...restored, [marker]: '' } })
     Reflect.deleteProperty(files, `${folder}/images.tar`)
     return exit(0)
   }

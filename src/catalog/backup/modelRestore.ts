@@ -1,16 +1,21 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, MutableJson, PendingCommand } from '../../twin/estate.ts'
-import { ensureEngineState, isNodeUp, findSwarmOfHost, type TwinSwarm } from '../docker/estate.ts'
+import type { Simulation, MutableJson, PendingCommand } from '../../twin/simulation.ts'
+import {
+  ensureEngineState,
+  isNodeUp,
+  findSwarmOfHost,
+  type SimulatedSwarm,
+} from '../docker/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { splitImageTag, type TwinUcp } from '../ucp/estate.ts'
-import { listUcpAgents, sha256 } from '../ucp/modelBootstrapper.ts'
+import { splitImageTag, type SimulatedUcp } from '../ucp/simulatedState.ts'
+import { listSimulatedUcpContainers, sha256 } from '../ucp/modelBootstrapper.ts'
 import { nameConflictMessage, formatLogLine } from '../ucp/logText.ts'
 import type { SwarmState } from './modelArchives.ts'
-import { unpackTextTar } from './pretendTar.ts'
+import { unpackTextTar } from './textTar.ts'
 
-function readJsonFromTar(estate: Estate, host: string, path: string, entryPattern: RegExp): unknown {
-  const files = unpackTextTar(estate.hosts[host]?.files[path]?.content ?? '')
+function readJsonFromTar(simulation: Simulation, host: string, path: string, entryPattern: RegExp): unknown {
+  const files = unpackTextTar(simulation.hosts[host]?.files[path]?.content ?? '')
   const name = Object.keys(files ?? {}).find(entryName => entryPattern.test(entryName))
   return name === undefined ? undefined : (JSON.parse(files?.[name] ?? 'null') as unknown)
 }
@@ -20,37 +25,39 @@ export function simulateSwarmRestore(
   folder: string,
   address: string,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const marker = `${folder}/.restoring`
-  if (findSwarmOfHost(estate, host) && !files[marker])
+  if (findSwarmOfHost(simulation, host) && !files[marker])
     return exit(3, '', 'runbook: this host is in a swarm (active)\n')
-  const state = readJsonFromTar(estate, host, `${folder}/swarm.tar`, /raft\/snap/) as SwarmState | undefined
+  const state = readJsonFromTar(simulation, host, `${folder}/swarm.tar`, /raft\/snap/) as
+    | SwarmState
+    | undefined
   if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
-  if (state.address !== address || getOsState(estate, host).address !== address) {
+  if (state.address !== address || getOsState(simulation, host).address !== address) {
     const stderr = 'Error response from daemon: could not find the address of this node in the raft log\n'
     return exit(1, '', stderr)
   }
   files[marker] = { content: '', mode: '0600' }
   return {
     tookMs: 20_000,
-    finish(laterEstate) {
-      const engine = ensureEngineState(laterEstate, host)
+    finish(laterSimulation) {
+      const engine = ensureEngineState(laterSimulation, host)
       const swarm = structuredClone(state.swarm)
       const ownNode = swarm.nodes[state.node]
       if (!ownNode) return exit(1, '', 'Error response from daemon: the node is not in the raft log\n')
       // After --force-new-cluster, the swarm has one manager; all other nodes become workers.
       for (const [id, node] of Object.entries(swarm.nodes)) {
         if (id !== state.node) node.role = 'worker'
-        node.joinedMs = laterEstate.clockMs
-        node.readyMs = laterEstate.clockMs
+        node.joinedMs = laterSimulation.clockMs
+        node.readyMs = laterSimulation.clockMs
       }
-      const swarms = (laterEstate.shared['swarms'] ??= {}) as unknown as { [id: string]: TwinSwarm }
+      const swarms = (laterSimulation.shared['swarms'] ??= {}) as unknown as { [id: string]: SimulatedSwarm }
       swarms[state.id] = swarm
       engine.swarm = state.id
       engine.node = state.node
-      const hostFiles = laterEstate.hosts[host]?.files ?? {}
+      const hostFiles = laterSimulation.hosts[host]?.files ?? {}
       for (const name of [`${folder}/swarm.tar`, marker]) Reflect.deleteProperty(hostFiles, name)
       return exit(0)
     },
@@ -58,14 +65,14 @@ export function simulateSwarmRestore(
 }
 
 /** Simulates removing dead nodes and UCP's old services, containers, volumes and configs from a restored swarm. */
-export function simulateRemovingStaleUcpState(host: string, estate: Estate): Exit {
-  const membership = findSwarmOfHost(estate, host)
+export function simulateRemovingStaleUcpState(host: string, simulation: Simulation): Exit {
+  const membership = findSwarmOfHost(simulation, host)
   if (!membership) return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
   const { swarm } = membership
   swarm.agents = []
   for (const [id, node] of Object.entries(swarm.nodes))
-    if (!isNodeUp(estate, node)) Reflect.deleteProperty(swarm.nodes, id)
-  const engine = ensureEngineState(estate, host)
+    if (!isNodeUp(simulation, node)) Reflect.deleteProperty(swarm.nodes, id)
+  const engine = ensureEngineState(simulation, host)
   for (const name of Object.keys(engine.containers))
     if (/^(ucp-|k8s_)/.test(name)) Reflect.deleteProperty(engine.containers, name)
   for (const name of Object.keys(engine.volumes))
@@ -80,7 +87,7 @@ export function simulateUcpRestore(
   file: string,
   command: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
   const imageIndex = command.findIndex(word => /(^|\/)ucp:\d/.test(word))
   const image = command[imageIndex] ?? ''
@@ -90,30 +97,40 @@ export function simulateUcpRestore(
   if (command.some(word => ['-t', '-it', '--tty'].includes(word)))
     return exit(1, '', 'the input device is not a TTY\n')
   if (!command.slice(0, imageIndex).includes('-i')) return fatal('unable to read the backup: no input')
-  const engine = ensureEngineState(estate, host)
+  const engine = ensureEngineState(simulation, host)
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
-  const membership = findSwarmOfHost(estate, host)
+  const membership = findSwarmOfHost(simulation, host)
   if (!membership) return fatal('not modelled: a restore that makes a swarm')
-  if (membership.swarm.agents.length > 0 || estate.shared['ucp'] !== undefined)
+  if (membership.swarm.agents.length > 0 || simulation.shared['ucp'] !== undefined)
     return fatal('UCP is already installed on this cluster: uninstall it first')
-  const state = readJsonFromTar(estate, host, file, /etcd\.backup\.db$/) as TwinUcp | undefined
+  const state = readJsonFromTar(simulation, host, file, /etcd\.backup\.db$/) as SimulatedUcp | undefined
   if (state === undefined) return fatal('unable to parse the backup file')
   if (majorMinorOf(state.version) !== majorMinorOf(version))
     return fatal(`the backup is of ${state.version}, this is ${version}`)
-  engine.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
+  engine.containers['ucp'] = {
+    image,
+    startsMs: simulation.clockMs,
+    healthyMs: null,
+    exitCode: null,
+    labels: {},
+  }
   return {
     tookMs: 120_000,
-    finish(laterEstate) {
-      Reflect.deleteProperty(ensureEngineState(laterEstate, host).containers, 'ucp')
-      const swarm = findSwarmOfHost(laterEstate, host)
+    finish(laterSimulation) {
+      Reflect.deleteProperty(ensureEngineState(laterSimulation, host).containers, 'ucp')
+      const swarm = findSwarmOfHost(laterSimulation, host)
       if (!swarm) return fatal('the swarm is gone')
-      const restored: TwinUcp = { ...structuredClone(state), swarm: swarm.id, version, repository }
-      laterEstate.shared['ucp'] = restored as unknown as MutableJson
+      const restored: SimulatedUcp = { ...structuredClone(state), swarm: swarm.id, version, repository }
+      laterSimulation.shared['ucp'] = restored as unknown as MutableJson
       swarm.swarm.agents.push(
-        ...listUcpAgents(repository.replace(/\/ucp$/, ''), version, laterEstate.clockMs - 60_000),
+        ...listSimulatedUcpContainers(
+          repository.replace(/\/ucp$/, ''),
+          version,
+          laterSimulation.clockMs - 60_000,
+        ),
       )
       swarm.swarm.configs['com.docker.ucp.config-1'] = restored.toml
-      Reflect.deleteProperty(laterEstate.hosts[host]?.files ?? {}, file)
+      Reflect.deleteProperty(laterSimulation.hosts[host]?.files ?? {}, file)
       const stderr = `${formatLogLine('info', 'Cluster successfully restored')} ${sha256(swarm.id).slice(0, 8)}\n`
       return exit(0, '', stderr)
     },

@@ -4,7 +4,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { getStorageFolder } from '../registry/config.ts'
-import { askMember } from '../registry/facts.ts'
+import { registryMemberQuery } from '../registry/facts.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { backupPages, restorePages } from './pages.ts'
 import type { BackupSet } from './set.ts'
@@ -34,7 +34,7 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
   const images = imageBackupMethod(topology)
   if (!spec || spec.mirrorOf || !images) return undefined
   if (getClusterSpec(topology) && backup?.images === undefined) return undefined
-  const stateOf = (host: HostName) => lookUpAnswer(askMember(spec, host), facts)
+  const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(spec, host), facts)
   const host =
     spec.hosts.find(member => stateOf(member)?.serves && !stateOf(member)?.readOnly) ?? spec.hosts[0] ?? ''
   return {
@@ -52,14 +52,18 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
 
 export function listReachableMembers({ spec }: RegistryBackup, facts: Facts): readonly HostName[] {
   const areHostsUnread = facts.size === 0
-  return spec.hosts.filter(host => areHostsUnread || lookUpAnswer(askMember(spec, host), facts) !== undefined)
+  return spec.hosts.filter(
+    host => areHostsUnread || lookUpAnswer(registryMemberQuery(spec, host), facts) !== undefined,
+  )
 }
 
 /** Checks that the registry exists, and that the playbook says how to back up images in object storage. */
 export function checkRegistryBackup(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry, storage, backup } = topology
   if (!registry || registry.mirrorOf) return []
-  const isUninstalled = registry.hosts.every(host => lookUpAnswer(askMember(registry, host), facts) === null)
+  const isUninstalled = registry.hosts.every(
+    host => lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
+  )
   if (!getClusterSpec(topology) && isUninstalled) {
     const message = `there is no registry on ${registry.hosts.join(', ')}`
     const help =

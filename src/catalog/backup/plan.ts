@@ -1,15 +1,15 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
-import { askEngine, getSwarmField } from '../docker/preflight.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
+import { engineQuery, getSwarmField } from '../docker/preflight.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { type DtrTopology, asDtrTopology } from '../dtr/queries.ts'
 import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableMembers } from './openRegistry.ts'
 import type { BackupSet, PartName } from './set.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
-import { askNodes } from '../docker/swarmFacts.ts'
+import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 
 /** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */
 export interface BackupContext {
@@ -50,7 +50,7 @@ export function createBackupContext(
   const swarmHost = spec.swarmHost ?? pickNonLeaderManager(cluster, manager, facts)
   const registry = pickDtrReplicaForBackup(topology, facts)
   const ucpVersion = getUcpVersion(manager, facts)
-  const engine = lookUpAnswer(askEngine(topology, swarmHost), facts)?.version
+  const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
   const clusterId = getSwarmField(facts, manager, 'clusterId')
   const { images } = spec
   const parts: readonly PartName[] = [
@@ -108,7 +108,7 @@ function findJoinedCluster(topology: Topology, facts: Facts): ClusterSpec | unde
 
 /** Picks a manager that is not the leader, as the Docker manual advises, unless only one manager exists. */
 function pickNonLeaderManager({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
-  const nodes = lookUpAnswer(askNodes(manager), facts) ?? []
+  const nodes = lookUpAnswer(swarmNodesQuery(manager), facts) ?? []
   const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
   return managers.findLast(host => host !== manager && !isLeader(host)) ?? managers.at(-1) ?? manager
 }
@@ -119,7 +119,7 @@ function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContex
   if (!dtrTopology) return undefined
   const { replicaHost } = topology.backup ?? {}
   const { replicas } = dtrTopology.dtr
-  const { members, installed, version } = observeMembership(dtrTopology, facts)
+  const { members, installed, version } = readDtrMembership(dtrTopology, facts)
   const findMember = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
   const replica =
     replicas.find(spec => spec.host === replicaHost) ??

@@ -3,11 +3,11 @@ import type { Finding } from '../../plan/finding.ts'
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askEngine, getSwarmField, describeSwarmRecovery } from '../docker/preflight.ts'
-import { askSwarm } from '../docker/swarmFacts.ts'
-import { askReplica } from '../dtr/questions.ts'
+import { engineQuery, getSwarmField, describeSwarmRecovery } from '../docker/preflight.ts'
+import { swarmQuery } from '../docker/swarmFacts.ts'
+import { dtrReplicaQuery } from '../dtr/queries.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
-import { askUcpNode, getUcpVersion } from '../ucp/facts.ts'
+import { ucpNodeQuery, getUcpVersion } from '../ucp/facts.ts'
 import { restorePages } from './pages.ts'
 import type { BackupSet } from './set.ts'
 
@@ -18,8 +18,8 @@ export function listRestoreQueries(topology: Topology): readonly FactRef[] {
   if (!spec) return []
   return [...new Set([...spec.managers, ...spec.workers])].flatMap(host =>
     topology.ucp
-      ? [askSwarm(host), askUcpNode(host), askEngine(topology, host), askReplica({ host })]
-      : [askSwarm(host), askEngine(topology, host)],
+      ? [swarmQuery(host), ucpNodeQuery(host), engineQuery(topology, host), dtrReplicaQuery({ host })]
+      : [swarmQuery(host), engineQuery(topology, host)],
   )
 }
 
@@ -87,7 +87,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
   }
   return hosts.flatMap(host => {
     const findings: Finding[] = []
-    const version = lookUpAnswer(askEngine(topology, host), facts)?.version
+    const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
     const isOtherEngine =
       version !== undefined && set.versions.engine !== '' && version !== set.versions.engine
     if (host === set.swarm.host && isOtherEngine) {

@@ -3,12 +3,12 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askSwarm } from '../docker/swarmFacts.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
+import { swarmQuery } from '../docker/swarmFacts.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
 import { diagnoseRegistry } from '../dtr/verdict.ts'
 import { products } from '../index.ts'
-import type { Context, Play, Product } from '../product.ts'
+import type { Context, StepPlanner, Product } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestore } from './plays/openImages.ts'
 import { checkSwarmRestore, createFinding, listRestoreQueries } from './restoreFindings.ts'
@@ -21,14 +21,14 @@ import {
   buildRestoreUcpStep,
   buildSnapshotPendingCheck,
 } from './plays/restore.ts'
-import { askUcpNode } from '../ucp/facts.ts'
+import { ucpNodeQuery } from '../ucp/facts.ts'
 import { substituteSetName } from './set.ts'
 
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
   return products.map(product => {
     const { converge } = product.plays
-    const withPlanner = (planner: Play): Product => ({
+    const withPlanner = (planner: StepPlanner): Product => ({
       ...product,
       plays: { ...product.plays, converge: planner },
     })
@@ -81,7 +81,7 @@ function isClusterFindingResolvedByRestore({ code, host }: Finding, source: Rest
 
 /** Until UCP is restored, a surviving DTR refuses logins or appears to have lost its quorum, which is no reason to stop. */
 function isDtrFindingResolvedByRestore({ code }: Finding, { set }: RestoreSource, facts: Facts) {
-  const isUcpMissing = lookUpAnswer(askUcpNode(set.swarm.host), facts) === null
+  const isUcpMissing = lookUpAnswer(ucpNodeQuery(set.swarm.host), facts) === null
   return code === 'RB0806' || (isUcpMissing && ['RB0854', 'RB0891'].includes(code))
 }
 
@@ -91,7 +91,7 @@ function mustKeepCurrentImages(topology: Topology, facts: Facts, source: Restore
   const { dtr, images } = source.set
   if (!dtrTopology || !dtr || images?.kind !== 'snapshot') return false
   const isResumedRestore = checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
-  const { verdict } = diagnoseRegistry(observeMembership(dtrTopology, facts))
+  const { verdict } = diagnoseRegistry(readDtrMembership(dtrTopology, facts))
   const isDtrRunning = ['healthy', 'degraded', 'unwell', 'ghost'].includes(verdict)
   return isDtrRunning && !isResumedRestore
 }
@@ -106,7 +106,7 @@ function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: Restore
 
 /** True for a surviving worker that still contacts the old manager address and will rejoin automatically. */
 function isWaitingForOldManager(host: HostName, { set }: RestoreSource, facts: Facts): boolean {
-  const membership = lookUpAnswer(askSwarm(host), facts)
+  const membership = lookUpAnswer(swarmQuery(host), facts)
   return (
     membership?.worker === true &&
     membership.managers.some(manager => manager.startsWith(`${set.swarm.address}:`))
@@ -118,7 +118,7 @@ const RESTORED_SETTING_KINDS =
   /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
 
 /** A restored backup may already contain the test image, so the plan shows these steps as possibly unnecessary. */
-function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: Play): Play {
+function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context =>
     planSteps(context).map(step => ({ ...step, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } }))
 }
@@ -126,7 +126,7 @@ function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: Pla
 type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
 
 /** Wraps a step planner so that some of its steps are replaced. Steps that depended on one now depend on its last replacement. */
-function replaceSteps(source: RestoreSource, play: Play, replace: StepReplacer): Play {
+function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepReplacer): StepPlanner {
   return original => {
     const context = { ...original, topology: putBackupHostsFirst(original.topology, source) }
     const replacementIds = new Map<StepId, StepId>()

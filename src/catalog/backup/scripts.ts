@@ -1,4 +1,4 @@
-import { LOGIN } from '../ucp/scripts.ts'
+import { UCP_LOGIN_SCRIPT } from '../ucp/scripts.ts'
 
 /** Shell code that stops Docker and its socket unit, which would restart it on demand. Both start again when the script exits. */
 const STOP_DOCKER = `sockets=
@@ -56,7 +56,7 @@ mkdir -p "$made" && chown "nobody:$group" "$made" && rm -f "$made"/* || exit
 asked=$(mktemp) || exit
 trap 'rm -f "$asked"' EXIT
 printf '%s' "$want" >"$asked"
-${LOGIN}
+${UCP_LOGIN_SCRIPT}
 said=$(as_admin -X POST -H 'Content-Type: application/json' --data-binary "@$asked" "$url/api/ucp/backup") || exit
 id=$(printf '%s' "$said" | sed -n 's/.*"id": *"\\([^"]*\\)".*/\\1/p')
 [ -n "$id" ] || id=$(printf '%s' "$said" | tr -d '" \\n')

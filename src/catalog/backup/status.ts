@@ -2,16 +2,16 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../docker/preflight.ts'
 import type { StatusRow } from '../product.ts'
-import { askMember } from '../registry/facts.ts'
+import { registryMemberQuery } from '../registry/facts.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { describeNewestBackup } from './wanted.ts'
+import { describeNewestBackup } from './backupRequired.ts'
 
 export function buildBackupStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { registry } = topology
   const managers = getClusterSpec(topology)?.managers
   const isInstalled = managers
     ? managers.some(host => getSwarmField(facts, host, 'state') === 'active')
-    : registry?.hosts.some(host => lookUpAnswer(askMember(registry, host), facts))
+    : registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
   if (!isInstalled) return []
   const { isFresh, is: rating, summary } = describeNewestBackup(topology, facts)
   const state = isFresh ? 'ok' : rating === 'unknown' ? 'unknown' : 'degraded'

@@ -1,6 +1,6 @@
 import type { Json } from '../../plan/step.ts'
 import { getProperty, stringOrEmpty } from '../os/text.ts'
-import { filterParameter, itemsOf, numberAt, textAt } from './engineApi.ts'
+import { filterParameter, requireJsonArray, requireNumberField, requireStringField } from './engineApi.ts'
 
 /** Returns the Engine API path that is equivalent to `docker ps --all --filter name=NAME`. */
 export function containersPath(name: string): string {
@@ -13,34 +13,34 @@ export function volumesPath(name: string): string {
 }
 
 export function listVolumeNames(listing: Json): readonly string[] {
-  return itemsOf(getProperty(listing, 'Volumes')).map(volume => textAt(volume, 'Name'))
+  return requireJsonArray(getProperty(listing, 'Volumes')).map(volume => requireStringField(volume, 'Name'))
 }
 
-export function formatNames(container: Json): string {
-  return itemsOf(getProperty(container, 'Names'))
+export function formatContainerNames(container: Json): string {
+  return requireJsonArray(getProperty(container, 'Names'))
     .map(name => stringOrEmpty(name).replace(/^\//, ''))
     .join(',')
 }
 
 export function formatImage(container: Json): string {
-  return textAt(container, 'Image') || '<no image>'
+  return requireStringField(container, 'Image') || '<no image>'
 }
 
 /** Formats a container's creation time as `docker ps` does on a host whose time zone is UTC. */
 export function formatCreatedAt(container: Json): string {
-  const created = new Date(numberAt(container, 'Created') * 1000).toISOString()
+  const created = new Date(requireNumberField(container, 'Created') * 1000).toISOString()
   return `${created.slice(0, 10)} ${created.slice(11, 19)} +0000 UTC`
 }
 
 /** Formats a container's published ports in the order of `docker ps`, without merging ranges [docker/cli: formatter/container.go]. */
 export function formatPorts(container: Json): string {
-  return itemsOf(getProperty(container, 'Ports') ?? null)
-    .filter(port => textAt(port, 'IP', '') !== '')
+  return requireJsonArray(getProperty(container, 'Ports') ?? null)
+    .filter(port => requireStringField(port, 'IP', '') !== '')
     .map(port => ({
-      address: textAt(port, 'IP'),
-      hostPort: numberAt(port, 'PublicPort'),
-      containerPort: numberAt(port, 'PrivatePort'),
-      protocol: textAt(port, 'Type'),
+      address: requireStringField(port, 'IP'),
+      hostPort: requireNumberField(port, 'PublicPort'),
+      containerPort: requireNumberField(port, 'PrivatePort'),
+      protocol: requireStringField(port, 'Type'),
     }))
     .sort(
       (a, b) =>

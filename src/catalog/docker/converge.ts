@@ -2,14 +2,14 @@ import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { DockerSpec, Topology } from '../../playbook/topology.ts'
 import { stepDefaults, startServiceStep, serviceRunningCheck, enableAndStartOps } from '../os/steps.ts'
-import type { Play } from '../product.ts'
+import type { StepPlanner } from '../product.ts'
 import { findOutdatedEngineHosts, buildUpgradeEngineStep } from './upgrade.ts'
-import { askStoppedEngine } from './stoppedEngine.ts'
+import { stoppedEngineQuery } from './stoppedEngine.ts'
 import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
-import { askEngine, getSwarmOutage } from './preflight.ts'
+import { engineQuery, getSwarmOutage } from './preflight.ts'
 import { createUnlockWrapper } from './unlock.ts'
-import { planInterleavedUpgrade } from '../upgrades/climb.ts'
+import { planInterleavedUpgrade } from '../upgrades/interleaved.ts'
 import { buildInterleavedUpgradeSteps } from '../upgrades/steps.ts'
 
 const SECTION = 'Docker Engine'
@@ -19,7 +19,7 @@ const UNIT = 'docker'
  * Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. If Docker, UCP and DTR
  * must be upgraded in turns to stay compatible, that whole sequence runs first.
  */
-export const convergeEngines: Play = initial => {
+export const convergeEngines: StepPlanner = initial => {
   const interleavedUpgrade = planInterleavedUpgrade(initial.topology, initial.facts)
   const combinedUpgradeSteps = interleavedUpgrade
     ? buildInterleavedUpgradeSteps(initial.topology, interleavedUpgrade, initial.facts, initial.after)
@@ -36,7 +36,7 @@ export const convergeEngines: Play = initial => {
   const outdatedHosts = findOutdatedEngineHosts(topology, facts)
   // If an earlier run upgraded an engine and left it stopped, start that engine before upgrading the next one.
   const stoppedHosts = topology.docker.hosts.filter(host => {
-    const engine = lookUpAnswer(askEngine(topology, host), facts)
+    const engine = lookUpAnswer(engineQuery(topology, host), facts)
     return engine?.running === false && engine.asWanted
   })
   let upgradeNeeds = [...after, ...stoppedHosts.map(host => `docker.engine@${host}`)]
@@ -55,10 +55,10 @@ export const convergeEngines: Play = initial => {
 }
 
 /** Installs Docker Engine where it is missing and starts it elsewhere. Never upgrades. */
-export const ensureEnginesRunning: Play = ({ topology, facts, after }) => {
+export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) => {
   const { docker } = topology
   return docker.hosts.map(host => {
-    const engineState = lookUpAnswer(askEngine(topology, host), facts)
+    const engineState = lookUpAnswer(engineQuery(topology, host), facts)
     // A plan made offline knows nothing about the hosts, and assumes that no engine is installed.
     const isMissing = engineState === null || facts.size === 0
     if (docker.install && isMissing) return buildInstallEngineStep(host, topology, docker.install, after)
@@ -80,9 +80,9 @@ function buildStartEngineStep(
   withUnlock: ReturnType<typeof createUnlockWrapper>,
   isEngineStopped: boolean,
 ): Step {
-  const isInstalled: Check = { ...askEngine({ docker }, host), is: { asWanted: true } }
+  const isInstalled: Check = { ...engineQuery({ docker }, host), is: { asWanted: true } }
   // This check always passes. Its only purpose is to make the planner read the stopped Docker Engine's data folder.
-  const dataFolderProbe: readonly Check[] = isEngineStopped ? [{ ...askStoppedEngine(host), is: {} }] : []
+  const dataFolderProbe: readonly Check[] = isEngineStopped ? [{ ...stoppedEngineQuery(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = startServiceStep(
     { host, section: SECTION, needs },

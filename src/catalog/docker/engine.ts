@@ -1,11 +1,11 @@
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { DockerSpec } from '../../playbook/topology.ts'
 import { repositoryFolders } from '../os/rpm.ts'
-import { askEngine } from './preflight.ts'
+import { engineQuery } from './preflight.ts'
 import { execOp } from '../os/steps.ts'
 
 export function engineRunningCheck(docker: DockerSpec, host: HostName): Check {
-  return { ...askEngine({ docker }, host), is: { running: true, asWanted: true } }
+  return { ...engineQuery({ docker }, host), is: { running: true, asWanted: true } }
 }
 
 /** Returns the operations that add the signing key and package repository, if the playbook names them. */

@@ -27,7 +27,7 @@ class UnexpectedResponse extends Error {}
  * Replaces a `docker` command with GET requests to the Engine API. Paths carry no API version, so every engine accepts them.
  * @param print returns the lines that the docker CLI would print, or undefined to fall back to the CLI
  */
-export function engineShortcut(
+export function createEngineApiShortcut(
   paths: readonly string[],
   print: (...bodies: readonly Json[]) => readonly string[] | undefined,
 ): Shortcut {
@@ -68,24 +68,28 @@ export function filterParameter(filters: { readonly [key: string]: readonly stri
   return `filters=${encodeURIComponent(JSON.stringify(filters))}`
 }
 
-export function memberAt(value: Json | undefined, dottedPath: string): Json | undefined {
+export function getNestedField(value: Json | undefined, dottedPath: string): Json | undefined {
   return dottedPath.split('.').reduce(getProperty, value)
 }
 
-export function textAt(response: Json | undefined, dottedPath: string, fallback?: string): string {
-  const text = memberAt(response, dottedPath) ?? fallback
+export function requireStringField(
+  response: Json | undefined,
+  dottedPath: string,
+  fallback?: string,
+): string {
+  const text = getNestedField(response, dottedPath) ?? fallback
   if (typeof text !== 'string') throw new UnexpectedResponse()
   return text
 }
 
-export function numberAt(response: Json | undefined, dottedPath: string): number {
-  const number = memberAt(response, dottedPath)
+export function requireNumberField(response: Json | undefined, dottedPath: string): number {
+  const number = getNestedField(response, dottedPath)
   if (typeof number !== 'number') throw new UnexpectedResponse()
   return number
 }
 
 /** Returns the items of a list in a Docker API response. Accepts `null`, which is how Go encodes an empty list. */
-export function itemsOf(jsonArray: Json | undefined): readonly Json[] {
+export function requireJsonArray(jsonArray: Json | undefined): readonly Json[] {
   if (jsonArray === null) return []
   if (!Array.isArray(jsonArray)) throw new UnexpectedResponse()
   return jsonArray as readonly Json[]

@@ -1,7 +1,7 @@
 import { factQuery, type Exit, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
-import { isProgramMissing, getProperty, objectOrEmpty, parseJson, textArg } from '../os/text.ts'
+import { isProgramMissing, getProperty, objectOrEmpty, parseJson, requireStringArg } from '../os/text.ts'
 import { wakeOnContainerEvent } from './engineApi.ts'
 import {
   inspectContainerViaApi,
@@ -60,7 +60,10 @@ export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly ru
     const installed = engineFact.parse(exit, undefined)
     if (!installed) return installed
     const { running, version } = installed
-    return { reached: isVersionAtLeast(version.replace(/[+~].*$/, ''), textArg(args, 'least')), running }
+    return {
+      reached: isVersionAtLeast(version.replace(/[+~].*$/, ''), requireStringArg(args, 'least')),
+      running,
+    }
   },
 }
 
@@ -93,11 +96,11 @@ export const containersFact: Fact<{ readonly [name: string]: Container }> = {
   // Docker's name filter matches substrings, so `parse` checks the prefix again.
   probe: args => ({
     argv: [
-      ...['docker', 'ps', '--all', '--no-trunc', '--filter', `name=${textArg(args, 'prefix')}`],
+      ...['docker', 'ps', '--all', '--no-trunc', '--filter', `name=${requireStringArg(args, 'prefix')}`],
       ...['--format', '{{.Names}}|{{.Image}}|{{.Status}}'],
     ],
-    shortcut: listContainersViaApi(textArg(args, 'prefix')),
-    wake: wakeOnContainerEvent(textArg(args, 'prefix')),
+    shortcut: listContainersViaApi(requireStringArg(args, 'prefix')),
+    wake: wakeOnContainerEvent(requireStringArg(args, 'prefix')),
   }),
   parse(exit, args) {
     if (isProgramMissing(exit, 'docker')) return {}
@@ -108,7 +111,8 @@ export const containersFact: Fact<{ readonly [name: string]: Container }> = {
       if (!names || image === undefined || status === undefined || extraColumn !== undefined) return undefined
       // `docker ps` lists extra comma-separated names for containers with legacy links.
       const name = names.split(',')[0] ?? ''
-      if (name.startsWith(textArg(args, 'prefix'))) byName[name] = { ...parseContainerStatus(status), image }
+      if (name.startsWith(requireStringArg(args, 'prefix')))
+        byName[name] = { ...parseContainerStatus(status), image }
     }
     return byName
   },
@@ -139,10 +143,10 @@ export const containerFact: Fact<{
     argv: [
       ...['docker', 'container', 'inspect', '--format'],
       '{"state":{{json .State.Status}},"image":{{json .Config.Image}},"labels":{{json .Config.Labels}}}',
-      textArg(args, 'name'),
+      requireStringArg(args, 'name'),
     ],
-    shortcut: inspectContainerViaApi(textArg(args, 'name')),
-    wake: wakeOnContainerEvent(textArg(args, 'name')),
+    shortcut: inspectContainerViaApi(requireStringArg(args, 'name')),
+    wake: wakeOnContainerEvent(requireStringArg(args, 'name')),
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
@@ -164,8 +168,8 @@ export const volumeFact: Fact<{
   about: 'A volume by exact name, args {name}: null, or {driver, mountpoint, options, labels}.',
   scope: 'cluster',
   probe: args => ({
-    argv: ['docker', 'volume', 'inspect', '--format', '{{json .}}', textArg(args, 'name')],
-    shortcut: inspectVolumeViaApi(textArg(args, 'name')),
+    argv: ['docker', 'volume', 'inspect', '--format', '{{json .}}', requireStringArg(args, 'name')],
+    shortcut: inspectVolumeViaApi(requireStringArg(args, 'name')),
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker') || (exit.code === 1 && MISSING_OBJECT.test(exit.stderr))) return null
@@ -189,6 +193,6 @@ export const dockerFacts: readonly Fact[] = [
   ...swarmFacts,
 ]
 
-export function askContainers(host: HostName, prefix: string) {
+export function containersQuery(host: HostName, prefix: string) {
   return factQuery(containersFact, host, { prefix })
 }

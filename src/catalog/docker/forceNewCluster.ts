@@ -1,9 +1,9 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
-import { parseJson, textArg } from '../os/text.ts'
+import { parseJson, requireStringArg } from '../os/text.ts'
 import { nodeListFact, swarmStateFact } from './swarmFacts.ts'
 import { execOp } from '../os/steps.ts'
-import { memberAt } from './engineApi.ts'
+import { getNestedField } from './engineApi.ts'
 
 /** Docker commands used to recover from quorum loss, with sources. A test compares the scripts with this list. */
 export const quorumRecoveryCommands = [
@@ -82,7 +82,7 @@ export const raftSnapshotFact: Fact<{ readonly eager: boolean }> = {
     const swarm = swarmStateFact.parse(exit, undefined)
     if (swarm === undefined) return undefined
     if (!swarm?.manager || !swarm.quorum) return null
-    const interval = memberAt(parseJson(exit.stdout), 'Cluster.Spec.Raft.SnapshotInterval')
+    const interval = getNestedField(parseJson(exit.stdout), 'Cluster.Spec.Raft.SnapshotInterval')
     return typeof interval === 'number' ? { eager: interval <= 1 } : undefined
   },
 }
@@ -95,7 +95,7 @@ export const nodeCountFact: Fact<{ readonly count: number }> = {
   probe: () => nodeListFact.probe(undefined),
   parse(exit, args) {
     const nodes = nodeListFact.parse(exit, undefined)
-    const hostnamePattern = new RegExp(textArg(args, 'pattern'))
+    const hostnamePattern = new RegExp(requireStringArg(args, 'pattern'))
     return nodes && { count: nodes.filter(node => hostnamePattern.test(node.hostname)).length }
   },
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { simulateSwarmCommand } from './swarmModel.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -10,11 +10,11 @@ import {
   hasQuorum,
   isNodeUp,
   findNodeOfHost,
-  peekEngine,
+  readEngineState,
   findSwarmOfHost,
-  type TwinSwarm,
+  type SimulatedSwarm,
   getSwarms,
-} from './estate.ts'
+} from './simulatedState.ts'
 import { daemonError } from './modelErrors.ts'
 
 const NOT_A_MANAGER = 'This node is not a swarm manager.'
@@ -25,77 +25,80 @@ export function simulateRecoveryScript(
   scriptName: string,
   args: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand | undefined {
-  if (scriptName === 'runbook-docker-refound') return simulateForceNewCluster(host, estate)
-  if (scriptName === 'runbook-docker-forget') return simulateRemoveDeadNodes(args[0] ?? '', host, estate)
-  if (scriptName === 'runbook-docker-leave-old') return simulateLeaveStaleSwarm(host, estate)
-  if (scriptName === 'runbook-docker-autolock') return simulateSetAutolock(args[0] === 'true', host, estate)
+  if (scriptName === 'runbook-docker-refound') return simulateForceNewCluster(host, simulation)
+  if (scriptName === 'runbook-docker-forget') return simulateRemoveDeadNodes(args[0] ?? '', host, simulation)
+  if (scriptName === 'runbook-docker-leave-old') return simulateLeaveStaleSwarm(host, simulation)
+  if (scriptName === 'runbook-docker-autolock')
+    return simulateSetAutolock(args[0] === 'true', host, simulation)
   return undefined
 }
 
-export function simulateStopDockerScript(host: string, estate: Estate): Exit {
-  const dockerService = getOsState(estate, host).services['docker']
-  simulateEngineStop(estate, host)
+export function simulateStopDockerScript(host: string, simulation: Simulation): Exit {
+  const dockerService = getOsState(simulation, host).services['docker']
+  simulateEngineStop(simulation, host)
   if (dockerService) dockerService.active = false
   return exit(0)
 }
 
-function simulateForceNewCluster(host: string, estate: Estate): Exit | PendingCommand {
-  if (findNodeOfHost(estate, host)?.node.role !== 'manager') return daemonError(NOT_A_MANAGER)
+function simulateForceNewCluster(host: string, simulation: Simulation): Exit | PendingCommand {
+  if (findNodeOfHost(simulation, host)?.node.role !== 'manager') return daemonError(NOT_A_MANAGER)
   return {
     tookMs: FORCE_NEW_CLUSTER_MS,
-    finish: laterEstate => {
-      const membership = findSwarmOfHost(laterEstate, host)
+    finish: laterSimulation => {
+      const membership = findSwarmOfHost(laterSimulation, host)
       if (!membership) return exit(1, '', 'the swarm is gone\n')
-      if (!hasQuorum(laterEstate, membership.swarm))
-        splitOffOldManagers(laterEstate, host, membership.id, membership.swarm)
+      if (!hasQuorum(laterSimulation, membership.swarm))
+        splitOffOldManagers(laterSimulation, host, membership.id, membership.swarm)
       return exit(0)
     },
   }
 }
 
 /** Moves the managers that `--force-new-cluster` drops into a separate simulated swarm, where they can elect their own leader. */
-function splitOffOldManagers(estate: Estate, host: string, id: string, swarm: TwinSwarm): void {
-  const survivorId = findNodeOfHost(estate, host)?.id
+function splitOffOldManagers(simulation: Simulation, host: string, id: string, swarm: SimulatedSwarm): void {
+  const survivorId = findNodeOfHost(simulation, host)?.id
   const oldSwarm = structuredClone(swarm)
   for (const [nodeId, node] of Object.entries(oldSwarm.nodes))
     if (node.role !== 'manager') Reflect.deleteProperty(oldSwarm.nodes, nodeId)
   const oldId = `${id}-as-it-was`
-  getSwarms(estate)[oldId] = oldSwarm
-  for (const name of Object.keys(estate.hosts)) {
-    const member = peekEngine(estate, name)
+  getSwarms(simulation)[oldId] = oldSwarm
+  for (const name of Object.keys(simulation.hosts)) {
+    const member = readEngineState(simulation, name)
     const nodeId = member.node
     if (member.swarm === id && nodeId !== undefined && nodeId !== survivorId && oldSwarm.nodes[nodeId])
-      ensureEngineState(estate, name).swarm = oldId
+      ensureEngineState(simulation, name).swarm = oldId
   }
   // Docker keeps listing the dropped managers in the new swarm, as workers that are down.
   for (const [nodeId, node] of Object.entries(swarm.nodes))
     if (nodeId !== survivorId && node.role === 'manager') node.role = 'worker'
-  const ucp = estate.shared['ucp'] as { swarm?: string; stale?: { etcd: boolean; auth: boolean } } | undefined
+  const ucp = simulation.shared['ucp'] as
+    | { swarm?: string; stale?: { etcd: boolean; auth: boolean } }
+    | undefined
   if (ucp?.swarm === id) ucp.stale = { etcd: true, auth: true }
 }
 
 /** Simulates a host leaving its old swarm after a quorum recovery. A manager whose swarm still has a leader stays. */
-export function simulateLeaveStaleSwarm(host: string, estate: Estate): Exit {
-  if (findQuorateSwarmOfManager(estate, host))
+export function simulateLeaveStaleSwarm(host: string, simulation: Simulation): Exit {
+  if (findQuorateSwarmOfManager(simulation, host))
     return exit(0, 'this host is a manager of a swarm that has a leader: nothing is cleared\n')
-  if (findNodeOfHost(estate, host))
-    simulateSwarmCommand(['swarm', 'leave', '--force'], undefined, host, estate)
-  const state = ensureEngineState(estate, host)
+  if (findNodeOfHost(simulation, host))
+    simulateSwarmCommand(['swarm', 'leave', '--force'], undefined, host, simulation)
+  const state = ensureEngineState(simulation, host)
   state.swarm = null
   delete state.node
   return exit(0)
 }
 
-function findQuorateSwarmOfManager(estate: Estate, host: string): ReturnType<typeof findSwarmOfHost> {
-  const membership = findSwarmOfHost(estate, host)
-  const isManager = findNodeOfHost(estate, host)?.node.role === 'manager'
-  return membership && isManager && hasQuorum(estate, membership.swarm) ? membership : undefined
+function findQuorateSwarmOfManager(simulation: Simulation, host: string): ReturnType<typeof findSwarmOfHost> {
+  const membership = findSwarmOfHost(simulation, host)
+  const isManager = findNodeOfHost(simulation, host)?.node.role === 'manager'
+  return membership && isManager && hasQuorum(simulation, membership.swarm) ? membership : undefined
 }
 
-function simulateSetAutolock(enabled: boolean, host: string, estate: Estate): Exit {
-  const membership = findQuorateSwarmOfManager(estate, host)
+function simulateSetAutolock(enabled: boolean, host: string, simulation: Simulation): Exit {
+  const membership = findQuorateSwarmOfManager(simulation, host)
   if (!membership) return daemonError(NOT_A_MANAGER)
   if (enabled)
     membership.swarm.unlockKey ??= `SWMKEY-1-${createHash('sha256').update(membership.id).digest('base64').slice(0, 43)}`
@@ -103,11 +106,11 @@ function simulateSetAutolock(enabled: boolean, host: string, estate: Estate): Ex
   return exit(0)
 }
 
-function simulateRemoveDeadNodes(hostname: string, manager: string, estate: Estate): Exit {
-  const membership = findQuorateSwarmOfManager(estate, manager)
+function simulateRemoveDeadNodes(hostname: string, manager: string, simulation: Simulation): Exit {
+  const membership = findQuorateSwarmOfManager(simulation, manager)
   if (!membership) return daemonError(NOT_A_MANAGER)
   for (const [id, node] of Object.entries(membership.swarm.nodes)) {
-    if (node.hostname !== hostname || isNodeUp(estate, node)) continue
+    if (node.hostname !== hostname || isNodeUp(simulation, node)) continue
     Reflect.deleteProperty(membership.swarm.nodes, id)
     membership.swarm.struck = [...(membership.swarm.struck ?? []), id]
   }

@@ -5,13 +5,13 @@ import type { ProductHealth } from '../product.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { classifyNodeState } from './nodeState.ts'
 import {
-  askEngine,
+  engineQuery,
   getSwarmOutage,
   findManagersWithQuorum,
   getSwarmField,
   describeSwarmRecovery,
 } from './preflight.ts'
-import { askNodes } from './swarmFacts.ts'
+import { swarmNodesQuery } from './swarmFacts.ts'
 
 type Verdict = Pick<ProductHealth, 'state' | 'verdict' | 'recipe'>
 
@@ -19,7 +19,7 @@ export function collectEngineVersions(
   topology: Topology,
   facts: Facts,
 ): Pick<ProductHealth, 'versions' | 'wanted'> {
-  const engines = topology.docker.hosts.map(host => lookUpAnswer(askEngine(topology, host), facts))
+  const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
   const versions = [...new Set(engines.flatMap(engine => engine?.version ?? []))]
   return { versions: versions.sort(compareVersions), wanted: topology.docker.version }
 }
@@ -31,7 +31,7 @@ export function assessDockerHealth(topology: Topology, facts: Facts): ProductHea
 }
 
 function assessEngines(topology: Topology, facts: Facts): Verdict {
-  const engines = topology.docker.hosts.map(host => lookUpAnswer(askEngine(topology, host), facts))
+  const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
   return engines.includes(undefined) ? UNKNOWN_HEALTH : engines.includes(null) ? NOT_INSTALLED : HEALTHY
 }
 
@@ -40,7 +40,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   if (managers.length === 0) return assessEngines(topology, facts)
   const section = getClusterSectionName(topology)
-  const engines = topology.docker.hosts.map(host => lookUpAnswer(askEngine(topology, host), facts))
+  const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
   const responding = managers.filter(host => getSwarmField(facts, host, 'state') !== undefined)
   const activeManagers = responding.filter(host => getSwarmField(facts, host, 'manager') === true)
   const haltedManagers = managers.filter(host => getSwarmOutage(facts, host))
@@ -59,7 +59,9 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
       recipe: `the managers have no leader: bring engines of managers back; when they are gone for good, back up /var/lib/docker/swarm of ${activeManagers[0] ?? ''} and \`runbook recover ${section}-quorum-loss\`: the swarm${section === 'ucp' ? " and UCP's databases" : ''} anew from one manager, then the others`,
     }
   // Ignore nodes named after their id: they are leftovers of retried joins that never connected. Finding RB0846 reports them.
-  const nodes = (lookUpAnswer(askNodes(primary), facts) ?? []).filter(node => node.hostname !== node.id)
+  const nodes = (lookUpAnswer(swarmNodesQuery(primary), facts) ?? []).filter(
+    node => node.hostname !== node.id,
+  )
   const recoveryAdvice = describeSwarmRecovery(facts, [...managers, ...workers], section)
   const downNodes = nodes.filter(
     node => classifyNodeState(node) === 'down' && getSwarmOutage(facts, node.hostname) === undefined,

@@ -2,7 +2,7 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askPing } from '../dtr/questions.ts'
+import { dtrPingQuery } from '../dtr/queries.ts'
 import { enableHostOps, buildInServiceChecks, putBackIntoBalancers } from '../loadBalancer/drain.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
@@ -24,7 +24,7 @@ export function findServedProducts(
   const healthyProducts: BalancedProduct[] = []
   if (ucp?.managers.includes(host) && checkHolds(buildUcpHealthyCheck(ucp, host), facts))
     healthyProducts.push('ucp')
-  if (replica && lookUpAnswer(askPing(replica), facts)?.code === 200) healthyProducts.push('dtr')
+  if (replica && lookUpAnswer(dtrPingQuery(replica), facts)?.code === 200) healthyProducts.push('dtr')
   return healthyProducts.filter(isPooled)
 }
 

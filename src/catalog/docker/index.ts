@@ -13,7 +13,7 @@ import { assessDockerHealth } from './health.ts'
 import { dockerModel } from './model.ts'
 import { getSwarmQuorums } from './quorums.ts'
 import { nodeCountFact, raftSnapshotFact } from './forceNewCluster.ts'
-import { askEngine, listDockerPreflightQueries, checkEngines, dockerPreflightPages } from './preflight.ts'
+import { engineQuery, listDockerPreflightQueries, checkEngines, dockerPreflightPages } from './preflight.ts'
 import { dockerRulePages, checkDockerSpec } from './rules.ts'
 import { checkUpgradeKeepsQuorum, upgradeQuorumPage } from './upgradeQuorum.ts'
 import { unlockKeyFact } from './unlock.ts'
@@ -48,7 +48,7 @@ export const docker: Product = {
 
 function buildEngineStatusRow(topology: Topology, facts: Facts, host: HostName): StatusRow {
   const row = { item: 'Docker Engine', host }
-  const engine = lookUpAnswer(askEngine(topology, host), facts)
+  const engine = lookUpAnswer(engineQuery(topology, host), facts)
   if (engine === undefined) return { ...row, state: 'unknown', detail: 'could not be told' }
   if (engine === null) return { ...row, state: 'absent', detail: 'not installed' }
   if (engine.running && engine.asWanted) return { ...row, state: 'ok', detail: engine.version }

@@ -1,4 +1,4 @@
-import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { exit, exitWithLines } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -8,9 +8,9 @@ import {
   ensureEngineState,
   getEngineVersion,
   findNodeOfHost,
-  peekEngine,
-  type TwinContainer,
-} from './estate.ts'
+  readEngineState,
+  type SimulatedContainer,
+} from './simulatedState.ts'
 import { simulateStopDockerScript, simulateRecoveryScript } from './forceNewClusterModel.ts'
 import { INSTALL_SCRIPT_NAME } from './packages.ts'
 import {
@@ -33,54 +33,54 @@ const CURL_CONNECT_ERROR =
   "curl: (7) Failed to connect to localhost port 80 after 0 ms: Couldn't connect to server\n"
 
 /** Simulates the docker CLI and socket API. `docker run` is left to the UCP and DTR simulations. */
-export const dockerModel: CommandModel = (line, host, estate, within) => {
+export const dockerModel: CommandModel = (line, host, simulation, within) => {
   const [program, ...args] = line.argv
-  if (program === 'sh' && args[0] === '-c') return simulateDockerScript(line, host, estate, within)
+  if (program === 'sh' && args[0] === '-c') return simulateDockerScript(line, host, simulation, within)
   if (program === 'curl' && args.includes('--unix-socket')) {
-    if (!getOsState(estate, host).curl) return commandNotFound('curl')
-    if (!isEngineUp(estate, host)) return exit(7, '', CURL_CONNECT_ERROR)
-    return simulateSwarmCommand(['api', new URL(args.at(-1) ?? '').pathname], line.stdin, host, estate)
+    if (!getOsState(simulation, host).curl) return commandNotFound('curl')
+    if (!isEngineUp(simulation, host)) return exit(7, '', CURL_CONNECT_ERROR)
+    return simulateSwarmCommand(['api', new URL(args.at(-1) ?? '').pathname], line.stdin, host, simulation)
   }
   if (program !== 'docker') return undefined
-  const version = getEngineVersion(estate, host)
+  const version = getEngineVersion(simulation, host)
   if (version === undefined) return commandNotFound('docker')
-  const isUp = isEngineUp(estate, host)
+  const isUp = isEngineUp(simulation, host)
   const command = args[0] === 'container' && args[1] !== 'run' ? args.slice(1) : args
   if (command[0] === 'version') return simulateDockerVersion(version, isUp)
   if (command[0] === 'info')
     return isUp
-      ? exit(0, `${JSON.stringify(simulateSwarmInfo(estate, host))}\n`)
+      ? exit(0, `${JSON.stringify(simulateSwarmInfo(simulation, host))}\n`)
       : daemonUnreachable(`${JSON.stringify(EMPTY_SWARM_INFO)}\n`)
   if (!isUp) return daemonUnreachable(command[0] === 'inspect' ? '[]\n' : '')
-  if (command[0] === 'ps') return simulateDockerPs(estate, host, command)
-  if (command[0] === 'inspect') return simulateDockerInspect(estate, host, command)
-  if (command[0] === 'rm') return simulateDockerRm(estate, host, command)
-  if (command[0] === 'volume') return simulateDockerVolume(estate, host, command.slice(1))
-  return simulateSwarmCommand(command, line.stdin, host, estate)
+  if (command[0] === 'ps') return simulateDockerPs(simulation, host, command)
+  if (command[0] === 'inspect') return simulateDockerInspect(simulation, host, command)
+  if (command[0] === 'rm') return simulateDockerRm(simulation, host, command)
+  if (command[0] === 'volume') return simulateDockerVolume(simulation, host, command.slice(1))
+  return simulateSwarmCommand(command, line.stdin, host, simulation)
 }
 
-const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, estate, runNested) => {
+const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, simulation, runNested) => {
   const [, , , scriptName = '', ...args] = argv
   if (!scriptName.startsWith('runbook-docker-')) return undefined
   if (scriptName === 'runbook-docker-unlocked') {
     const result = runNested?.({ argv: args, env })
-    return result && unlockSwarmAfterCommand(result, stdin ?? '', host, estate)
+    return result && unlockSwarmAfterCommand(result, stdin ?? '', host, simulation)
   }
-  if (scriptName === 'runbook-docker-asleep') return simulateDataFolderListing(estate, host)
-  if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, estate, runNested)
-  if (scriptName === 'runbook-docker-halt') return simulateStopDockerScript(host, estate)
-  if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
-  if (scriptName === 'runbook-docker-give-up-join') return simulateCancelJoin(host, estate)
-  if (!isEngineUp(estate, host)) return daemonUnreachable()
-  if (scriptName === 'runbook-docker-members') return simulateMemberListing(host, estate)
-  return simulateRecoveryScript(scriptName, args, host, estate)
+  if (scriptName === 'runbook-docker-asleep') return simulateDataFolderListing(simulation, host)
+  if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, simulation, runNested)
+  if (scriptName === 'runbook-docker-halt') return simulateStopDockerScript(host, simulation)
+  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
+  if (scriptName === 'runbook-docker-give-up-join') return simulateCancelJoin(host, simulation)
+  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  if (scriptName === 'runbook-docker-members') return simulateMemberListing(host, simulation)
+  return simulateRecoveryScript(scriptName, args, host, simulation)
 }
 
 /** Simulates the script that reads the data folder of a stopped engine. */
-function simulateDataFolderListing(estate: Estate, host: string): Exit {
-  const lines = peekEngine(estate, host).swarm === null ? [] : ['member']
-  if (findNodeOfHost(estate, host)?.node.role === 'manager') lines.push('manager')
-  for (const [name, { image, labels }] of Object.entries(listContainersOnHost(estate, host))) {
+function simulateDataFolderListing(simulation: Simulation, host: string): Exit {
+  const lines = readEngineState(simulation, host).swarm === null ? [] : ['member']
+  if (findNodeOfHost(simulation, host)?.node.role === 'manager') lines.push('manager')
+  for (const [name, { image, labels }] of Object.entries(listContainersOnHost(simulation, host))) {
     if (!UCP_OR_DTR_CONTAINER.test(name)) continue
     const dtrVersion = labels['com.docker.dtr.version']
     const taggedImage = dtrVersion === undefined ? image : image.replace(/[^:]*$/, dtrVersion)
@@ -93,15 +93,15 @@ function simulateDataFolderListing(estate: Estate, host: string): Exit {
 function simulatePackageInstall(
   [packageManager = '', folder = '', , ...checksumLines]: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
   runNested: Parameters<CommandModel>[3],
 ): Exit | PendingCommand | undefined {
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const paths = checksumLines.map(line => `${folder}/${line.slice(CHECKSUM_COLUMN_WIDTH)}`)
   const missing = paths.find(path => !files[path])
   if (missing !== undefined) return exit(1, '', `sha256sum: ${missing}: No such file or directory\n`)
   for (const path of paths) Reflect.deleteProperty(files, path)
-  const availablePackages = Object.keys(getOsState(estate, host).archive)
+  const availablePackages = Object.keys(getOsState(simulation, host).archive)
   const names = availablePackages.filter(name =>
     paths.some(path => path.slice(folder.length + 1).startsWith(name)),
   )
@@ -116,15 +116,15 @@ function unlockSwarmAfterCommand(
   command: Exit | PendingCommand,
   unlockKey: string,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
-  const unlockIfLocked = (current: Estate, commandExit: Exit): Exit => {
-    const isLocked = isEngineUp(current, host) && peekEngine(current, host).halted?.state === 'locked'
+  const unlockIfLocked = (current: Simulation, commandExit: Exit): Exit => {
+    const isLocked = isEngineUp(current, host) && readEngineState(current, host).halted?.state === 'locked'
     if (!isLocked || unlockKey.trim() === '') return commandExit
     const unlockExit = simulateSwarmUnlock(unlockKey, host, current)
     return unlockExit.code === 0 ? commandExit : unlockExit
   }
-  if (!('finish' in command)) return unlockIfLocked(estate, command)
+  if (!('finish' in command)) return unlockIfLocked(simulation, command)
   return { ...command, finish: later => unlockIfLocked(later, command.finish(later)) }
 }
 
@@ -152,7 +152,7 @@ function simulateDockerVersion(version: string, isUp: boolean): Exit {
   return exit(0, `${JSON.stringify({ Client: client, Server: server })}\n`)
 }
 
-export function formatContainerStatus(container: TwinContainer, clockMs: number): string {
+export function formatContainerStatus(container: SimulatedContainer, clockMs: number): string {
   if (container.exitCode !== null) return `Exited (${container.exitCode}) 2 minutes ago`
   if (container.startsMs > clockMs) return 'Created'
   const minutes = Math.floor((clockMs - container.startsMs) / 60_000)
@@ -161,25 +161,30 @@ export function formatContainerStatus(container: TwinContainer, clockMs: number)
   return `${uptime} (${container.healthyMs <= clockMs ? 'healthy' : 'health: starting'})`
 }
 
-function simulateDockerPs(estate: Estate, host: string, args: readonly string[]): Exit {
+function simulateDockerPs(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const includesStopped = args.includes('--all') || args.includes('-a')
   const filters = args.flatMap((arg, i) => (arg === '--filter' || arg === '-f' ? [args[i + 1] ?? ''] : []))
   const format = args[args.indexOf('--format') + 1] ?? '{{.Names}}'
-  const lines = Object.entries(listContainersOnHost(estate, host))
+  const lines = Object.entries(listContainersOnHost(simulation, host))
     .filter(([, container]) => includesStopped || container.exitCode === null)
     .filter(([name, container]) =>
-      filters.every(filter => matchesPsFilter(filter, name, container, estate.clockMs)),
+      filters.every(filter => matchesPsFilter(filter, name, container, simulation.clockMs)),
     )
     .map(([name, container]) =>
       format
         .replaceAll('{{.Names}}', name)
         .replaceAll('{{.Image}}', container.image)
-        .replaceAll('{{.Status}}', formatContainerStatus(container, estate.clockMs)),
+        .replaceAll('{{.Status}}', formatContainerStatus(container, simulation.clockMs)),
     )
   return exitWithLines(lines)
 }
 
-function matchesPsFilter(filter: string, name: string, container: TwinContainer, clockMs: number): boolean {
+function matchesPsFilter(
+  filter: string,
+  name: string,
+  container: SimulatedContainer,
+  clockMs: number,
+): boolean {
   const [key, value] = [filter.slice(0, filter.indexOf('=')), filter.slice(filter.indexOf('=') + 1)]
   // `docker ps --filter name=` matches a container's name both with and without its leading slash.
   if (key === 'name') return new RegExp(value).test(name) || new RegExp(value).test(`/${name}`)
@@ -191,13 +196,13 @@ function matchesPsFilter(filter: string, name: string, container: TwinContainer,
   return true
 }
 
-function simulateDockerInspect(estate: Estate, host: string, args: readonly string[]): Exit {
+function simulateDockerInspect(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const name = args.at(-1) ?? ''
-  const container = listContainersOnHost(estate, host)[name]
+  const container = listContainersOnHost(simulation, host)[name]
   if (!container) return exit(1, '\n', `Error: No such container: ${name}\n`)
   const format = args[args.indexOf('--format') + 1] ?? ''
   const status =
-    container.exitCode !== null ? 'exited' : container.startsMs > estate.clockMs ? 'created' : 'running'
+    container.exitCode !== null ? 'exited' : container.startsMs > simulation.clockMs ? 'created' : 'running'
   const text = format
     .replaceAll('{{json .State.Status}}', JSON.stringify(status))
     .replaceAll('{{json .Config.Image}}', JSON.stringify(container.image))
@@ -206,9 +211,9 @@ function simulateDockerInspect(estate: Estate, host: string, args: readonly stri
   return exit(0, `${text}\n`)
 }
 
-function simulateDockerRm(estate: Estate, host: string, args: readonly string[]): Exit {
+function simulateDockerRm(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const name = args.at(-1) ?? ''
-  const { containers } = ensureEngineState(estate, host)
+  const { containers } = ensureEngineState(simulation, host)
   const container = containers[name]
   if (!container) return exit(1, '', `Error: No such container: ${name}\n`)
   const isForced = args.some(arg => /^(--force|-[a-z]*f[a-z]*)$/.test(arg))
@@ -220,11 +225,15 @@ function simulateDockerRm(estate: Estate, host: string, args: readonly string[])
   return exit(0, `${name}\n`)
 }
 
-function simulateDockerVolume(estate: Estate, host: string, args: readonly string[]): Exit | undefined {
+function simulateDockerVolume(
+  simulation: Simulation,
+  host: string,
+  args: readonly string[],
+): Exit | undefined {
   const name = args.at(-1) ?? ''
-  const volume = peekEngine(estate, host).volumes[name]
+  const volume = readEngineState(simulation, host).volumes[name]
   if (args[0] === 'create') {
-    ensureEngineState(estate, host).volumes[name] ??= { driver: 'local', options: {}, files: {} }
+    ensureEngineState(simulation, host).volumes[name] ??= { driver: 'local', options: {}, files: {} }
     return exit(0, `${name}\n`)
   }
   if (args[0] === 'inspect') {
@@ -242,7 +251,7 @@ function simulateDockerVolume(estate: Estate, host: string, args: readonly strin
   }
   if (args[0] === 'rm') {
     if (!volume) return exit(1, '', `Error: No such volume: ${name}\n`)
-    Reflect.deleteProperty(ensureEngineState(estate, host).volumes, name)
+    Reflect.deleteProperty(ensureEngineState(simulation, host).volumes, name)
     return exit(0, `${name}\n`)
   }
   return undefined

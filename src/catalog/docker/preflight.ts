@@ -5,17 +5,17 @@ import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { classifyVersionChange } from './versions.ts'
-import { askNodes, askSwarm, type Swarm } from './swarmFacts.ts'
+import { swarmNodesQuery, swarmQuery, type Swarm } from './swarmFacts.ts'
 import type { Node } from './nodeState.ts'
 import { engineFact } from './facts.ts'
 
 const VERSION_PATH = ['docker', 'version']
 
 export function listDockerPreflightQueries(topology: Topology): readonly FactRef[] {
-  return topology.docker.hosts.flatMap(host => [askEngine(topology, host), askSwarm(host)])
+  return topology.docker.hosts.flatMap(host => [engineQuery(topology, host), swarmQuery(host)])
 }
 
-export function askEngine({ docker }: Pick<Topology, 'docker'>, host: HostName) {
+export function engineQuery({ docker }: Pick<Topology, 'docker'>, host: HostName) {
   return factQuery(engineFact, host, { wanted: docker.version })
 }
 
@@ -24,7 +24,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
   const findings: Finding[] = []
   const firstHostByVersion = new Map<string, HostName>()
   for (const host of topology.docker.hosts) {
-    const engine = lookUpAnswer(askEngine(topology, host), facts)
+    const engine = lookUpAnswer(engineQuery(topology, host), facts)
     if (engine === null && !topology.docker.install) findings.push(reportMissingEngine(host))
     if (!engine) continue
     const { version } = engine
@@ -66,7 +66,7 @@ function checkPackageVersion(
 function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Finding[] {
   const { docker } = topology
   const oldEngineHosts = docker.hosts.filter(host => {
-    const version = lookUpAnswer(askEngine(topology, host), facts)?.version
+    const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
     const isMember = getSwarmField(facts, host, 'state') === 'active'
     return isMember && version !== undefined && !isVersionAtLeast(version, '18.09')
   })
@@ -87,7 +87,7 @@ export function getSwarmField<Name extends keyof Swarm>(
   host: HostName,
   name: Name,
 ): Swarm[Name] | undefined {
-  return lookUpAnswer(askSwarm(host), facts)?.[name]
+  return lookUpAnswer(swarmQuery(host), facts)?.[name]
 }
 
 /** Returns why a swarm member is out of service (locked, failed or still reconnecting), or undefined if it is not. */
@@ -118,7 +118,7 @@ function collectNodeListsFromManagers(facts: Facts): readonly (readonly Node[])[
   return [...facts.keys()].flatMap(factKey => {
     const [, host] = /^docker\.swarm@(\S+)$/.exec(factKey) ?? []
     if (host === undefined || !getSwarmField(facts, host, 'quorum')) return []
-    const nodes = lookUpAnswer(askNodes(host), facts)
+    const nodes = lookUpAnswer(swarmNodesQuery(host), facts)
     return nodes ? [nodes] : []
   })
 }
@@ -147,7 +147,7 @@ export function describeSwarmRecovery(
 export function findManagersWithQuorum(managers: readonly HostName[], facts: Facts): readonly HostName[] {
   const withQuorum = managers.filter(host => getSwarmField(facts, host, 'quorum') === true)
   const listsAsManager = (observer: HostName, peer: HostName): boolean | undefined => {
-    const nodes = lookUpAnswer(askNodes(observer), facts)
+    const nodes = lookUpAnswer(swarmNodesQuery(observer), facts)
     const peerId = getSwarmField(facts, peer, 'nodeId')
     return nodes && peerId ? nodes.some(node => node.id === peerId && node.role === 'manager') : undefined
   }

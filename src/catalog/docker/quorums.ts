@@ -2,7 +2,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Quorum, Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { findUnlistedVoters } from '../ucp/leavers.ts'
+import { findUnlistedVoters } from '../ucp/nodesToRemove.ts'
 import { getSwarmOutage } from './preflight.ts'
 
 /** Returns the Raft quorum of the swarm managers, including managers that the playbook does not name. */

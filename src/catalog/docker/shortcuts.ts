@@ -1,58 +1,67 @@
 import type { Shortcut } from '../../plan/shortcut.ts'
 import { getProperty } from '../os/text.ts'
-import { containersPath, formatImage, formatNames } from './containerListing.ts'
-import { engineShortcut, filterParameter, itemsOf, memberAt, textAt } from './engineApi.ts'
+import { containersPath, formatImage, formatContainerNames } from './containerListing.ts'
+import {
+  createEngineApiShortcut,
+  filterParameter,
+  requireJsonArray,
+  getNestedField,
+  requireStringField,
+} from './engineApi.ts'
 
 /** Engine API calls that replace slow `docker` commands. Each prints only the part of the output that runbook parses. */
 
-export const versionShortcut = engineShortcut(['/version'], version => [
-  JSON.stringify({ Server: { Version: textAt(version, 'Version') } }),
+export const versionShortcut = createEngineApiShortcut(['/version'], version => [
+  JSON.stringify({ Server: { Version: requireStringField(version, 'Version') } }),
 ])
 
 export function listContainersViaApi(namePrefix: string): Shortcut {
-  return engineShortcut([containersPath(namePrefix)], containers =>
-    itemsOf(containers).map(
-      container => `${formatNames(container)}|${formatImage(container)}|${textAt(container, 'Status')}`,
+  return createEngineApiShortcut([containersPath(namePrefix)], containers =>
+    requireJsonArray(containers).map(
+      container =>
+        `${formatContainerNames(container)}|${formatImage(container)}|${requireStringField(container, 'Status')}`,
     ),
   )
 }
 
 export function inspectContainerViaApi(name: string): Shortcut {
-  return engineShortcut([`/containers/${encodeURIComponent(name)}/json`], container => [
+  return createEngineApiShortcut([`/containers/${encodeURIComponent(name)}/json`], container => [
     JSON.stringify({
-      state: textAt(container, 'State.Status'),
-      image: textAt(container, 'Config.Image'),
-      labels: memberAt(container, 'Config.Labels'),
+      state: requireStringField(container, 'State.Status'),
+      image: requireStringField(container, 'Config.Image'),
+      labels: getNestedField(container, 'Config.Labels'),
     }),
   ])
 }
 
 export function inspectVolumeViaApi(name: string): Shortcut {
-  return engineShortcut([`/volumes/${encodeURIComponent(name)}`], volume => [JSON.stringify(volume)])
+  return createEngineApiShortcut([`/volumes/${encodeURIComponent(name)}`], volume => [JSON.stringify(volume)])
 }
 
 export function listNetworksViaApi(namePrefix: string): Shortcut {
-  return engineShortcut([`/networks?${filterParameter({ name: [namePrefix] })}`], networks =>
-    itemsOf(networks).map(network => textAt(network, 'Name')),
+  return createEngineApiShortcut([`/networks?${filterParameter({ name: [namePrefix] })}`], networks =>
+    requireJsonArray(networks).map(network => requireStringField(network, 'Name')),
   )
 }
 
-export const swarmStateShortcut = engineShortcut(['/info'], info =>
-  textAt(info, 'Swarm.LocalNodeState') === '' ? undefined : [JSON.stringify(getProperty(info, 'Swarm'))],
+export const swarmStateShortcut = createEngineApiShortcut(['/info'], info =>
+  requireStringField(info, 'Swarm.LocalNodeState') === ''
+    ? undefined
+    : [JSON.stringify(getProperty(info, 'Swarm'))],
 )
 
 /** Replaces `docker node ls`. Unlike the CLI, leaves states in lower case, because the parser lowercases them anyway. */
-export const nodeListShortcut = engineShortcut(['/nodes'], nodes =>
-  itemsOf(nodes).map(node =>
+export const nodeListShortcut = createEngineApiShortcut(['/nodes'], nodes =>
+  requireJsonArray(nodes).map(node =>
     JSON.stringify({
-      ID: textAt(node, 'ID'),
-      Hostname: textAt(node, 'Description.Hostname', ''),
-      Status: textAt(node, 'Status.State'),
-      Availability: textAt(node, 'Spec.Availability'),
+      ID: requireStringField(node, 'ID'),
+      Hostname: requireStringField(node, 'Description.Hostname', ''),
+      Status: requireStringField(node, 'Status.State'),
+      Availability: requireStringField(node, 'Spec.Availability'),
       ManagerStatus:
-        memberAt(node, 'ManagerStatus.Leader') === true
+        getNestedField(node, 'ManagerStatus.Leader') === true
           ? 'Leader'
-          : textAt(node, 'ManagerStatus.Reachability', ''),
+          : requireStringField(node, 'ManagerStatus.Reachability', ''),
     }),
   ),
 )
@@ -62,19 +71,23 @@ const MEMBER_COLUMNS = [
   ...['Status.Addr', 'ManagerStatus.Addr', 'Description.Platform.OS'],
 ]
 
-export const membersShortcut = engineShortcut(['/nodes'], nodes => {
-  const lines = itemsOf(nodes).map(node => MEMBER_COLUMNS.map(path => textAt(node, path, '')).join('|'))
+export const membersShortcut = createEngineApiShortcut(['/nodes'], nodes => {
+  const lines = requireJsonArray(nodes).map(node =>
+    MEMBER_COLUMNS.map(path => requireStringField(node, path, '')).join('|'),
+  )
   return lines.length === 0 ? undefined : [...lines, 'end']
 })
 
-export const ownLabelsShortcut = engineShortcut(['/info', '/nodes'], (info, nodes) => {
-  const ownNode = itemsOf(nodes).find(node => textAt(node, 'ID') === textAt(info, 'Swarm.NodeID'))
-  return ownNode === undefined ? undefined : [JSON.stringify(memberAt(ownNode, 'Spec.Labels') ?? null)]
+export const ownLabelsShortcut = createEngineApiShortcut(['/info', '/nodes'], (info, nodes) => {
+  const ownNode = requireJsonArray(nodes).find(
+    node => requireStringField(node, 'ID') === requireStringField(info, 'Swarm.NodeID'),
+  )
+  return ownNode === undefined ? undefined : [JSON.stringify(getNestedField(ownNode, 'Spec.Labels') ?? null)]
 })
 
 export function readJoinTokenViaApi(role: string): Shortcut {
-  return engineShortcut(['/swarm'], swarm => [
-    textAt(swarm, role === 'manager' ? 'JoinTokens.Manager' : 'JoinTokens.Worker'),
+  return createEngineApiShortcut(['/swarm'], swarm => [
+    requireStringField(swarm, role === 'manager' ? 'JoinTokens.Manager' : 'JoinTokens.Worker'),
   ])
 }
 
@@ -84,7 +97,7 @@ export function configsPath(prefix: string): string {
 }
 
 export function listConfigNamesViaApi(namePrefix: string): Shortcut {
-  return engineShortcut([configsPath(namePrefix)], configs =>
-    itemsOf(configs).map(config => textAt(config, 'Spec.Name')),
+  return createEngineApiShortcut([configsPath(namePrefix)], configs =>
+    requireJsonArray(configs).map(config => requireStringField(config, 'Spec.Name')),
   )
 }

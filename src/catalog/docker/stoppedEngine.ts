@@ -2,7 +2,7 @@ import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { usedHosts } from '../usedHosts.ts'
-import { askEngine } from './preflight.ts'
+import { engineQuery } from './preflight.ts'
 
 /** Reads swarm membership and the UCP and DTR containers from the data folder of a stopped Docker Engine. */
 export const READ_DATA_FOLDER_SCRIPT = `root=$({ cat /etc/docker/daemon.json; systemctl cat docker; } 2>/dev/null |
@@ -55,7 +55,7 @@ export const stoppedEngineFact: Fact<StoppedEngineState> = {
   },
 }
 
-export function askStoppedEngine(host: HostName) {
+export function stoppedEngineQuery(host: HostName) {
   return factQuery(stoppedEngineFact, host)
 }
 
@@ -71,8 +71,8 @@ export function findPossibleFormerDtrHosts(topology: Topology): readonly HostNam
 
 export function findStoppedSwarmHosts(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
   return [...topology.docker.hosts, ...findPossibleFormerDtrHosts(topology)].flatMap(host => {
-    if (lookUpAnswer(askEngine(topology, host), facts)?.running !== false) return []
-    const dataFolder = lookUpAnswer(askStoppedEngine(host), facts)
+    if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return []
+    const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
     const mayBeSwarmMember = dataFolder && (dataFolder.member || !dataFolder.readable)
     return mayBeSwarmMember ? [{ ...dataFolder, host }] : []
   })

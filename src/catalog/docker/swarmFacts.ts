@@ -7,10 +7,10 @@ import {
   objectOrEmpty,
   parseJson,
   formatJsonValue,
-  textArg,
+  requireStringArg,
   stringOrEmpty,
 } from '../os/text.ts'
-import { WAKE_ON_NODE_EVENT, memberAt } from './engineApi.ts'
+import { WAKE_ON_NODE_EVENT, getNestedField } from './engineApi.ts'
 import { type Node, classifyNodeState } from './nodeState.ts'
 import {
   listConfigNamesViaApi,
@@ -80,13 +80,17 @@ export const swarmStateFact: Fact<Swarm> = {
       state,
       nodeId: nonEmptyStringOrNull(getProperty(info, 'NodeID')),
       nodeAddr: nonEmptyStringOrNull(getProperty(info, 'NodeAddr')),
-      clusterId: nonEmptyStringOrNull(memberAt(info, 'Cluster.ID')),
+      clusterId: nonEmptyStringOrNull(getNestedField(info, 'Cluster.ID')),
       manager,
       worker: state === 'active' && !manager,
       quorum: manager && nonEmptyStringOrNull(getProperty(info, 'Error')) === null,
       managers: managers.sort((a, b) => (a < b ? -1 : 1)),
-      ...(memberAt(info, 'Cluster.Spec.EncryptionConfig.AutoLockManagers') === true && { autolock: true }),
-      ...((state === 'locked' || state === 'error') && { error: stripCurrentTime(memberAt(info, 'Error')) }),
+      ...(getNestedField(info, 'Cluster.Spec.EncryptionConfig.AutoLockManagers') === true && {
+        autolock: true,
+      }),
+      ...((state === 'locked' || state === 'error') && {
+        error: stripCurrentTime(getNestedField(info, 'Error')),
+      }),
     }
   },
 }
@@ -143,7 +147,7 @@ export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: nu
     if (!nodes) return nodes
     const id = getProperty(args, 'id')
     const matching = nodes.filter(node =>
-      id === undefined ? node.hostname === textArg(args, 'name') : node.id === id,
+      id === undefined ? node.hostname === requireStringArg(args, 'name') : node.id === id,
     )
     const node = matching.find(candidate => classifyNodeState(candidate) === 'up') ?? matching[0]
     if (!node) return null
@@ -184,8 +188,8 @@ export const joinTokenFact: Fact<{ readonly token: string }> = {
   scope: 'cluster',
   picks: { token: 'cat' },
   probe: args => ({
-    argv: ['docker', 'swarm', 'join-token', '--quiet', textArg(args, 'role')],
-    shortcut: readJoinTokenViaApi(textArg(args, 'role')),
+    argv: ['docker', 'swarm', 'join-token', '--quiet', requireStringArg(args, 'role')],
+    shortcut: readJoinTokenViaApi(requireStringArg(args, 'role')),
   }),
   parse(exit) {
     if (isNotSwarmManager(exit)) return null
@@ -202,12 +206,12 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['docker', 'config', 'ls', '--format', '{{.Name}}'],
-    shortcut: listConfigNamesViaApi(textArg(args, 'name')),
+    shortcut: listConfigNamesViaApi(requireStringArg(args, 'name')),
   }),
   parse(exit, args) {
     if (isNotSwarmManager(exit)) return null
     if (exit.code !== 0) return undefined
-    const name = textArg(args, 'name')
+    const name = requireStringArg(args, 'name')
     const isVersionOfConfig = (line: string): boolean =>
       line.startsWith(name) && /^(-\d+)?$/.test(line.slice(name.length))
     return exit.stdout.split('\n').some(isVersionOfConfig) ? { name } : null
@@ -224,7 +228,7 @@ export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: b
   parse(exit, args) {
     const nodes = parseNodeList(exit)
     if (!nodes) return nodes
-    const node = nodes.find(({ id }) => id === textArg(args, 'id'))
+    const node = nodes.find(({ id }) => id === requireStringArg(args, 'id'))
     return { manager: node?.role === 'manager', drained: node === undefined || node.availability === 'drain' }
   },
 }
@@ -239,13 +243,13 @@ export const nodeTasksFact: Fact<{ readonly running: number }> = {
   probe: args => ({
     argv: [
       ...['docker', 'node', 'ps', '--no-trunc', '--format', '{{.Name}}|{{.CurrentState}}'],
-      textArg(args, 'id'),
+      requireStringArg(args, 'id'),
     ],
   }),
   parse(exit, args) {
     if (isNotSwarmManager(exit)) return null
     if (/No such node|node \S+ not found/i.test(exit.stderr)) return { running: 0 }
-    if (exit.code !== 0 || textArg(args, 'id') === '') return undefined
+    if (exit.code !== 0 || requireStringArg(args, 'id') === '') return undefined
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (lines.some(line => !/^[^|]+\|[A-Z][a-z]+/.test(line))) return undefined
     const activeState = /\|(Running|Starting|Preparing|Ready|Assigned|Accepted)\b/
@@ -258,8 +262,8 @@ export const nodeLabelsFact: Fact<{ readonly labels: { readonly [name: string]: 
   about: 'Labels of a node, args {name}, read on a manager: null if there is no such node, else {labels}.',
   scope: 'cluster',
   probe: args => ({
-    argv: ['docker', 'node', 'inspect', '--format', '{{json .Spec.Labels}}', textArg(args, 'name')],
-    ...(textArg(args, 'name') === 'self' && { shortcut: ownLabelsShortcut }),
+    argv: ['docker', 'node', 'inspect', '--format', '{{json .Spec.Labels}}', requireStringArg(args, 'name')],
+    ...(requireStringArg(args, 'name') === 'self' && { shortcut: ownLabelsShortcut }),
   }),
   parse(exit) {
     if (isNotSwarmManager(exit) || exit.stderr.includes('No such node')) return null
@@ -274,13 +278,21 @@ export const networksFact: Fact<{ readonly names: readonly string[] }> = {
   about: 'Networks whose names begin with args {prefix}: null without an engine, else {names}.',
   scope: 'cluster',
   probe: args => ({
-    argv: ['docker', 'network', 'ls', '--filter', `name=${textArg(args, 'prefix')}`, '--format', '{{.Name}}'],
-    shortcut: listNetworksViaApi(textArg(args, 'prefix')),
+    argv: [
+      'docker',
+      'network',
+      'ls',
+      '--filter',
+      `name=${requireStringArg(args, 'prefix')}`,
+      '--format',
+      '{{.Name}}',
+    ],
+    shortcut: listNetworksViaApi(requireStringArg(args, 'prefix')),
   }),
   parse(exit, args) {
     if (isProgramMissing(exit, 'docker')) return null
     if (exit.code !== 0) return undefined
-    const names = exit.stdout.split('\n').filter(name => name.startsWith(textArg(args, 'prefix')))
+    const names = exit.stdout.split('\n').filter(name => name.startsWith(requireStringArg(args, 'prefix')))
     return { names: names.filter(name => name !== '').sort() }
   },
 }
@@ -356,15 +368,15 @@ export const swarmFacts: readonly Fact[] = [
   swarmConfigFact,
 ]
 
-export function askSwarm(host: HostName) {
+export function swarmQuery(host: HostName) {
   return factQuery(swarmStateFact, host)
 }
 
-export function askNodes(host: HostName) {
+export function swarmNodesQuery(host: HostName) {
   return factQuery(nodeListFact, host)
 }
 
-export function askOwnLabels(host: HostName) {
+export function nodeLabelsQuery(host: HostName) {
   return factQuery(nodeLabelsFact, host, { name: 'self' })
 }
 
@@ -384,7 +396,7 @@ export function buildJoinTokenRef(manager: HostName, role: 'manager' | 'worker')
 
 /** Refers to the host's swarm node by id, because several nodes can share a hostname [moby: daemon/cluster/helpers.go]. */
 export function buildNodeIdRef(host: HostName): Value {
-  return { fact: askSwarm(host), pick: 'nodeId' }
+  return { fact: swarmQuery(host), pick: 'nodeId' }
 }
 
 function nonEmptyStringOrNull(value: Json | undefined): string | null {

@@ -1,5 +1,5 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit, exitWithLines } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
 import {
@@ -10,14 +10,14 @@ import {
   MISSED_AFTER_MS,
   isNodeUp,
   findNodeOfHost,
-  peekEngine,
+  readEngineState,
   startSwarm,
   findSwarmOfHost,
   TASKS_END_AFTER_MS,
-  type TwinNode,
-  type TwinSwarm,
+  type SimulatedNode,
+  type SimulatedSwarm,
   getSwarms,
-} from './estate.ts'
+} from './simulatedState.ts'
 import { daemonError } from './modelErrors.ts'
 
 const NO_LEADER =
@@ -36,13 +36,13 @@ export const EMPTY_SWARM_INFO = {
 }
 
 /** Simulates the `Swarm` field of `docker info`. */
-export function simulateSwarmInfo(estate: Estate, host: string): object {
-  const membership = findSwarmOfHost(estate, host)
-  const ownNode = findNodeOfHost(estate, host)
-  const { asks: joinAddress, startedAlone, halted, node: lastNodeId = '' } = peekEngine(estate, host)
+export function simulateSwarmInfo(simulation: Simulation, host: string): object {
+  const membership = findSwarmOfHost(simulation, host)
+  const ownNode = findNodeOfHost(simulation, host)
+  const { asks: joinAddress, startedAlone, halted, node: lastNodeId = '' } = readEngineState(simulation, host)
   const pending = {
     ...EMPTY_SWARM_INFO,
-    NodeAddr: getOsState(estate, host).address,
+    NodeAddr: getOsState(simulation, host).address,
     LocalNodeState: 'pending',
   }
   if (!membership && joinAddress !== undefined)
@@ -68,7 +68,7 @@ export function simulateSwarmInfo(estate: Estate, host: string): object {
     RemoteManagers: managers,
   }
   if (ownNode.node.role === 'worker') return info
-  if (!hasQuorum(estate, swarm))
+  if (!hasQuorum(simulation, swarm))
     return { ...info, Error: NO_LEADER, ...(startedAlone && { LocalNodeState: 'pending' }) }
   return {
     ...info,
@@ -94,19 +94,19 @@ export function simulateSwarmCommand(
   args: readonly string[],
   stdin: string | undefined,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand | undefined {
   const [noun, verb] = args
-  if (noun === 'api' && verb === '/swarm/init') return simulateSwarmInitApi(stdin ?? '', host, estate)
+  if (noun === 'api' && verb === '/swarm/init') return simulateSwarmInitApi(stdin ?? '', host, simulation)
   if (noun === 'api')
-    return verb === '/swarm/join' ? simulateSwarmJoinApi(stdin ?? '', host, estate) : undefined
-  if (noun === 'swarm' && verb === 'leave') return simulateSwarmLeave(args, host, estate)
-  if (noun === 'swarm' && verb === 'init') return simulateSwarmInit(args, host, estate)
-  if (noun === 'swarm' && verb === 'unlock') return simulateSwarmUnlock(stdin ?? '', host, estate)
-  const swarm = findSwarmOfHost(estate, host)?.swarm
+    return verb === '/swarm/join' ? simulateSwarmJoinApi(stdin ?? '', host, simulation) : undefined
+  if (noun === 'swarm' && verb === 'leave') return simulateSwarmLeave(args, host, simulation)
+  if (noun === 'swarm' && verb === 'init') return simulateSwarmInit(args, host, simulation)
+  if (noun === 'swarm' && verb === 'unlock') return simulateSwarmUnlock(stdin ?? '', host, simulation)
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
   if (noun === 'network' && verb === 'ls') return exitWithLines(['bridge', ...(swarm?.networks ?? [])])
   if (!['swarm', 'node', 'config', 'service'].includes(noun ?? '')) return undefined
-  const rejection = rejectUnlessActiveManager(host, estate)
+  const rejection = rejectUnlessActiveManager(host, simulation)
   if (rejection) return rejection
   if (!swarm) return undefined
   if (noun === 'swarm' && verb === 'unlock-key')
@@ -117,15 +117,16 @@ export function simulateSwarmCommand(
     return exit(0, `${args.at(-1) === 'manager' ? swarm.tokens.manager : swarm.tokens.worker}\n`)
   if (noun === 'config' && verb === 'ls') return exitWithLines(Object.keys(swarm.configs))
   if (noun === 'service') return verb === 'ls' ? exitWithLines(swarm.services ?? []) : undefined
-  if (noun === 'node' && verb === 'ls') return exit(0, formatNodeList(estate, swarm, host))
-  if (noun === 'node') return simulateNodeCommand(args, swarm, estate, findNodeOfHost(estate, host)?.id)
+  if (noun === 'node' && verb === 'ls') return exit(0, formatNodeList(simulation, swarm, host))
+  if (noun === 'node')
+    return simulateNodeCommand(args, swarm, simulation, findNodeOfHost(simulation, host)?.id)
   return undefined
 }
 
-function rejectUnlessActiveManager(host: string, estate: Estate): Exit | undefined {
-  const ownNode = findNodeOfHost(estate, host)
-  const membership = findSwarmOfHost(estate, host)
-  const { halted } = peekEngine(estate, host)
+function rejectUnlessActiveManager(host: string, simulation: Simulation): Exit | undefined {
+  const ownNode = findNodeOfHost(simulation, host)
+  const membership = findSwarmOfHost(simulation, host)
+  const { halted } = readEngineState(simulation, host)
   if (membership && halted?.state === 'locked') return daemonError(halted.said)
   if (!ownNode || !membership || halted)
     return daemonError(
@@ -135,13 +136,13 @@ function rejectUnlessActiveManager(host: string, estate: Estate): Exit | undefin
     return daemonError(
       "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.",
     )
-  return hasQuorum(estate, membership.swarm) ? undefined : daemonError(NO_LEADER)
+  return hasQuorum(simulation, membership.swarm) ? undefined : daemonError(NO_LEADER)
 }
 
-export function simulateMemberListing(manager: string, estate: Estate): Exit {
-  const rejection = rejectUnlessActiveManager(manager, estate)
+export function simulateMemberListing(manager: string, simulation: Simulation): Exit {
+  const rejection = rejectUnlessActiveManager(manager, simulation)
   if (rejection) return rejection
-  const lines = Object.entries(findSwarmOfHost(estate, manager)?.swarm.nodes ?? {}).map(([id, node]) => {
+  const lines = Object.entries(findSwarmOfHost(simulation, manager)?.swarm.nodes ?? {}).map(([id, node]) => {
     const statusAddress = node.role === 'manager' && node.hostname === manager ? '0.0.0.0' : node.addr
     const raftAddress = node.role === 'manager' ? `${node.addr}:2377` : ''
     return [id, node.hostname, node.role, statusAddress, raftAddress, 'linux'].join('|')
@@ -149,17 +150,17 @@ export function simulateMemberListing(manager: string, estate: Estate): Exit {
   return exitWithLines([...lines, 'end'])
 }
 
-function formatNodeList(estate: Estate, swarm: TwinSwarm, host: string): string {
-  const ownId = findNodeOfHost(estate, host)?.id
+function formatNodeList(simulation: Simulation, swarm: SimulatedSwarm, host: string): string {
+  const ownId = findNodeOfHost(simulation, host)?.id
   const managers = Object.entries(swarm.nodes).filter(
-    ([, node]) => node.role === 'manager' && isNodeReady(estate, node),
+    ([, node]) => node.role === 'manager' && isNodeReady(simulation, node),
   )
   const leader = managers.sort(([, a], [, b]) => a.joinedMs - b.joinedMs)[0]?.[0]
   return Object.entries(swarm.nodes)
     .map(([id, node]) => {
-      const ready = isNodeReady(estate, node)
+      const ready = isNodeReady(simulation, node)
       const hasMissedHeartbeats =
-        node.silentMs === undefined || estate.clockMs >= node.silentMs + MISSED_AFTER_MS
+        node.silentMs === undefined || simulation.clockMs >= node.silentMs + MISSED_AFTER_MS
       const managerStatus =
         id === leader ? 'Leader' : node.role === 'worker' ? '' : ready ? 'Reachable' : 'Unreachable'
       const line = {
@@ -169,7 +170,7 @@ function formatNodeList(estate: Estate, swarm: TwinSwarm, host: string): string 
         ID: id,
         ManagerStatus: managerStatus,
         Self: id === ownId,
-        Status: ready || !hasMissedHeartbeats ? 'Ready' : isNodeUp(estate, node) ? 'Unknown' : 'Down',
+        Status: ready || !hasMissedHeartbeats ? 'Ready' : isNodeUp(simulation, node) ? 'Unknown' : 'Down',
         TLSStatus: 'Ready',
       }
       return `${JSON.stringify(line)}\n`
@@ -177,25 +178,25 @@ function formatNodeList(estate: Estate, swarm: TwinSwarm, host: string): string 
     .join('')
 }
 
-function isNodeReady(estate: Estate, node: TwinNode): boolean {
-  return isNodeUp(estate, node) && node.readyMs <= estate.clockMs
+function isNodeReady(simulation: Simulation, node: SimulatedNode): boolean {
+  return isNodeUp(simulation, node) && node.readyMs <= simulation.clockMs
 }
 
 function apiErrorResponse(text: string): Exit {
   return exit(0, `${JSON.stringify({ message: text })}\n`)
 }
 
-function simulateSwarmInit(args: readonly string[], host: string, estate: Estate): Exit {
-  if (findSwarmOfHost(estate, host)) return daemonError(ALREADY_IN_SWARM)
+function simulateSwarmInit(args: readonly string[], host: string, simulation: Simulation): Exit {
+  if (findSwarmOfHost(simulation, host)) return daemonError(ALREADY_IN_SWARM)
   const [, advertisedIp] = /--advertise-addr[= ](\d+(?:\.\d+){3})/.exec(args.join(' ')) ?? []
-  startSwarm(estate, host, advertisedIp ?? getOsState(estate, host).address)
-  const nodeId = findNodeOfHost(estate, host)?.id ?? ''
+  startSwarm(simulation, host, advertisedIp ?? getOsState(simulation, host).address)
+  const nodeId = findNodeOfHost(simulation, host)?.id ?? ''
   return exit(0, `Swarm initialized: current node (${nodeId}) is now a manager.\n`)
 }
 
 interface SwarmRequest {
   readonly AdvertiseAddr?: string
-  readonly Availability?: TwinNode['availability']
+  readonly Availability?: SimulatedNode['availability']
   readonly DefaultAddrPool?: string[]
   readonly SubnetSize?: number
   readonly DataPathPort?: number
@@ -203,44 +204,48 @@ interface SwarmRequest {
   readonly RemoteAddrs?: string[]
 }
 
-function simulateSwarmInitApi(body: string, host: string, estate: Estate): Exit {
-  if (findSwarmOfHost(estate, host) || peekEngine(estate, host).asks !== undefined)
+function simulateSwarmInitApi(body: string, host: string, simulation: Simulation): Exit {
+  if (findSwarmOfHost(simulation, host) || readEngineState(simulation, host).asks !== undefined)
     return apiErrorResponse(ALREADY_IN_SWARM)
   const request = JSON.parse(body) as SwarmRequest
   const { DefaultAddrPool, SubnetSize, DataPathPort } = request
-  startSwarm(estate, host, resolveAdvertiseAddress(request, host, estate))
-  const swarm = findSwarmOfHost(estate, host)?.swarm
+  startSwarm(simulation, host, resolveAdvertiseAddress(request, host, simulation))
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
   if (swarm && DefaultAddrPool) swarm.pools = DefaultAddrPool
   if (swarm && SubnetSize !== undefined) swarm.subnetSize = SubnetSize
   if (swarm && DataPathPort !== undefined) swarm.dataPathPort = DataPathPort
-  setNodeAvailability(request, host, estate)
-  return exit(0, `${JSON.stringify(findNodeOfHost(estate, host)?.id ?? '')}\n`)
+  setNodeAvailability(request, host, simulation)
+  return exit(0, `${JSON.stringify(findNodeOfHost(simulation, host)?.id ?? '')}\n`)
 }
 
-function setNodeAvailability({ Availability }: SwarmRequest, host: string, estate: Estate): void {
-  const node = findNodeOfHost(estate, host)?.node
+function setNodeAvailability({ Availability }: SwarmRequest, host: string, simulation: Simulation): void {
+  const node = findNodeOfHost(simulation, host)?.node
   if (node && Availability !== undefined) node.availability = Availability
 }
 
-function resolveAdvertiseAddress({ AdvertiseAddr = '' }: SwarmRequest, host: string, estate: Estate): string {
+function resolveAdvertiseAddress(
+  { AdvertiseAddr = '' }: SwarmRequest,
+  host: string,
+  simulation: Simulation,
+): string {
   const isIpAddress = /^\d+(\.\d+){3}$|:/.test(AdvertiseAddr)
-  return isIpAddress ? AdvertiseAddr : getOsState(estate, host).address
+  return isIpAddress ? AdvertiseAddr : getOsState(simulation, host).address
 }
 
-function simulateSwarmJoinApi(body: string, host: string, estate: Estate): Exit | PendingCommand {
-  if (findSwarmOfHost(estate, host) || peekEngine(estate, host).asks !== undefined)
+function simulateSwarmJoinApi(body: string, host: string, simulation: Simulation): Exit | PendingCommand {
+  if (findSwarmOfHost(simulation, host) || readEngineState(simulation, host).asks !== undefined)
     return apiErrorResponse(ALREADY_IN_SWARM)
   const request = JSON.parse(body) as SwarmRequest
-  return { tookMs: JOIN_TAKES_MS, finish: laterEstate => completeJoin(request, host, laterEstate) }
+  return { tookMs: JOIN_TAKES_MS, finish: laterSimulation => completeJoin(request, host, laterSimulation) }
 }
 
-function completeJoin(request: SwarmRequest, host: string, estate: Estate): Exit {
+function completeJoin(request: SwarmRequest, host: string, simulation: Simulation): Exit {
   const { JoinToken, RemoteAddrs = [] } = request
-  const isContactedManager = (node: TwinNode): boolean =>
+  const isContactedManager = (node: SimulatedNode): boolean =>
     RemoteAddrs.includes(`${node.addr.includes(':') ? `[${node.addr}]` : node.addr}:2377`) &&
     node.role === 'manager' &&
-    isNodeUp(estate, node)
-  const target = Object.entries(getSwarms(estate)).find(([, { nodes }]) =>
+    isNodeUp(simulation, node)
+  const target = Object.entries(getSwarms(simulation)).find(([, { nodes }]) =>
     Object.values(nodes).some(isContactedManager),
   )
   if (!target)
@@ -253,34 +258,35 @@ function completeJoin(request: SwarmRequest, host: string, estate: Estate): Exit
     return apiErrorResponse(
       'rpc error: code = InvalidArgument desc = A valid join token is necessary to join this cluster',
     )
-  if (!hasQuorum(estate, swarm)) return apiErrorResponse(NO_LEADER)
-  addNode(estate, host, swarmId, role, resolveAdvertiseAddress(request, host, estate))
-  setNodeAvailability(request, host, estate)
+  if (!hasQuorum(simulation, swarm)) return apiErrorResponse(NO_LEADER)
+  addNode(simulation, host, swarmId, role, resolveAdvertiseAddress(request, host, simulation))
+  setNodeAvailability(request, host, simulation)
   return exit(0)
 }
 
 /** Simulates `docker swarm unlock`, with the error texts of docker/cli (swarm/unlock.go) and moby (cluster/errors.go). */
-export function simulateSwarmUnlock(key: string, host: string, estate: Estate): Exit {
-  const membership = findSwarmOfHost(estate, host)
+export function simulateSwarmUnlock(key: string, host: string, simulation: Simulation): Exit {
+  const membership = findSwarmOfHost(simulation, host)
   if (!membership) return exit(1, '', 'Error: This node is not part of a swarm\n')
-  if (peekEngine(estate, host).halted?.state !== 'locked') return exit(1, '', 'Error: swarm is not locked\n')
+  if (readEngineState(simulation, host).halted?.state !== 'locked')
+    return exit(1, '', 'Error: swarm is not locked\n')
   if (key.trim() !== membership.swarm.unlockKey)
     return daemonError('swarm could not be unlocked: invalid key provided')
-  delete ensureEngineState(estate, host).halted
+  delete ensureEngineState(simulation, host).halted
   return exit(0)
 }
 
-export function simulateCancelJoin(host: string, estate: Estate): Exit {
-  const { asks: pendingJoinAddress } = peekEngine(estate, host)
+export function simulateCancelJoin(host: string, simulation: Simulation): Exit {
+  const { asks: pendingJoinAddress } = readEngineState(simulation, host)
   if (pendingJoinAddress === undefined) return exit(0)
-  delete ensureEngineState(estate, host).asks
+  delete ensureEngineState(simulation, host).asks
   return exit(0, 'Node left the swarm.\n')
 }
 
-function simulateSwarmLeave(args: readonly string[], host: string, estate: Estate): Exit {
-  if (!findSwarmOfHost(estate, host)) return daemonError('This node is not part of a swarm')
-  const ownNode = findNodeOfHost(estate, host)
-  const state = ensureEngineState(estate, host)
+function simulateSwarmLeave(args: readonly string[], host: string, simulation: Simulation): Exit {
+  if (!findSwarmOfHost(simulation, host)) return daemonError('This node is not part of a swarm')
+  const ownNode = findNodeOfHost(simulation, host)
+  const state = ensureEngineState(simulation, host)
   if (state.halted?.state === 'locked' && !args.includes('--force'))
     return daemonError(
       'Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this message.',
@@ -290,7 +296,7 @@ function simulateSwarmLeave(args: readonly string[], host: string, estate: Estat
       'You are attempting to leave the swarm on a node that is participating as a manager. Use `--force` to suppress this message.',
     )
   // Containers started by UCP's agents are ordinary containers and remain after the node leaves.
-  for (const [name, container] of Object.entries(listContainersOnHost(estate, host)))
+  for (const [name, container] of Object.entries(listContainersOnHost(simulation, host)))
     state.containers[name] ??= structuredClone(container)
   state.swarm = null
   delete state.node
@@ -300,8 +306,8 @@ function simulateSwarmLeave(args: readonly string[], host: string, estate: Estat
 
 function simulateNodeCommand(
   args: readonly string[],
-  swarm: TwinSwarm,
-  estate: Estate,
+  swarm: SimulatedSwarm,
+  simulation: Simulation,
   self: string | undefined,
 ): Exit | undefined {
   const [, verb] = args
@@ -317,7 +323,7 @@ function simulateNodeCommand(
   const managers = Object.values(swarm.nodes).filter(candidate => candidate.role === 'manager')
   if (verb === 'inspect') return exit(0, `${JSON.stringify(node.labels)}\n`)
   if (verb === 'ps') {
-    const ended = node.drainedMs !== undefined && estate.clockMs >= node.drainedMs + TASKS_END_AFTER_MS
+    const ended = node.drainedMs !== undefined && simulation.clockMs >= node.drainedMs + TASKS_END_AFTER_MS
     const state = ended ? 'Shutdown 2 seconds ago' : 'Running 3 hours ago'
     return exitWithLines((node.tasks ?? []).map(task => `${task}|${state}`))
   }
@@ -328,17 +334,17 @@ function simulateNodeCommand(
       )
     if (node.role === 'worker') return exit(0, `Node ${name} is already a worker.\n`)
     node.role = 'worker'
-    node.demotedMs = estate.clockMs
+    node.demotedMs = simulation.clockMs
     return exit(0, `Manager ${name} demoted in the swarm.\n`)
   }
   if (verb === 'promote') {
     node.role = 'manager'
     delete node.demotedMs
-    node.joinedMs = estate.clockMs
+    node.joinedMs = simulation.clockMs
     return exit(0, `Node ${name} promoted to a manager in the swarm.\n`)
   }
   if (verb === 'rm') {
-    if (isNodeUp(estate, node) && !args.includes('--force'))
+    if (isNodeUp(simulation, node) && !args.includes('--force'))
       return daemonError(
         `rpc error: code = FailedPrecondition desc = node ${id} is not down and can't be removed`,
       )
@@ -349,8 +355,8 @@ function simulateNodeCommand(
   if (verb === 'update') {
     const availabilityIndex = args.indexOf('--availability')
     if (availabilityIndex > 0) {
-      node.availability = args[availabilityIndex + 1] as TwinNode['availability']
-      if (node.availability === 'drain') node.drainedMs ??= estate.clockMs
+      node.availability = args[availabilityIndex + 1] as SimulatedNode['availability']
+      if (node.availability === 'drain') node.drainedMs ??= simulation.clockMs
       else delete node.drainedMs
     }
     args.forEach((arg, i) => {

@@ -7,12 +7,12 @@ import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
 import { engineMinVersionFact } from './facts.ts'
 import { findServedProducts, buildBackInBalancerChecks, waitForPeers } from './inService.ts'
-import { askEngine, getSwarmField } from './preflight.ts'
+import { engineQuery, getSwarmField } from './preflight.ts'
 import { createUnlockWrapper } from './unlock.ts'
 import { classifyVersionChange } from './versions.ts'
 import { buildRestartReplicaOps, buildPeerHealthChecks, listPassingHealthChecks } from './voters.ts'
-import { askSwarm, buildHasQuorumCheck, buildManagersReachableChecks } from './swarmFacts.ts'
-import { askPing } from '../dtr/questions.ts'
+import { swarmQuery, buildHasQuorumCheck, buildManagersReachableChecks } from './swarmFacts.ts'
+import { dtrPingQuery } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { buildDatabasesDownCheck } from '../ucp/cluster.ts'
 
@@ -25,7 +25,7 @@ export function findOutdatedEngineHosts(topology: Topology, facts: Facts): reado
     managers.includes(host) ? 0 : replicaHosts.has(host) ? 2 : 1
   return docker.hosts
     .filter(host => {
-      const version = lookUpAnswer(askEngine(topology, host), facts)?.version
+      const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
       return version !== undefined && classifyVersionChange(version, docker.version) === 'upgrade'
     })
     .sort((a, b) => upgradeOrder(a) - upgradeOrder(b))
@@ -47,7 +47,7 @@ export function buildUpgradeEngineStep(
     ? { ...factQuery(engineMinVersionFact, host, { least: version }), is: { reached: true, running: true } }
     : engineRunningCheck(docker, host)
   const packages = buildEnginePackageOps(topology, install, version, true)
-  const from = lookUpAnswer(askEngine(topology, host), facts)?.version ?? 'an older version'
+  const from = lookUpAnswer(engineQuery(topology, host), facts)?.version ?? 'an older version'
   const isManager = getSwarmField(facts, host, 'manager') === true
   const node = planNodeMaintenance(topology, facts, host, isManager)
   const upChecks = [versionCheck, ...(node ? [node.readyCheck] : [])]
@@ -65,7 +65,7 @@ export function buildUpgradeEngineStep(
     host,
     needs,
     requires: [...(node?.preconditions ?? []), ...buildPeerHealthChecks(topology, facts, host, isManager)],
-    during: engineRestartOutageChecks(topology, host, isManager),
+    during: listExpectedOutagesDuringRestart(topology, host, isManager),
     goal: [
       versionCheck,
       serviceRunningCheck(host, 'docker'),
@@ -133,16 +133,16 @@ function listContainerizedProducts({ registry }: Topology): readonly ('ucp' | 'd
 }
 
 /** Returns the states that are expected while Docker restarts on a host: it is missing from the swarm, UCP and DTR quorums. */
-export function engineRestartOutageChecks(
+export function listExpectedOutagesDuringRestart(
   { dtr, ucp }: Topology,
   host: HostName,
   isManager: boolean,
 ): readonly Check[] {
   const replica = dtr?.replicas.find(candidate => candidate.host === host)
-  const swarmWithoutLeader = { ...askSwarm(host), is: { quorum: false } }
+  const swarmWithoutLeader = { ...swarmQuery(host), is: { quorum: false } }
   return [
     ...(isManager ? [swarmWithoutLeader] : []),
     ...(isManager && ucp ? [buildDatabasesDownCheck(host)] : []),
-    ...(replica ? [{ ...askPing(replica), is: { code: 503, healthy: false, database: false } }] : []),
+    ...(replica ? [{ ...dtrPingQuery(replica), is: { code: 503, healthy: false, database: false } }] : []),
   ]
 }

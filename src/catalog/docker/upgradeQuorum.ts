@@ -2,10 +2,10 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { listSwarmNodes } from '../ucp/leavers.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { classifyNodeState } from './nodeState.ts'
 import { getSwarmOutage, getSwarmField } from './preflight.ts'
 import { findOutdatedEngineHosts } from './upgrade.ts'
@@ -66,7 +66,7 @@ function findGroupWithUnknownMembers(
   const outdatedManager = outdatedHosts.find(host => managerHosts.includes(host))
   if (!hasLeader && outdatedManager !== undefined) return { group: 'swarm', host: outdatedManager }
   const dtrTopology = asDtrTopology(topology)
-  const membership = dtrTopology && observeMembership(dtrTopology, facts)
+  const membership = dtrTopology && readDtrMembership(dtrTopology, facts)
   if (!membership || membership.database === 'listed') return undefined
   const replicaHosts = membership.installed.filter(({ containers }) => containers > 0).map(({ host }) => host)
   const outdatedReplicaHost = outdatedHosts.find(host => replicaHosts.includes(host))
@@ -76,7 +76,7 @@ function findGroupWithUnknownMembers(
 function listReplicaVoters(topology: Topology, facts: Facts): readonly Voter[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
-  return observeMembership(dtrTopology, facts).members.map(({ host, state, id }) => ({
+  return readDtrMembership(dtrTopology, facts).members.map(({ host, state, id }) => ({
     host: host ?? id,
     isUp: state === 'healthy',
   }))

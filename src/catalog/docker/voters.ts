@@ -2,7 +2,7 @@ import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askCluster, askPing as askReplicaPing, asDtrTopology } from '../dtr/questions.ts'
+import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../dtr/queries.ts'
 import { startScript } from '../dtr/scripts.ts'
 import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../ucp/cluster.ts'
 import { execOp } from '../os/steps.ts'
@@ -58,7 +58,7 @@ function buildReplicaHealthChecks(topology: Topology, facts: Facts, replica: Rep
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const pingCheck = (candidate: ReplicaSpec): Check => ({
-    ...askReplicaPing(candidate),
+    ...dtrPingQuery(candidate),
     is: { code: 200, healthy: true },
   })
   const isHealthyPeer = (peer: ReplicaSpec) => peer !== replica && checkHolds(pingCheck(peer), facts)
@@ -66,7 +66,7 @@ function buildReplicaHealthChecks(topology: Topology, facts: Facts, replica: Rep
   return [
     pingCheck(replica),
     {
-      ...askCluster(dtrTopology, witness),
+      ...dtrClusterQuery(dtrTopology, witness),
       is: { members: { [replica.id]: { ok: true, fresh: true, present: true } } },
     },
   ]

@@ -1,9 +1,9 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { getProperty, parseJson, textArg } from '../os/text.ts'
+import { getProperty, parseJson, requireStringArg } from '../os/text.ts'
 import { buildCurlLoginFromArgs } from './facts.ts'
-import { adminQueryArgs, type DtrTopology } from './questions.ts'
+import { adminQueryArgs, type DtrTopology } from './queries.ts'
 
 const MIGRATION_JOBS_PATH = '/api/v0/jobs?action=metadatastoremigration&worker=any&running=any'
 
@@ -16,7 +16,7 @@ export const blobLinksFact: Fact<{ readonly done: boolean }> = {
   probe: args => ({
     argv: [
       ...['curl', '-sS', '-k', '--fail', '--max-time', '10', '--config', '-'],
-      `https://127.0.0.1:${textArg(args, 'port')}${MIGRATION_JOBS_PATH}`,
+      `https://127.0.0.1:${requireStringArg(args, 'port')}${MIGRATION_JOBS_PATH}`,
     ],
     stdin: buildCurlLoginFromArgs(args),
   }),

@@ -2,9 +2,9 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { swarmMembersFact } from '../docker/swarmFacts.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
-import { findNodesToRemove } from '../ucp/leavers.ts'
+import { findNodesToRemove } from '../ucp/nodesToRemove.ts'
 import { findManagersWithOtherCa, isUcpOnHost } from '../ucp/plays/recertify.ts'
-import { askLoginManager, chooseHealthyManager, type DtrTopology } from './questions.ts'
+import { loginManagerQuery, chooseHealthyManager, type DtrTopology } from './queries.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
@@ -33,7 +33,7 @@ export function planCaRotation(
   const { ucp } = dtrTopology
   const outdatedManagers = findManagersWithOtherCa(ucp, facts)
   if (outdatedManagers.length === 0) return undefined
-  const answer = lookUpAnswer(askLoginManager(dtrTopology, viaReplica), facts)
+  const answer = lookUpAnswer(loginManagerQuery(dtrTopology, viaReplica), facts)
   if (answer === undefined)
     return { why: 'DTR does not report which UCP manager it uses to authenticate users' }
   const isDtrInstalled = answer !== null
@@ -57,7 +57,7 @@ export function isLoginManagerBeingRemoved(
   facts: Facts,
 ): boolean {
   const { topology, ucp } = dtrTopology
-  const loginAddress = lookUpAnswer(askLoginManager(dtrTopology, viaReplica), facts)?.at
+  const loginAddress = lookUpAnswer(loginManagerQuery(dtrTopology, viaReplica), facts)?.at
   if (loginAddress === undefined) return false
   const address = new URL(`https://${loginAddress}`).hostname.replace(/^\[|\]$/g, '')
   const nodes = lookUpAnswer(factQuery(swarmMembersFact, pickPrimaryManager(ucp, facts)), facts) ?? []

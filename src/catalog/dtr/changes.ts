@@ -1,10 +1,10 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { contradictsExpectedJson, matchesSubset } from '../../plan/check.ts'
-import { type DtrMembership, observeMembership, type ObservedMember, type StrayReplica } from './members.ts'
+import { type DtrMembership, readDtrMembership, type ObservedMember, type StrayReplica } from './members.ts'
 import { diagnoseRegistry, type Diagnosis } from './verdict.ts'
 import type { UpgradePath } from '../hops.ts'
-import { dtrUpgradePath } from './upgradePath.ts'
-import { askSettings, chooseDonorReplica, type DtrTopology } from './questions.ts'
+import { findDtrUpgradePath } from './upgradePath.ts'
+import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from './queries.ts'
 import {
   isLoginManagerBeingRemoved,
   type CaRotationRefusal,
@@ -62,7 +62,7 @@ export function isImageCopyConfirmed({ accepts }: Topology): boolean {
 
 export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrChanges {
   const { topology, dtr } = dtrTopology
-  const membership = observeMembership(dtrTopology, facts)
+  const membership = readDtrMembership(dtrTopology, facts)
   const isPlanned = (id: string): boolean => dtr.replicas.some(replica => replica.id === id)
   const isListedAbsent = (id: string): boolean => topology.absent?.replicas.includes(id) === true
   const isToBeRemoved = (id: string): boolean =>
@@ -79,10 +79,11 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
   const needsHost = (candidate: ObservedMember): boolean =>
     dtr.replicas.some(replica => replica.host === candidate.host && replica.id !== candidate.id)
   const settings =
-    membership.reportingReplica && lookUpAnswer(askSettings(dtrTopology, membership.reportingReplica), facts)
+    membership.reportingReplica &&
+    lookUpAnswer(dtrSettingsQuery(dtrTopology, membership.reportingReplica), facts)
   const areSettingsUnreadable =
     settings === undefined && membership.installed.some(({ containers }) => containers > 0)
-  const viaReplica = membership.reportingReplica ?? chooseDonorReplica(dtrTopology, facts)
+  const viaReplica = membership.reportingReplica ?? chooseContactReplica(dtrTopology, facts)
   const switchesStorage = needsStorageSwitch(topology.storage, settings)
   const migratesStorage =
     switchesStorage &&
@@ -104,7 +105,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     upgradePath:
       membership.version === undefined
         ? undefined
-        : dtrUpgradePath(membership.version, dtr.version, membership.newest),
+        : findDtrUpgradePath(membership.version, dtr.version, membership.newest),
     changesHostName:
       areSettingsUnreadable || isKnownAndDifferent(settings?.host, externalHostName(dtr.externalUrl)),
     changesCertificate:

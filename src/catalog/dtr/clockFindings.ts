@@ -3,8 +3,8 @@ import type { Finding } from '../../plan/finding.ts'
 import { findSkewedClocks, formatClockSkew } from '../os/preflight.ts'
 import type { DtrMembership } from './members.ts'
 import { MAX_REPORT_AGE_SECONDS } from './clusterStatus.ts'
-import { createDtrFinding } from './find.ts'
-import type { DtrTopology } from './questions.ts'
+import { createDtrFinding } from './createFinding.ts'
+import type { DtrTopology } from './queries.ts'
 
 /** Reports hosts whose clock is off, because healthy DTR replicas would then seem to have stopped reporting. */
 export function checkClockSkew(

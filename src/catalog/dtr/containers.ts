@@ -27,7 +27,7 @@ export interface HostContainers {
 const ESSENTIAL_COMPONENTS = ['api', 'garant', 'nginx', 'registry', 'rethinkdb']
 
 /** Returns the names of the containers that a DTR replica of this version must have. */
-export function requiredComponents(version: string): readonly string[] {
+export function listRequiredContainers(version: string): readonly string[] {
   return /^2\.[67]\./.test(version) ? COMPONENTS : ESSENTIAL_COMPONENTS
 }
 
@@ -86,7 +86,8 @@ export function parseHostContainers(stdout: string): HostContainers | undefined 
 }
 
 function summarizeReplica({ version, names, up, volumes, httpsPort }: ReplicaTally): ReplicaContainers {
-  const isIncomplete = names.length > 0 && !requiredComponents(version).every(name => names.includes(name))
+  const isIncomplete =
+    names.length > 0 && !listRequiredContainers(version).every(name => names.includes(name))
   return {
     version,
     running: names.length > 0 && up === names.length && !isIncomplete,

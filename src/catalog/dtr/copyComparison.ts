@@ -1,8 +1,8 @@
-import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { Command } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
 import { quote } from '../../plan/quote.ts'
-import { parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
+import { parseKeyValueLines, getProperty, requireStringArg } from '../os/text.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import type { StorageSettings } from './settings.ts'
 
@@ -54,7 +54,11 @@ export const copyComparisonFact: Fact<CopyComparison> = {
     "Whether the registry's files are also in another storage, with the same size, args {id, target}: null if its folder does not exist, {mounted: false}, else {looked, missing, first}: how many files were checked, how many are missing there, and one of these.",
   scope: 'cluster',
   probe: args =>
-    compareStorageCommand(SAMPLE_SIZE, textArg(args, 'id'), getProperty(args, 'target') as readonly string[]),
+    compareStorageCommand(
+      SAMPLE_SIZE,
+      requireStringArg(args, 'id'),
+      getProperty(args, 'target') as readonly string[],
+    ),
   parse(exit) {
     if (exit.code === 3) return null
     // A failed NFS mount is not an error yet, because a later step may install the NFS client.
@@ -77,7 +81,7 @@ function compareStorageCommand(limit: number | 'all', id: string, target: readon
 export function queryStorageCopyComparison(
   storage: StorageSpec,
   { host, id }: ReplicaSpec,
-): Question<CopyComparison> | undefined {
+): TypedQuery<CopyComparison> | undefined {
   const target = buildStorageTargetArgs(storage)
   return target && factQuery(copyComparisonFact, host, { id, target })
 }

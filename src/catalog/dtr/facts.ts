@@ -10,9 +10,9 @@ import {
   getProperty,
   type OrRefused,
   parseJson,
-  secretArg,
+  requirePasswordSecretArg,
   formatJsonValue,
-  textArg,
+  requireStringArg,
   stringOrEmpty,
 } from '../os/text.ts'
 import { parseWebCertificate, wakeOnPing } from '../ucp/facts.ts'
@@ -119,9 +119,9 @@ export const pingFact: Fact<{
   probe: args => ({
     argv: [
       ...['curl', '-sS', '-k', '--max-time', '5', '-w', '\\n%{http_code}\\n'],
-      `https://127.0.0.1:${textArg(args, 'port')}/_ping`,
+      `https://127.0.0.1:${requireStringArg(args, 'port')}/_ping`,
     ],
-    wake: wakeOnPing(textArg(args, 'port')),
+    wake: wakeOnPing(requireStringArg(args, 'port')),
   }),
   parse(exit, _, masked = noMasking) {
     if (exit.code === 7) return null
@@ -155,9 +155,9 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
     'The database as a replica reports it over its own loopback, args {port, username, password}: null if nothing listens, {code} if refused, else {members: {id: {ok, fresh, readonly, present, copies}}, ids, count, healthy, even, tablesReady, writable, connected, issues, whole}.',
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', clusterStatusScript, 'runbook-dtr-cluster', textArg(args, 'port')],
+    argv: ['sh', '-c', clusterStatusScript, 'runbook-dtr-cluster', requireStringArg(args, 'port')],
     stdin: buildCurlLoginFromArgs(args),
-    shortcut: clusterStatusShortcut(textArg(args, 'port')),
+    shortcut: clusterStatusShortcut(requireStringArg(args, 'port')),
   }),
   parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
 }
@@ -176,7 +176,7 @@ export const memberFact: Fact<MemberStatus> = {
   probe: args => clusterFact.probe(args),
   parse(exit, args) {
     const members = exit.code === 0 ? parseClusterStatus(exit.stdout)?.members : undefined
-    return members && (members[textArg(args, 'id')] ?? null)
+    return members && (members[requireStringArg(args, 'id')] ?? null)
   },
 }
 
@@ -201,7 +201,7 @@ export const interruptedRunFact: Fact<{ readonly ours: boolean; readonly left?: 
     'Whether the parts of an id on a host come from an interrupted run of ours, args {id}: {ours, left}. left: the same as a word, ours or none.',
   scope: 'cluster',
   picks: { left: 'cat' },
-  probe: args => ({ argv: ['sh', '-c', readMarkerScript, 'runbook-dtr-mark', textArg(args, 'id')] }),
+  probe: args => ({ argv: ['sh', '-c', readMarkerScript, 'runbook-dtr-mark', requireStringArg(args, 'id')] }),
   parse: exit =>
     exit.code === 0 && /^(ours|none)\s*$/.test(exit.stdout)
       ? { ours: exit.stdout.startsWith('ours'), left: exit.stdout.trim() }
@@ -216,7 +216,7 @@ export const incompleteReplicaFact: Fact<{ readonly half: boolean }> = {
   probe: () => listReplicasCommand,
   parse(exit, args) {
     const parsed = replicaFact.parse(exit, undefined)
-    return parsed === undefined ? undefined : { half: parsed?.[textArg(args, 'id')]?.half === true }
+    return parsed === undefined ? undefined : { half: parsed?.[requireStringArg(args, 'id')]?.half === true }
   },
 }
 
@@ -230,10 +230,10 @@ export const versionReachedFact: Fact<{ readonly reached: boolean }> = {
   parse(exit, args) {
     const parsed = replicaFact.parse(exit, undefined)
     if (parsed === undefined) return undefined
-    const containers = parsed?.[textArg(args, 'id')]
+    const containers = parsed?.[requireStringArg(args, 'id')]
     if (!containers) return null
     const { version } = containers
-    return { reached: version !== '' && isVersionAtLeast(version, textArg(args, 'atLeast')) }
+    return { reached: version !== '' && isVersionAtLeast(version, requireStringArg(args, 'atLeast')) }
   },
 }
 
@@ -244,9 +244,9 @@ export const settingsFact: Fact<OrRefused<DtrSettings>> = {
     'Settings of the registry, args {port, username, password}: null if nothing listens, {code} if refused, else {host, storage: {kind, …}, empty, createOnPush, readOnly, replicas: {id: {node, httpPort, httpsPort}}, certificate, authority}. Secrets that the registry prints are not kept.',
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', settingsScript, 'runbook-dtr-settings', textArg(args, 'port')],
+    argv: ['sh', '-c', settingsScript, 'runbook-dtr-settings', requireStringArg(args, 'port')],
     stdin: buildCurlLoginFromArgs(args),
-    shortcut: settingsShortcut(textArg(args, 'port')),
+    shortcut: settingsShortcut(requireStringArg(args, 'port')),
   }),
   parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined),
 }
@@ -264,10 +264,10 @@ export const loginManagerFact: Fact<{
   probe: args => ({
     argv: [
       ...['curl', '-sS', '-k', '--max-time', '10', '--config', '-', '-w', '\\n%{http_code}\\n'],
-      `https://127.0.0.1:${textArg(args, 'port')}/api/v0/meta/features`,
+      `https://127.0.0.1:${requireStringArg(args, 'port')}/api/v0/meta/features`,
     ],
     stdin: buildCurlLoginFromArgs(args),
-    shortcut: featuresShortcut(textArg(args, 'port')),
+    shortcut: featuresShortcut(requireStringArg(args, 'port')),
   }),
   parse(exit, args) {
     if (exit.code === 7) return null
@@ -288,7 +288,7 @@ export const caFact: Fact<{ readonly pem: string }> = {
   probe: args => ({
     argv: [
       ...['curl', '-sS', '-k', '--fail', '--max-time', '10'],
-      `https://127.0.0.1:${textArg(args, 'port')}/ca`,
+      `https://127.0.0.1:${requireStringArg(args, 'port')}/ca`,
     ],
   }),
   parse: parseCaResponse,
@@ -331,7 +331,7 @@ export const webCertificateFact: Fact<{ readonly expires: string }> = {
   scope: 'cluster',
   volatile: true,
   probe: args => ({
-    argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-dtr-webcertificate', textArg(args, 'port')],
+    argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-dtr-webcertificate', requireStringArg(args, 'port')],
   }),
   parse(exit) {
     const parsed = parseWebCertificate(exit)
@@ -368,7 +368,7 @@ export const dtrFacts: readonly Fact[] = [
 ]
 
 export function buildCurlLoginFromArgs(args: Json | undefined): Value {
-  return curlLoginConfig(textArg(args, 'username'), secretArg(args))
+  return curlLoginConfig(requireStringArg(args, 'username'), requirePasswordSecretArg(args))
 }
 
 /** Builds the curl config line `user = "name:password"`. JSON quoting is used because curl's escapes are the same. */

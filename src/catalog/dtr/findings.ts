@@ -3,36 +3,36 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askStoppedEngine, findPossibleFormerDtrHosts } from '../docker/stoppedEngine.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { stoppedEngineQuery, findPossibleFormerDtrHosts } from '../docker/stoppedEngine.ts'
+import { engineQuery } from '../docker/preflight.ts'
 import { clockFact } from '../os/facts.ts'
 import { applyAcceptances } from '../accept.ts'
-import { findDtrBackup } from '../backup/fresh.ts'
-import { observeMembership } from './members.ts'
+import { findDtrBackup } from '../backup/freshness.ts'
+import { readDtrMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
 import { queryStorageCopyComparison } from './copyComparison.ts'
 import { buildMountOptionsCheck } from './mount.ts'
 import { adviseOnHelperContainer } from './facts.ts'
-import { createDtrFinding } from './find.ts'
+import { createDtrFinding } from './createFinding.ts'
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
 import { dtrFindingPages } from './pages.ts'
 import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
-import { askStoreKey } from './storeKey.ts'
+import { storeKeyQuery } from './storeKey.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
 import { pickPrimaryManager, getRenewedLicenseExpiry } from '../ucp/cluster.ts'
 import {
-  askLoginManager,
-  askCluster,
-  askHelper,
-  askInterruptedRun,
-  askPing,
-  askReplica,
-  askSettings,
-  chooseDonorReplica,
+  loginManagerQuery,
+  dtrClusterQuery,
+  dtrHelperContainerQuery,
+  interruptedRunQuery,
+  dtrPingQuery,
+  dtrReplicaQuery,
+  dtrSettingsQuery,
+  chooseContactReplica,
   type DtrTopology,
   asDtrTopology,
-} from './questions.ts'
+} from './queries.ts'
 import { allowsRemovingMembers, checkMembership, checkForbiddenSteps } from './membershipFindings.ts'
 
 export function listDtrQueries(topology: Topology): readonly FactRef[] {
@@ -42,29 +42,29 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
   // Query every host, because leftovers of old DTR replicas can be anywhere.
   const containers = usedHosts(topology)
     .sort()
-    .flatMap(host => [askReplica({ host }), askHelper({ host })])
+    .flatMap(host => [dtrReplicaQuery({ host }), dtrHelperContainerQuery({ host })])
   // A host with a stopped Docker Engine may still hold a replica.
-  const engines = topology.docker.hosts.map(host => askEngine(topology, host))
+  const engines = topology.docker.hosts.map(host => engineQuery(topology, host))
   const stoppedEngines = findPossibleFormerDtrHosts(topology).flatMap(host => [
-    askEngine(topology, host),
-    askStoppedEngine(host),
+    engineQuery(topology, host),
+    stoppedEngineQuery(host),
   ])
   const replicaQueries = replicas.flatMap(replica => [
-    askReplica(replica),
-    askInterruptedRun(replica),
-    askPing(replica),
-    askCluster(dtrTopology, replica),
-    askSettings(dtrTopology, replica),
+    dtrReplicaQuery(replica),
+    interruptedRunQuery(replica),
+    dtrPingQuery(replica),
+    dtrClusterQuery(dtrTopology, replica),
+    dtrSettingsQuery(dtrTopology, replica),
   ])
   const loginManagers =
     dtrTopology.ucp.certificates || allowsRemovingMembers(topology)
-      ? replicas.map(replica => askLoginManager(dtrTopology, replica))
+      ? replicas.map(replica => loginManagerQuery(dtrTopology, replica))
       : []
   const copies = replicas.flatMap(replica =>
     isImageCopyConfirmed(topology) ? (queryStorageCopyComparison(topology.storage, replica) ?? []) : [],
   )
   const mounts = replicas.flatMap(replica => buildMountOptionsCheck(topology.storage, replica) ?? [])
-  const keys = replicas.flatMap(replica => askStoreKey(dtrTopology, replica) ?? [])
+  const keys = replicas.flatMap(replica => storeKeyQuery(dtrTopology, replica) ?? [])
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
   return [
     ...containers,
@@ -116,7 +116,7 @@ function checkLostRegistryBackup(
   facts: Facts,
 ): readonly Finding[] {
   const allHostsAnswered = dtr.replicas.every(
-    replica => lookUpAnswer(askReplica(replica), facts) !== undefined,
+    replica => lookUpAnswer(dtrReplicaQuery(replica), facts) !== undefined,
   )
   if (!allHostsAnswered || membership.database !== 'silent' || membership.installed.length > 0) return []
   const backupSet = topology.backup && findDtrBackup(topology, facts)
@@ -140,7 +140,7 @@ function checkWebCertificateCa(
   const { certificates } = dtrTopology.dtr
   const currentCaSha256 =
     membership.reportingReplica &&
-    lookUpAnswer(askSettings(dtrTopology, membership.reportingReplica), facts)?.authority
+    lookUpAnswer(dtrSettingsQuery(dtrTopology, membership.reportingReplica), facts)?.authority
   if (!certificates || changesCertificate || !currentCaSha256 || currentCaSha256 === certificates.ca.sha256)
     return []
   return [
@@ -206,8 +206,8 @@ function checkReplicaHost(
 ): readonly Finding[] {
   const { host, id } = replica
   const path = ['dtr', 'replicas', index]
-  const replicasOnHost = lookUpAnswer(askReplica(replica), facts)
-  if (replicasOnHost === null && lookUpAnswer(askPing(replica), facts)) {
+  const replicasOnHost = lookUpAnswer(dtrReplicaQuery(replica), facts)
+  if (replicasOnHost === null && lookUpAnswer(dtrPingQuery(replica), facts)) {
     const message = `a program other than DTR is listening on port ${replica.httpsPort} of ${host}`
     const help = 'stop that program, or set another httpPort and httpsPort for the replica'
     return [createDtrFinding('RB0853', path, message, help, host)]
@@ -223,7 +223,7 @@ function checkReplicaHost(
 }
 
 function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
-  const helper = lookUpAnswer(askHelper({ host }), facts)
+  const helper = lookUpAnswer(dtrHelperContainerQuery({ host }), facts)
   if (helper?.running)
     return [
       createDtrFinding(
@@ -247,11 +247,11 @@ function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
 }
 
 function checkAdminLogin(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
-  if (observeMembership(dtrTopology, facts).database !== 'refused') return []
-  const donor = chooseDonorReplica(dtrTopology, facts)
+  if (readDtrMembership(dtrTopology, facts).database !== 'refused') return []
+  const donor = chooseContactReplica(dtrTopology, facts)
   const responses = [donor, ...dtrTopology.dtr.replicas].map(replica => ({
     host: replica.host,
-    code: lookUpAnswer(askCluster(dtrTopology, replica), facts)?.code,
+    code: lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts)?.code,
   }))
   const refused = responses.find(({ code }) => code === 401 || code === 403)
   if (!refused) return []

@@ -1,6 +1,6 @@
 import type { Facts } from '../../plan/fact.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { assumeChecks } from '../../plan/project.ts'
+import { assumeChecks } from '../../plan/assumeChecks.ts'
 import type { Step } from '../../plan/step.ts'
 import { ALLOWED_OPERATIONS, type Operation, type Verdict, classifyHealthByCounts } from './verdict.ts'
 import type { DtrChanges } from './changes.ts'

@@ -2,11 +2,11 @@ import type { Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findPullFailure, findPushFailure } from '../acceptance/front.ts'
+import { findPullFailure, findPushFailure } from '../acceptance/clientTest.ts'
 import type { ProductHealth } from '../product.ts'
-import { observeMembership } from './members.ts'
+import { readDtrMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
-import { askHealthReports, askWebCertificate, chooseDonorReplica, asDtrTopology } from './questions.ts'
+import { healthReportsQuery, dtrWebCertificateQuery, chooseContactReplica, asDtrTopology } from './queries.ts'
 import {
   ALLOWED_OPERATIONS,
   diagnoseRegistry,
@@ -27,10 +27,10 @@ const VERDICT_LABELS: { readonly [verdict in Verdict]: string } = {
   unknown: 'could not tell',
 }
 
-export function dtrHealth(topology: Topology, facts: Facts): ProductHealth {
+export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) throw new Error('the playbook wants no registry')
-  const membership = observeMembership(dtrTopology, facts)
+  const membership = readDtrMembership(dtrTopology, facts)
   const diagnosis = diagnoseRegistry(membership)
   const { verdict, even, strays } = diagnosis
   const versions = [
@@ -107,7 +107,7 @@ export function listDtrStatusQueries(topology: Topology, facts: Facts): readonly
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   return [
-    askHealthReports(dtrTopology, chooseDonorReplica(dtrTopology, facts)),
-    ...dtrTopology.dtr.replicas.map(askWebCertificate),
+    healthReportsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)),
+    ...dtrTopology.dtr.replicas.map(dtrWebCertificateQuery),
   ]
 }

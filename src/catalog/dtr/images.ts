@@ -1,9 +1,9 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import { LOG_IN_TO_LOCAL_REPLICA } from '../acceptance/scripts.ts'
-import { isObject, parseJson, textArg } from '../os/text.ts'
+import { isObject, parseJson, requireStringArg } from '../os/text.ts'
 import { buildCurlLoginFromArgs } from './facts.ts'
-import { adminQueryArgs, type DtrTopology } from './questions.ts'
+import { adminQueryArgs, type DtrTopology } from './queries.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
@@ -55,7 +55,7 @@ export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string
   probe: args => ({
     argv: [
       ...['sh', '-c', checkImagesScript, 'runbook-dtr-images'],
-      ...[textArg(args, 'registry'), textArg(args, 'port'), String(SAMPLED_REPOSITORIES)],
+      ...[requireStringArg(args, 'registry'), requireStringArg(args, 'port'), String(SAMPLED_REPOSITORIES)],
     ],
     stdin: buildCurlLoginFromArgs(args),
   }),
@@ -68,7 +68,7 @@ export const imageIntegrityFact: Fact<{ readonly images: { readonly [tag: string
   },
 }
 
-export function askImageIntegrity(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function imageIntegrityQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   const registry = new URL(dtrTopology.dtr.externalUrl).host
   return factQuery(imageIntegrityFact, replica.host, { ...adminQueryArgs(dtrTopology, replica), registry })
 }

@@ -10,21 +10,21 @@ import { lastWriteFact, majorityFact, databaseWorksFact } from './lossFacts.ts'
 import { mountFact } from './mount.ts'
 import { listDtrQueries, listDtrFindings } from './findings.ts'
 import { dtrStepKinds } from './kinds.ts'
-import { dtrHealth, listDtrStatusQueries } from './health.ts'
+import { assessDtrHealth, listDtrStatusQueries } from './health.ts'
 import { dtrModel } from './model.ts'
 import { dtrFindingPages } from './pages.ts'
 import { convergeDtr } from './plays/converge.ts'
-import { observeMembership } from './members.ts'
+import { readDtrMembership } from './members.ts'
 import {
-  askMember,
-  askPing,
-  askReplica,
+  dtrMemberQuery,
+  dtrPingQuery,
+  dtrReplicaQuery,
   buildClusterHealthyCheck,
-  chooseDonorReplica,
+  chooseContactReplica,
   buildReplicaUpChecks,
   asDtrTopology,
   HEALTHY_MEMBER,
-} from './questions.ts'
+} from './queries.ts'
 import { dtrRulePages as rulePages, checkDtrSpec } from './rules.ts'
 import { dtrStatus } from './status.ts'
 import { storeKeyFact } from './storeKey.ts'
@@ -59,7 +59,7 @@ export const dtr: Product = {
     return [...replicaChecks, buildClusterHealthyCheck(dtrTopology, first, replicas)]
   },
   status: dtrStatus,
-  health: dtrHealth,
+  health: assessDtrHealth,
   reports: listDtrStatusQueries,
   rules: checkDtrSpec,
   findings: listDtrFindings,
@@ -73,10 +73,13 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const { replicas } = dtrTopology.dtr
-  const { members, reportingReplica, acceptsWrites } = observeMembership(dtrTopology, facts)
-  const viaReplica = reportingReplica ?? chooseDonorReplica(dtrTopology, facts)
+  const { members, reportingReplica, acceptsWrites } = readDtrMembership(dtrTopology, facts)
+  const viaReplica = reportingReplica ?? chooseContactReplica(dtrTopology, facts)
   const findMember = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
-  const memberCheck = (id: string, is: Json): Check => ({ ...askMember(dtrTopology, viaReplica, id), is })
+  const memberCheck = (id: string, is: Json): Check => ({
+    ...dtrMemberQuery(dtrTopology, viaReplica, id),
+    is,
+  })
   const replicasWithoutStorage = acceptsWrites ? findReplicasWithoutStorage(topology, facts) : []
   const buildUpCheck = (replica: ReplicaSpec): Check => {
     const { state, httpsPort: currentPort = replica.httpsPort } = findMember(replica) ?? {}
@@ -86,7 +89,7 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
     if (replicasWithoutStorage.includes(replica)) return memberCheck(replica.id, { present: true })
     // A DTR replica whose port is about to change cannot be pinged on the new port, so ask another replica.
     if (currentPort !== replica.httpsPort) return memberCheck(replica.id, HEALTHY_MEMBER)
-    return { ...askPing(replica), is: { database: true } }
+    return { ...dtrPingQuery(replica), is: { database: true } }
   }
   const listedVoters = replicas.map(replica => ({
     name: replica.host,
@@ -94,7 +97,7 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
     member:
       findMember(replica)?.state === 'ghost'
         ? memberCheck(replica.id, {})
-        : { ...askReplica(replica), is: { [replica.id]: {} } },
+        : { ...dtrReplicaQuery(replica), is: { [replica.id]: {} } },
     up: buildUpCheck(replica),
   }))
   const unlistedVoters = members

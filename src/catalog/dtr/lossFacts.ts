@@ -1,8 +1,8 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
+import { parseKeyValueLines, isProgramMissing, requireStringArg } from '../os/text.ts'
 import { clusterFact, pingFact } from './facts.ts'
-import { adminQueryArgs, type DtrTopology } from './questions.ts'
+import { adminQueryArgs, type DtrTopology } from './queries.ts'
 import { lastWriteScript } from './scripts.ts'
 
 /** DTR's database writes constantly, so the time of its last write is rounded down to the minute. */
@@ -44,7 +44,7 @@ export const lastWriteFact: Fact<{ readonly writtenSeconds: number }> = {
     "When a replica's database was last written on its host, args {id}: null without one, else {writtenSeconds} since 1970 by the host's clock, to the minute.",
   scope: 'cluster',
   volatile: true,
-  probe: args => ({ argv: ['sh', '-c', lastWriteScript, 'runbook-dtr-data', textArg(args, 'id')] }),
+  probe: args => ({ argv: ['sh', '-c', lastWriteScript, 'runbook-dtr-data', requireStringArg(args, 'id')] }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null
     const parsed = parseKeyValueLines(exit.stdout)
@@ -57,14 +57,14 @@ export const lastWriteFact: Fact<{ readonly writtenSeconds: number }> = {
   },
 }
 
-export function askDatabaseWorks(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function databaseWorksQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   return factQuery(databaseWorksFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
-export function askLastWrite({ host, id }: ReplicaSpec) {
+export function lastWriteQuery({ host, id }: ReplicaSpec) {
   return factQuery(lastWriteFact, host, { id })
 }
 
-export function askMajority({ host, httpsPort }: ReplicaSpec) {
+export function dtrMajorityQuery({ host, httpsPort }: ReplicaSpec) {
   return factQuery(majorityFact, host, { port: httpsPort })
 }

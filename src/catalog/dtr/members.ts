@@ -4,18 +4,18 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { engineQuery } from '../docker/preflight.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 import { isMemberHealthy, type MemberStatus } from './clusterStatus.ts'
 import type { ReplicaContainers } from './containers.ts'
 import {
-  askCluster,
-  askInterruptedRun,
-  askPing,
-  askReplica,
-  askSettings,
+  dtrClusterQuery,
+  interruptedRunQuery,
+  dtrPingQuery,
+  dtrReplicaQuery,
+  dtrSettingsQuery,
   type DtrTopology,
-} from './questions.ts'
+} from './queries.ts'
 
 /**
  * State of a replica that DTR's database lists.
@@ -73,17 +73,17 @@ export interface DtrMembership {
   readonly hasMixedVersions: boolean
 }
 
-export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMembership {
+export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMembership {
   const { topology, dtr } = dtrTopology
   const installed = usedHosts(topology)
     .sort()
     .flatMap(host =>
-      Object.entries(lookUpAnswer(askReplica({ host }), facts) ?? {})
+      Object.entries(lookUpAnswer(dtrReplicaQuery({ host }), facts) ?? {})
         .sort(([a], [b]) => (a < b ? -1 : 1))
         .map(([id, containers]) => ({ ...containers, id, host })),
     )
   const responses = dtr.replicas.flatMap(replica => {
-    const status = lookUpAnswer(askCluster(dtrTopology, replica), facts)
+    const status = lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts)
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
@@ -94,11 +94,11 @@ export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
       !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),
   )
   const { replica: reportingReplica, status } =
-    trustedLists.find(({ replica }) => lookUpAnswer(askPing(replica), facts)?.code === 200) ??
+    trustedLists.find(({ replica }) => lookUpAnswer(dtrPingQuery(replica), facts)?.code === 200) ??
     trustedLists[0] ??
     {}
   const replicaSettings =
-    reportingReplica && lookUpAnswer(askSettings(dtrTopology, reportingReplica), facts)?.replicas
+    reportingReplica && lookUpAnswer(dtrSettingsQuery(dtrTopology, reportingReplica), facts)?.replicas
   const members = Object.entries(status?.members ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([id, reported]): ObservedMember => {
@@ -122,7 +122,7 @@ export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     return (
       planned !== undefined &&
       containers === 0 &&
-      lookUpAnswer(askInterruptedRun(planned), facts)?.ours !== true
+      lookUpAnswer(interruptedRunQuery(planned), facts)?.ours !== true
     )
   }
   const failingManagers = dtrTopology.ucp.managers.filter(
@@ -132,7 +132,7 @@ export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     if (reportingReplica) return 'listed'
     if (errorStatuses.some(code => code < 500)) return 'refused'
     const databaseWorks = dtr.replicas.some(
-      replica => lookUpAnswer(askPing(replica), facts)?.database === true,
+      replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
     )
     // If DTR's UCP manager is powered off, a login may time out without any HTTP status.
     if (databaseWorks && (errorStatuses.length > 0 || failingManagers.length > 0)) return 'no-login'
@@ -152,7 +152,7 @@ export function observeMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
         ? []
         : installed.filter(hasOnlyVolumes).map(({ id, host }) => ({ id, host })),
     unreadableHosts: dtr.replicas
-      .filter(replica => lookUpAnswer(askReplica(replica), facts) === undefined)
+      .filter(replica => lookUpAnswer(dtrReplicaQuery(replica), facts) === undefined)
       .map(({ host }) => host),
     acceptsWrites: status?.writable === true,
     version: versions[0],
@@ -171,7 +171,7 @@ function classifyMember(
   if (host !== undefined && isEngineStopped(topology, facts, host)) return 'stopped'
   if (onHost?.half || reported.copies === false) return 'half'
   const hasContainers = onHost !== undefined && onHost.containers > 0
-  const hostAnswered = host !== undefined && lookUpAnswer(askReplica({ host }), facts) !== undefined
+  const hostAnswered = host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts) !== undefined
   if (!hasContainers && hostAnswered) return 'ghost'
   if (hasContainers && !onHost.running) return 'stopped'
   return isMemberHealthy(reported) ? 'healthy' : 'failed'
@@ -179,6 +179,6 @@ function classifyMember(
 
 /** True if the host's Docker Engine is installed but stopped, so its containers cannot be listed. */
 export function isEngineStopped(topology: Topology, facts: Facts, host: HostName): boolean {
-  const engine = lookUpAnswer(askEngine(topology, host), facts)
-  return lookUpAnswer(askReplica({ host }), facts) === undefined && engine?.running === false
+  const engine = lookUpAnswer(engineQuery(topology, host), facts)
+  return lookUpAnswer(dtrReplicaQuery({ host }), facts) === undefined && engine?.running === false
 }

@@ -2,16 +2,16 @@ import type { Topology } from '../../playbook/topology.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { engineQuery } from '../docker/preflight.ts'
 import { compareVersions } from '../../plan/version.ts'
 import { isEngineStopped } from './members.ts'
 import { type DtrChanges } from './changes.ts'
 import { findForbiddenSteps } from './forbiddenSteps.ts'
-import { createDtrFinding } from './find.ts'
+import { createDtrFinding } from './createFinding.ts'
 import { convergeDtr } from './plays/converge.ts'
 import { hostsWithStoppedEngine } from './selfRecovery.ts'
 import { describeVerdict, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
-import { askInterruptedRun, askReplica, getReplicaRunState, type DtrTopology } from './questions.ts'
+import { interruptedRunQuery, dtrReplicaQuery, getReplicaRunState, type DtrTopology } from './queries.ts'
 
 const path = ['dtr', 'replicas']
 
@@ -130,7 +130,7 @@ function checkDatabaseMatchesHosts(
     }
     if (!diagnosis.strays.includes(id) || getReplicaRunState(replica, facts) === 'absent') return []
     const willBeDestroyed = strays.some(stray => stray.id === id)
-    if (willBeDestroyed || lookUpAnswer(askInterruptedRun(replica), facts)?.ours) return []
+    if (willBeDestroyed || lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return []
     const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
     const help = 'runbook did not leave this replica behind; use --prune to delete it and join a new replica'
     return [createDtrFinding('RB0857', [...path, index], message, help, host)]
@@ -155,7 +155,8 @@ export function checkForbiddenSteps(
   // Skip steps on unreachable hosts, because those steps never run.
   const isAnswered = (query: FactRef): boolean => lookUpAnswer(query, facts) !== undefined
   const steps = convergeDtr({ topology: dtrTopology.topology, facts, after: [] }).filter(
-    ({ host }) => isAnswered(askEngine(dtrTopology.topology, host)) || isAnswered(askReplica({ host })),
+    ({ host }) =>
+      isAnswered(engineQuery(dtrTopology.topology, host)) || isAnswered(dtrReplicaQuery({ host })),
   )
   return findForbiddenSteps(steps, changes, facts)
     .slice(0, 1)

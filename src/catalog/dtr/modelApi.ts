@@ -1,8 +1,8 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, MutableJson } from '../../twin/estate.ts'
+import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { getSimulatedUcp } from '../ucp/estate.ts'
+import { getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
 import { stringOrEmpty } from '../os/text.ts'
 import { reachesUcp, trustsUcp } from './modelTrust.ts'
@@ -13,10 +13,10 @@ import {
   findReplicaOnPort,
   getLastHealthReportMs,
   formatSimulatedTime,
-  type TwinDtr,
-  twinDtr,
+  type SimulatedDtr,
+  getSimulatedDtr,
   getReplicaHealthError,
-} from './state.ts'
+} from './simulatedState.ts'
 
 interface ApiResponse {
   readonly code: number
@@ -34,37 +34,37 @@ export function httpErrorExit({ code, body }: ApiResponse): Exit {
 }
 
 /** True if the curl config has the administrator's credentials and DTR can verify them with UCP. */
-export function isAdminLogin(estate: Estate, curlConfig: string): boolean {
-  const ucp = getSimulatedUcp(estate)
+export function isAdminLogin(simulation: Simulation, curlConfig: string): boolean {
+  const ucp = getSimulatedUcp(simulation)
   const login = /^user = (".*")$/m.exec(curlConfig)?.[1]
-  if (!ucp || login === undefined || !trustsUcp(estate)) return false
+  if (!ucp || login === undefined || !trustsUcp(simulation)) return false
   const [username, ...passwordParts] = (JSON.parse(login) as string).split(':')
   return username === ucp.adminUsername && sha256(passwordParts.join(':')) === ucp.adminPasswordSha256
 }
 
 /** Simulates a request to the API of the DTR replica on this host. Returns undefined if nothing listens on the port. */
 export function simulateApiRequest(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   port: number,
   curlConfig: string,
   method: string,
   path: string,
 ): ApiResponse | undefined {
-  const dtr = twinDtr(estate)
-  const ping = simulatePing(estate, host, port)
+  const dtr = getSimulatedDtr(simulation)
+  const ping = simulatePing(simulation, host, port)
   if (!dtr || !ping) return undefined
-  if (ping.code === 500 || !reachesUcp(estate))
+  if (ping.code === 500 || !reachesUcp(simulation))
     return {
       code: 500,
       body: '{"errors":[{"code":"INTERNAL_ERROR","message":"An internal server error occurred."}]}',
     }
-  if (!isAdminLogin(estate, curlConfig))
+  if (!isAdminLogin(simulation, curlConfig))
     return { code: 401, body: '{"errors":[{"code":"UNAUTHORIZED","message":"Invalid credentials"}]}' }
   if (method === 'GET' && path === '/api/v0/meta/cluster_status')
-    return { code: 200, body: renderClusterStatus(estate, dtr) }
+    return { code: 200, body: renderClusterStatus(simulation, dtr) }
   if (method === 'GET' && path === '/api/v0/meta/settings')
-    return { code: 200, body: renderSettings(dtr, findReplicaOnPort(estate, host, port) ?? '') }
+    return { code: 200, body: renderSettings(dtr, findReplicaOnPort(simulation, host, port) ?? '') }
   if (method === 'GET' && path === '/api/v0/meta/features')
     return {
       code: 200,
@@ -72,7 +72,7 @@ export function simulateApiRequest(
     }
   if (method === 'GET' && path.startsWith('/api/v0/jobs?action=metadatastoremigration')) {
     const jobs =
-      dtr.linkedMs === undefined ? [] : [{ status: dtr.linkedMs <= estate.clockMs ? 'done' : 'running' }]
+      dtr.linkedMs === undefined ? [] : [{ status: dtr.linkedMs <= simulation.clockMs ? 'done' : 'running' }]
     return { code: 200, body: JSON.stringify({ jobs }) }
   }
   if (method === 'GET' && path === '/api/v0/admin/settings/registry')
@@ -99,17 +99,17 @@ function parseCurlData(config: string): string {
 }
 
 /** Builds the simulated cluster status in the format of DTR 2.7, as recorded in the test fixtures. */
-function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
+function renderClusterStatus(simulation: Simulation, dtr: SimulatedDtr): string {
   const ids = Object.keys(dtr.members)
-  const up = ids.filter(id => isReplicaRunning(estate, id, dtr.members[id]?.host ?? ''))
+  const up = ids.filter(id => isReplicaRunning(simulation, id, dtr.members[id]?.host ?? ''))
   const down = ids.filter(id => !up.includes(id))
   const health = (id: string): string => {
-    const reportedMs = getLastHealthReportMs(estate, dtr, id)
+    const reportedMs = getLastHealthReportMs(simulation, dtr, id)
     if (reportedMs === undefined) return `Replica reported health too long ago: ${formatSimulatedTime(0)}`
-    if (estate.clockMs - reportedMs > 240_000)
+    if (simulation.clockMs - reportedMs > 240_000)
       return `Replica reported health too long ago: ${formatSimulatedTime(reportedMs)}`
     // DTR caches health reports, so a dead replica stays "OK" until its report expires.
-    return up.includes(id) ? (getReplicaHealthError(estate, dtr, id) ?? 'OK') : 'OK'
+    return up.includes(id) ? (getReplicaHealthError(simulation, dtr, id) ?? 'OK') : 'OK'
   }
   const servers = up.map(id => ({
     id: `00000000-0000-0000-0000-${id}`,
@@ -134,7 +134,7 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
       all_replicas_ready: ready,
       ready_for_outdated_reads: true,
       ready_for_reads: true,
-      ready_for_writes: hasMajority(estate, dtr),
+      ready_for_writes: hasMajority(simulation, dtr),
     },
     shards: [
       {
@@ -166,8 +166,8 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
       Object.entries(dtr.members).map(([id, { host }]) => [
         id,
         formatSimulatedTime(
-          (getLastHealthReportMs(estate, dtr, id) ?? 0) +
-            (estate.hosts[host] ? getOsState(estate, host).skewMs : 0),
+          (getLastHealthReportMs(simulation, dtr, id) ?? 0) +
+            (simulation.hosts[host] ? getOsState(simulation, host).skewMs : 0),
         ),
       ]),
     ),
@@ -176,7 +176,7 @@ function renderClusterStatus(estate: Estate, dtr: TwinDtr): string {
   })
 }
 
-function renderSettings(dtr: TwinDtr, id: string): string {
+function renderSettings(dtr: SimulatedDtr, id: string): string {
   const url = /^nfs:\/\/([^/]+)(\/.*)$/.exec(stringOrEmpty(dtr.storage['url']))
   return JSON.stringify({
     dtrHost: dtr.externalHost,
@@ -199,7 +199,7 @@ function renderSettings(dtr: TwinDtr, id: string): string {
   })
 }
 
-function renderStorageSettings(dtr: TwinDtr): object {
+function renderStorageSettings(dtr: SimulatedDtr): object {
   const { kind, ...driverSettings } = dtr.storage
   const common = { delete: { enabled: true }, maintenance: { readonly: { enabled: false } } }
   return ['local', 'path', 'nfs'].includes(kind)
@@ -207,7 +207,7 @@ function renderStorageSettings(dtr: TwinDtr): object {
     : { ...common, [kind]: driverSettings }
 }
 
-function simulateSetStorageRequest(dtr: TwinDtr, body: string, keepMetadata = false): ApiResponse {
+function simulateSetStorageRequest(dtr: SimulatedDtr, body: string, keepMetadata = false): ApiResponse {
   // In a simulation the Google Cloud key file is not valid JSON, so replace it before parsing the request.
   const request = JSON.parse(body.replace(/("credentials":)[^{][^}]*/, '$1{}')) as {
     storage?: { [name: string]: { [key: string]: MutableJson } }

@@ -1,18 +1,18 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { CommandLine } from '../../hosts/session.ts'
-import type { Estate, MutableJson, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, MutableJson, PendingCommand } from '../../twin/simulation.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import {
   listContainersOnHost,
   ensureEngineState,
   isNodeUp,
-  peekEngine,
+  readEngineState,
   findSwarmOfHost,
   findHostByHostname,
-} from '../docker/estate.ts'
+} from '../docker/simulatedState.ts'
 import { exit } from '../os/model.ts'
-import { unpackTextTar } from '../backup/pretendTar.ts'
-import { getStoredLicense, readTomlSetting, getSimulatedUcp, splitImageTag } from '../ucp/estate.ts'
+import { unpackTextTar } from '../backup/textTar.ts'
+import { getStoredLicense, readTomlSetting, getSimulatedUcp, splitImageTag } from '../ucp/simulatedState.ts'
 import { stringOrEmpty } from '../os/text.ts'
 import {
   nameConflictError,
@@ -39,16 +39,20 @@ import {
   parseStorageFlags,
 } from './modelReplica.ts'
 import { simulateReconfigure, simulateRemoval, simulateUpgrade } from './modelChanges.ts'
-import { type TwinDtr, twinDtr } from './state.ts'
+import { type SimulatedDtr, getSimulatedDtr } from './simulatedState.ts'
 
 /** Path of the marker file that exists on a host while the install or join of a DTR replica is unfinished. */
 const markerPath = (id: string): string => `/run/runbook-dtr-${id}`
 
 /** Simulates the script around a DTR install or join, which cleans up after an interrupted run first. */
-export function simulateRunScript(line: CommandLine, host: string, estate: Estate): Exit | PendingCommand {
+export function simulateRunScript(
+  line: CommandLine,
+  host: string,
+  simulation: Simulation,
+): Exit | PendingCommand {
   const [, , , , id = '', ...command] = line.argv
-  const engine = ensureEngineState(estate, host)
-  const files = estate.hosts[host]?.files ?? {}
+  const engine = ensureEngineState(simulation, host)
+  const files = simulation.hosts[host]?.files ?? {}
   const leftovers = [...Object.keys(engine.containers), ...Object.keys(engine.volumes)].filter(name =>
     new RegExp(`^dtr-[a-z-]+-${id}$`).test(name),
   )
@@ -64,14 +68,14 @@ export function simulateRunScript(line: CommandLine, host: string, estate: Estat
     Reflect.deleteProperty(engine.containers, name)
     Reflect.deleteProperty(engine.volumes, name)
   }
-  removeExitedInstallerContainer(estate, host)
+  removeExitedInstallerContainer(simulation, host)
   files[markerPath(id)] = { content: '', mode: '0644' }
-  const outcome = simulateBootstrapper({ ...line, argv: command }, estate, host)
-  const clearMarkerOnSuccess = (result: Exit, current: Estate): Exit => {
+  const outcome = simulateBootstrapper({ ...line, argv: command }, simulation, host)
+  const clearMarkerOnSuccess = (result: Exit, current: Simulation): Exit => {
     if (result.code === 0) Reflect.deleteProperty(current.hosts[host]?.files ?? {}, markerPath(id))
     return result
   }
-  if (!('finish' in outcome)) return clearMarkerOnSuccess(outcome, estate)
+  if (!('finish' in outcome)) return clearMarkerOnSuccess(outcome, simulation)
   return {
     ...outcome,
     finish: current => clearMarkerOnSuccess(outcome.finish(current), current),
@@ -83,7 +87,7 @@ export function simulateRunScript(line: CommandLine, host: string, estate: Estat
 /** Simulates a command of DTR's installer image, such as `docker run … IMAGE install`. */
 export function simulateBootstrapper(
   line: CommandLine,
-  estate: Estate,
+  simulation: Simulation,
   host?: string,
 ): Exit | PendingCommand {
   const imageIndex = line.argv.findIndex(word => /(^|\/)dtr:\d/.test(word))
@@ -107,64 +111,75 @@ export function simulateBootstrapper(
     return fatalExit(`${missingFlag.slice(2)}: cannot prompt for a value, the input device is not a TTY`)
   if (line.env['UCP_USERNAME'] === undefined || line.env['UCP_PASSWORD'] === undefined)
     return fatalExit('ucp-username: cannot prompt for a value, the input device is not a TTY')
-  const ucp = getSimulatedUcp(estate)
+  const ucp = getSimulatedUcp(simulation)
   if (!ucp) return fatalExit(`Unable to connect to UCP at ${flag('--ucp-url')}`)
   if (ucp.adminUsername !== line.env['UCP_USERNAME'])
     return fatalExit('Failed to authenticate with UCP: unauthorized')
   if (
     !flags.has('--ucp-insecure-tls') &&
-    flag('--ucp-ca').trim() !== ucpCaAtUrl(estate, flag('--ucp-url')).trim()
+    flag('--ucp-ca').trim() !== ucpCaAtUrl(simulation, flag('--ucp-url')).trim()
   )
     return fatalExit('x509: certificate signed by unknown authority')
   if (readTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling') !== 'true')
     return fatalExit(NO_NODES_ERROR)
-  if (Object.keys(estate.hosts).some(name => peekEngine(estate, name).containers['dtr-phase2'] !== undefined))
+  if (
+    Object.keys(simulation.hosts).some(
+      name => readEngineState(simulation, name).containers['dtr-phase2'] !== undefined,
+    )
+  )
     return fatalExit(nameConflictError(image))
-  if (verb === 'remove' || verb === 'destroy') return simulateRemoval(verb, image, flag, estate)
-  if (verb === 'emergency-repair') return simulateEmergencyRepair(image, flags, estate)
-  if (verb === 'upgrade') return simulateUpgrade(image, flag, estate)
-  if (verb === 'reconfigure') return simulateReconfigure(image, flags, line.env, estate)
+  if (verb === 'remove' || verb === 'destroy') return simulateRemoval(verb, image, flag, simulation)
+  if (verb === 'emergency-repair') return simulateEmergencyRepair(image, flags, simulation)
+  if (verb === 'upgrade') return simulateUpgrade(image, flag, simulation)
+  if (verb === 'reconfigure') return simulateReconfigure(image, flags, line.env, simulation)
   if (verb === 'restore') {
     // The backup archive is read from the host's file that the wrapper script gets as its first argument.
-    const tar = unpackTextTar(estate.hosts[host ?? '']?.files[line.argv[4] ?? '']?.content ?? '')
-    return simulateRestore(tar, image, flag, simulateNewReplica('install', image, flag, estate))
+    const tar = unpackTextTar(simulation.hosts[host ?? '']?.files[line.argv[4] ?? '']?.content ?? '')
+    return simulateRestore(tar, image, flag, simulateNewReplica('install', image, flag, simulation))
   }
-  return simulateNewReplica(verb as 'install' | 'join', image, flag, estate)
+  return simulateNewReplica(verb as 'install' | 'join', image, flag, simulation)
 }
 
 function simulateNewReplica(
   verb: 'install' | 'join',
   image: string,
   flag: (name: string) => string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
   const node = flag('--ucp-node')
-  const host = findHostByHostname(estate, node)
-  const swarm = host === undefined ? undefined : findSwarmOfHost(estate, host)?.swarm
+  const host = findHostByHostname(simulation, node)
+  const swarm = host === undefined ? undefined : findSwarmOfHost(simulation, host)?.swarm
   const swarmNode = Object.values(swarm?.nodes ?? {}).find(({ hostname }) => hostname === node)
-  if (host === undefined || !swarmNode || !isNodeUp(estate, swarmNode))
+  if (host === undefined || !swarmNode || !isNodeUp(simulation, swarmNode))
     return fatalExit(`The node ${node} was not found in the UCP cluster`)
   const id = flag('--replica-id') || replicaIdFromNodeName(node)
   const existingId = flag('--existing-replica-id')
   const httpPort = Number(flag('--replica-http-port') || 80)
   const httpsPort = Number(flag('--replica-https-port') || 443)
-  if (Object.keys(listContainersOnHost(estate, host)).some(name => name.startsWith('dtr-nginx-')))
+  if (Object.keys(listContainersOnHost(simulation, host)).some(name => name.startsWith('dtr-nginx-')))
     return fatalExit(
       `Make sure that there is a node in your UCP cluster where port ${httpPort} and port ${httpsPort} are open`,
     )
-  const joinFailure = verb === 'join' && findJoinFailure(estate, id, existingId, image)
+  const joinFailure = verb === 'join' && findJoinFailure(simulation, id, existingId, image)
   if (joinFailure) return joinFailure
-  const { containers, volumes } = ensureEngineState(estate, host)
+  const { containers, volumes } = ensureEngineState(simulation, host)
   const [, version] = splitImageTag(image)
-  containers['dtr-phase2'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
+  containers['dtr-phase2'] = {
+    image,
+    startsMs: simulation.clockMs,
+    healthyMs: null,
+    exitCode: null,
+    labels: {},
+  }
   for (const name of VOLUMES) volumes[`dtr-${name}-${id}`] = { driver: 'local', options: {}, files: {} }
-  const dtr = twinDtr(estate)
+  const dtr = getSimulatedDtr(simulation)
   const nfsUrl = verb === 'install' ? flag('--nfs-storage-url') : stringOrEmpty(dtr?.storage['url'])
-  const nfsOptions = verb === 'install' ? flag('--nfs-options') : readMountOptions(estate, dtr, existingId)
+  const nfsOptions =
+    verb === 'install' ? flag('--nfs-options') : readMountOptions(simulation, dtr, existingId)
   if (nfsUrl !== '') volumes[`dtr-registry-nfs-${id}`] = createNfsVolume(nfsUrl, nfsOptions)
-  const finish = (current: Estate): Exit => {
+  const finish = (current: Simulation): Exit => {
     const { containers } = ensureEngineState(current, host)
-    const members = twinDtr(current)?.members ?? {}
+    const members = getSimulatedDtr(current)?.members ?? {}
     const member = { host, httpPort, httpsPort, joinedMs: current.clockMs }
     const fault = consumeInjectedFault(current, host)
     createReplicaContainers(current, host, id, image, version, fault === 'half' ? 5 : undefined)
@@ -188,16 +203,21 @@ function simulateNewReplica(
     for (const replica of Object.values(members)) delete replica.bare
     return exit(0, '', log)
   }
-  const hangs = consumeInjectedFault(estate, host, fault => fault === 'hangs') !== undefined
+  const hangs = consumeInjectedFault(simulation, host, fault => fault === 'hangs') !== undefined
   return { tookMs: hangs ? HANGS_MS : COMMAND_DURATION_MS[verb], goesOn: true, finish }
 }
 
-function findJoinFailure(estate: Estate, newId: string, existingId: string, image: string): Exit | undefined {
-  const dtr = twinDtr(estate)
+function findJoinFailure(
+  simulation: Simulation,
+  newId: string,
+  existingId: string,
+  image: string,
+): Exit | undefined {
+  const dtr = getSimulatedDtr(simulation)
   if (!dtr?.members[existingId]) return fatalExit(`Replica ${existingId} was not found`)
   if (dtr.members[newId]) return fatalExit(`Replica ${newId} already exists`)
-  const stoppedIds = listStoppedReplicaIds(estate, dtr)
-  const error = validateExistingReplica(estate, dtr, existingId, image)
+  const stoppedIds = listStoppedReplicaIds(simulation, dtr)
+  const error = validateExistingReplica(simulation, dtr, existingId, image)
   if (error !== undefined && !stoppedIds.includes(existingId)) return fatalExit(error)
   if (stoppedIds.length > 0) return fatalExit(formatUnhealthyReplicasError(stoppedIds), phaseTwoError(image))
   return undefined
@@ -218,7 +238,7 @@ function simulateRestore(
     return fatalExit('exactly one of the storage flags is required for a restore')
   const entry = Object.keys(tar ?? {}).find(name => name.endsWith('/rethink/properties/0'))
   if (tar === undefined || entry === undefined) return fatalExit('unable to read the backup')
-  const backup = JSON.parse(tar[entry] ?? '{}') as Partial<TwinDtr>
+  const backup = JSON.parse(tar[entry] ?? '{}') as Partial<SimulatedDtr>
   if (backup.version !== version)
     return fatalExit(`The backup is of DTR ${backup.version ?? '?'}, the image of ${version}`)
   if (!('finish' in installing)) return installing
@@ -227,7 +247,7 @@ function simulateRestore(
     goesOn: true,
     finish(current) {
       const result = installing.finish(current)
-      const dtr = twinDtr(current)
+      const dtr = getSimulatedDtr(current)
       if (result.code === 0 && dtr) {
         // The web certificate is not restored here, because the manual does not say whether the real DTR does so.
         const { repositories = [], tags = {}, ca } = backup
@@ -249,8 +269,8 @@ function createRegistryState(
   version: string,
   flag: (name: string) => string,
   id: string,
-  member: TwinDtr['members'][string],
-): TwinDtr {
+  member: SimulatedDtr['members'][string],
+): SimulatedDtr {
   return {
     version,
     image,
@@ -275,11 +295,11 @@ const HANGS_MS = 24 * 3_600_000
  * before joining), 'half' (some containers missing), 'bare' (no table copies) or 'hangs'.
  */
 function consumeInjectedFault(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   matches: (fault: MutableJson) => boolean = () => true,
 ): MutableJson | undefined {
-  const faultsByHost = (estate.shared['dtrTrouble'] ?? {}) as { [host: string]: MutableJson }
+  const faultsByHost = (simulation.shared['dtrTrouble'] ?? {}) as { [host: string]: MutableJson }
   const fault = faultsByHost[host]
   if (fault === undefined || !matches(fault)) return undefined
   Reflect.deleteProperty(faultsByHost, host)

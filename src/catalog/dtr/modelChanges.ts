@@ -1,9 +1,9 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { CommandLine } from '../../hosts/session.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
-import { ensureEngineState } from '../docker/estate.ts'
-import { readTomlSetting, getSimulatedUcp, splitImageTag, deleteKeysWhere } from '../ucp/estate.ts'
-import { dtrUpgradePath } from './upgradePath.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
+import { ensureEngineState } from '../docker/simulatedState.ts'
+import { readTomlSetting, getSimulatedUcp, splitImageTag, deleteKeysWhere } from '../ucp/simulatedState.ts'
+import { findDtrUpgradePath } from './upgradePath.ts'
 import { formatUnhealthyReplicasError } from './messages.ts'
 import { ucpEndpointFromFlags } from './modelTrust.ts'
 import {
@@ -18,24 +18,24 @@ import {
   parseStorageFlags,
   successExit,
 } from './modelReplica.ts'
-import { isReplicaRunning, twinDtr } from './state.ts'
+import { isReplicaRunning, getSimulatedDtr } from './simulatedState.ts'
 
 /** Simulates DTR's `remove` and `destroy` commands. Both clean the host, but only `remove` updates the database. */
 export function simulateRemoval(
   verb: 'remove' | 'destroy',
   image: string,
   flag: (name: string) => string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
-  const dtr = twinDtr(estate)
+  const dtr = getSimulatedDtr(simulation)
   const id = (flag('--replica-ids') || flag('--replica-id')).split(',')[0] ?? ''
   if (verb === 'remove') {
     const existingId = flag('--existing-replica-id')
     if (!dtr?.members[id]) return fatalExit(`Replica ${id} was not found`)
-    const error = validateExistingReplica(estate, dtr, existingId, image)
+    const error = validateExistingReplica(simulation, dtr, existingId, image)
     if (error !== undefined) return fatalExit(error)
     if (existingId === id) return fatalExit('The existing replica and the replica to remove are the same')
-    const stoppedIds = listStoppedReplicaIds(estate, dtr)
+    const stoppedIds = listStoppedReplicaIds(simulation, dtr)
     if (stoppedIds.length > 0 && !stoppedIds.includes(id))
       return fatalExit(formatUnhealthyReplicasError(stoppedIds))
   }
@@ -48,7 +48,7 @@ export function simulateRemoval(
         deleteKeysWhere(containers, belongsToReplica)
         deleteKeysWhere(volumes, belongsToReplica)
       }
-      if (verb === 'remove') Reflect.deleteProperty(twinDtr(current)?.members ?? {}, id)
+      if (verb === 'remove') Reflect.deleteProperty(getSimulatedDtr(current)?.members ?? {}, id)
       const heading = `Beginning Docker Trusted Registry replica ${verb}`
       return successExit(heading, 'Force removing replica', 'Replica removed.')
     },
@@ -61,27 +61,27 @@ const BLOB_RELINK_MS = 900_000
 export function simulateUpgrade(
   image: string,
   flag: (name: string) => string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
-  const dtr = twinDtr(estate)
+  const dtr = getSimulatedDtr(simulation)
   const existingReplica = dtr?.members[flag('--existing-replica-id')]
   if (!dtr || !existingReplica) return fatalExit(`Replica ${flag('--existing-replica-id')} was not found`)
-  const stoppedIds = listStoppedReplicaIds(estate, dtr)
+  const stoppedIds = listStoppedReplicaIds(simulation, dtr)
   if (stoppedIds.length > 0) return fatalExit(formatUnhealthyReplicasError(stoppedIds))
-  const ucp = getSimulatedUcp(estate)
+  const ucp = getSimulatedUcp(simulation)
   if (ucp && readTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
     return fatalExit('image or trust data does not exist for the upgrade images: content trust is enforced')
   const [, targetVersion] = splitImageTag(image)
   for (const [id, { host }] of Object.entries(dtr.members)) {
-    const version = replicaVersionLabel(estate, id, host)
-    const path = dtrUpgradePath(version, targetVersion)
+    const version = replicaVersionLabel(simulation, id, host)
+    const path = findDtrUpgradePath(version, targetVersion)
     if (path.kind !== 'hops' || path.versions.length > 1)
       return fatalExit(`Upgrading from ${version} to ${targetVersion} is not supported`)
   }
   return {
     tookMs: COMMAND_DURATION_MS.upgrade,
     finish: current => {
-      const updatedDtr = twinDtr(current)
+      const updatedDtr = getSimulatedDtr(current)
       if (!updatedDtr) return fatalExit('the registry has gone')
       const members = Object.entries(updatedDtr.members)
       if (
@@ -102,20 +102,20 @@ export function simulateReconfigure(
   image: string,
   flags: ReadonlyMap<string, string>,
   env: CommandLine['env'],
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
   const flag = (name: string): string => flags.get(name) ?? ''
   const id = flag('--existing-replica-id')
-  const dtr = twinDtr(estate)
+  const dtr = getSimulatedDtr(simulation)
   if (!dtr) return fatalExit(`Replica ${id} was not found`)
-  const error = validateExistingReplica(estate, dtr, id, image)
+  const error = validateExistingReplica(simulation, dtr, id, image)
   if (error !== undefined) return fatalExit(error)
   if (flag('--dtr-cert') !== '' && env['DTR_KEY'] === undefined && env['MSR_KEY'] === undefined)
     return fatalExit('dtr-key: cannot prompt for a value, the input device is not a TTY')
   return {
     tookMs: COMMAND_DURATION_MS.reconfigure,
     finish: current => {
-      const updatedDtr = twinDtr(current)
+      const updatedDtr = getSimulatedDtr(current)
       const member = updatedDtr?.members[id]
       if (!updatedDtr || !member) return fatalExit(`Replica ${id} was not found`)
       Object.assign(updatedDtr, ucpEndpointFromFlags(flag))

@@ -1,8 +1,8 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
-import { isEngineUp, ensureEngineState, peekEngine } from '../docker/estate.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
+import { isEngineUp, ensureEngineState, readEngineState } from '../docker/simulatedState.ts'
 import { exit } from '../os/model.ts'
-import { splitImageTag, deleteKeysWhere } from '../ucp/estate.ts'
+import { splitImageTag, deleteKeysWhere } from '../ucp/simulatedState.ts'
 import {
   fatalExit,
   createReplicaContainers,
@@ -11,29 +11,29 @@ import {
   listStoppedReplicaIds,
   successExit,
 } from './modelReplica.ts'
-import { hostUnixTime, twinDtr } from './state.ts'
+import { hostUnixTime, getSimulatedDtr } from './simulatedState.ts'
 
 /** Simulates DTR's `emergency-repair`, which drops all replicas but one. Only `--prune` deletes their volumes. */
 export function simulateEmergencyRepair(
   image: string,
   flags: ReadonlyMap<string, string>,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
   const id = flags.get('--existing-replica-id') ?? ''
-  const dtr = twinDtr(estate)
+  const dtr = getSimulatedDtr(simulation)
   const member = dtr?.members[id]
   if (!flags.has('--yes')) return fatalExit('cannot prompt for a confirmation, the input device is not a TTY')
-  if (!dtr || !member || !isEngineUp(estate, member.host)) return fatalExit(`Replica ${id} was not found`)
-  if (peekEngine(estate, member.host).volumes[`dtr-rethink-${id}`] === undefined)
+  if (!dtr || !member || !isEngineUp(simulation, member.host)) return fatalExit(`Replica ${id} was not found`)
+  if (readEngineState(simulation, member.host).volumes[`dtr-rethink-${id}`] === undefined)
     return fatalExit(`Volumes of replica ${id} were not found on ${member.host}`)
-  const version = replicaVersionLabel(estate, id, member.host)
+  const version = replicaVersionLabel(simulation, id, member.host)
   const [, installerVersion] = splitImageTag(image)
   if (version !== '' && version !== installerVersion)
     return fatalExit(`The bootstrapper is ${installerVersion}, the replica ${id} is ${version}`)
   return {
     tookMs: COMMAND_DURATION_MS['emergency-repair'],
     finish: current => {
-      const repairedDtr = twinDtr(current)
+      const repairedDtr = getSimulatedDtr(current)
       const survivor = repairedDtr?.members[id]
       if (!repairedDtr || !survivor) return fatalExit(`Replica ${id} was not found`)
       const lastWriteMs = getLastDatabaseWriteMs(current, id)
@@ -57,29 +57,30 @@ export function simulateEmergencyRepair(
 }
 
 /** Returns when a simulated DTR replica last wrote to its database: when it stopped, or when quorum was lost. */
-function getLastDatabaseWriteMs(estate: Estate, id: string): number {
-  const dtr = twinDtr(estate)
+function getLastDatabaseWriteMs(simulation: Simulation, id: string): number {
+  const dtr = getSimulatedDtr(simulation)
   const member = dtr?.members[id]
   if (!dtr || !member) return 0
   if (member.unwrittenFromMs !== undefined) return member.unwrittenFromMs
-  const stoppedIds = listStoppedReplicaIds(estate, dtr)
+  const stoppedIds = listStoppedReplicaIds(simulation, dtr)
   const stopTimesMs = stoppedIds
     .map(stoppedId => dtr.members[stoppedId]?.downFromMs ?? 0)
     .sort((a, b) => a - b)
   const memberCount = Object.keys(dtr.members).length
   // DTR's database stopped accepting writes at the moment when half of the replicas were down.
-  const quorumLostMs = stopTimesMs[Math.ceil(memberCount / 2) - 1] ?? estate.clockMs
+  const quorumLostMs = stopTimesMs[Math.ceil(memberCount / 2) - 1] ?? simulation.clockMs
   return Math.min(member.downFromMs ?? quorumLostMs, quorumLostMs)
 }
 
-export function simulateLastWriteScript(estate: Estate, host: string, id: string): Exit {
-  if (peekEngine(estate, host).volumes[`dtr-rethink-${id}`] === undefined) return exit(0, 'none=1\nend=1\n')
-  const secondsAgo = Math.round((estate.clockMs - getLastDatabaseWriteMs(estate, id)) / 1000)
-  return exit(0, `written=${hostUnixTime(estate, host) - secondsAgo}\nend=1\n`)
+export function simulateLastWriteScript(simulation: Simulation, host: string, id: string): Exit {
+  if (readEngineState(simulation, host).volumes[`dtr-rethink-${id}`] === undefined)
+    return exit(0, 'none=1\nend=1\n')
+  const secondsAgo = Math.round((simulation.clockMs - getLastDatabaseWriteMs(simulation, id)) / 1000)
+  return exit(0, `written=${hostUnixTime(simulation, host) - secondsAgo}\nend=1\n`)
 }
 
-export function simulateReplicaWipe(estate: Estate, host: string, id: string): Exit {
-  const { containers, volumes } = ensureEngineState(estate, host)
+export function simulateReplicaWipe(simulation: Simulation, host: string, id: string): Exit {
+  const { containers, volumes } = ensureEngineState(simulation, host)
   const belongsToReplica = (name: string): boolean => new RegExp(`^dtr-[a-z-]+-${id}$`).test(name)
   deleteKeysWhere(containers, belongsToReplica)
   deleteKeysWhere(volumes, belongsToReplica)

@@ -1,12 +1,17 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate } from '../../twin/estate.ts'
-import { findContainerOnHost, type EngineState, ensureEngineState, peekEngine } from '../docker/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
+import {
+  findContainerOnHost,
+  type EngineState,
+  ensureEngineState,
+  readEngineState,
+} from '../docker/simulatedState.ts'
 import { exit } from '../os/model.ts'
 import { parseNfsUrl } from '../storage/target.ts'
 import { formatLogLine } from '../ucp/logText.ts'
-import { splitImageTag } from '../ucp/estate.ts'
+import { splitImageTag } from '../ucp/simulatedState.ts'
 import { COMPONENTS, type LogMessage } from './messages.ts'
-import { hasMajority, isReplicaRunning, type TwinDtr } from './state.ts'
+import { hasMajority, isReplicaRunning, type SimulatedDtr } from './simulatedState.ts'
 
 /** How long each command of DTR's installer takes in a simulation. Real installs and joins took 100 to 183 s. */
 export const COMMAND_DURATION_MS = {
@@ -22,7 +27,7 @@ export const COMMAND_DURATION_MS = {
 
 /** Creates a DTR replica's containers on a simulated host, all running immediately. */
 export function createReplicaContainers(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   id: string,
   image: string,
@@ -31,10 +36,10 @@ export function createReplicaContainers(
 ): void {
   const repository = image.slice(0, image.lastIndexOf(':')).replace(/dtr$/, 'dtr-')
   for (const name of COMPONENTS.slice(0, containerCount)) {
-    ensureEngineState(estate, host).containers[`dtr-${name}-${id}`] = {
+    ensureEngineState(simulation, host).containers[`dtr-${name}-${id}`] = {
       image: `${repository}${name.replace('rethinkdb', 'rethink').replace('scanningstore', 'postgres')}:${version}`,
-      startsMs: estate.clockMs,
-      healthyMs: name === 'nginx' ? estate.clockMs + 20_000 : null,
+      startsMs: simulation.clockMs,
+      healthyMs: name === 'nginx' ? simulation.clockMs + 20_000 : null,
       exitCode: null,
       labels: { 'com.docker.dtr.version': version, 'com.docker.dtr.replica': id },
     }
@@ -43,16 +48,16 @@ export function createReplicaContainers(
 
 /** Returns the error that DTR's installer gives if it cannot work through this replica, or else undefined. */
 export function validateExistingReplica(
-  estate: Estate,
-  dtr: TwinDtr,
+  simulation: Simulation,
+  dtr: SimulatedDtr,
   id: string,
   image: string,
 ): string | undefined {
   const member = dtr.members[id]
-  if (!member || !isReplicaRunning(estate, id, member.host)) return `Replica ${id} was not found`
-  if (!hasMajority(estate, dtr))
+  if (!member || !isReplicaRunning(simulation, id, member.host)) return `Replica ${id} was not found`
+  if (!hasMajority(simulation, dtr))
     return 'Failed to connect to the database: no majority of replicas is available'
-  const version = replicaVersionLabel(estate, id, member.host)
+  const version = replicaVersionLabel(simulation, id, member.host)
   const [, installerVersion] = splitImageTag(image)
   return version === installerVersion
     ? undefined
@@ -60,8 +65,8 @@ export function validateExistingReplica(
 }
 
 /** Returns the DTR version of the replica's database container; '' if the container is missing. */
-export function replicaVersionLabel(estate: Estate, id: string, host: string): string {
-  return findContainerOnHost(estate, host, `dtr-rethinkdb-${id}`)?.labels['com.docker.dtr.version'] ?? ''
+export function replicaVersionLabel(simulation: Simulation, id: string, host: string): string {
+  return findContainerOnHost(simulation, host, `dtr-rethinkdb-${id}`)?.labels['com.docker.dtr.version'] ?? ''
 }
 
 export function createNfsVolume(url: string, options: string): EngineState['volumes'][string] {
@@ -71,22 +76,23 @@ export function createNfsVolume(url: string, options: string): EngineState['volu
 }
 
 /** Returns the mount options of a simulated DTR replica's NFS volume, without the server address. */
-export function readMountOptions(estate: Estate, dtr: TwinDtr | undefined, id: string): string {
+export function readMountOptions(simulation: Simulation, dtr: SimulatedDtr | undefined, id: string): string {
   const host = dtr?.members[id]?.host
-  const volume = host === undefined ? undefined : peekEngine(estate, host).volumes[`dtr-registry-nfs-${id}`]
+  const volume =
+    host === undefined ? undefined : readEngineState(simulation, host).volumes[`dtr-registry-nfs-${id}`]
   return (volume?.options['o'] ?? '').replace(/^addr=[^,]*,?/, '')
 }
 
-export function removeExitedInstallerContainer(estate: Estate, host: string): void {
-  const { containers } = ensureEngineState(estate, host)
+export function removeExitedInstallerContainer(simulation: Simulation, host: string): void {
+  const { containers } = ensureEngineState(simulation, host)
   if (containers['dtr-phase2']?.exitCode !== null) delete containers['dtr-phase2']
 }
 
-export function listStoppedReplicaIds(estate: Estate, { members }: TwinDtr): readonly string[] {
-  return Object.keys(members).filter(id => !isReplicaRunning(estate, id, members[id]?.host ?? ''))
+export function listStoppedReplicaIds(simulation: Simulation, { members }: SimulatedDtr): readonly string[] {
+  return Object.keys(members).filter(id => !isReplicaRunning(simulation, id, members[id]?.host ?? ''))
 }
 
-export function parseStorageFlags(flag: (name: string) => string): TwinDtr['storage'] {
+export function parseStorageFlags(flag: (name: string) => string): SimulatedDtr['storage'] {
   const url = flag('--nfs-storage-url')
   const path = flag('--dtr-storage-volume')
   if (url !== '') return { kind: 'nfs', url }

@@ -1,24 +1,25 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { getStorageHost } from '../storage/state.ts'
 import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './modelApi.ts'
-import { canReachStorage, findReplicaOnPort, getBlobStoreId, twinDtr } from './state.ts'
+import { canReachStorage, findReplicaOnPort, getBlobStoreId, getSimulatedDtr } from './simulatedState.ts'
 
 /** Simulates the script that counts the files missing from DTR's new storage. Each image counts as one file. */
 export function simulateStorageComparison(
   [, id = '', kind = '', serverOrPath = '', folder = '']: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit {
-  const dtr = twinDtr(estate)
+  const dtr = getSimulatedDtr(simulation)
   if (!dtr?.members[id]) return exit(1, '', `Error: No such object: dtr-registry-${id}\n`)
-  if (!canReachStorage(estate, dtr, host)) return exit(137, '', 'Killed\n')
-  if (kind === 'nfs' && !getStorageHost(estate, host).nfs) return exit(32, '', 'mount: /mnt: bad option\n')
+  if (!canReachStorage(simulation, dtr, host)) return exit(137, '', 'Killed\n')
+  if (kind === 'nfs' && !getStorageHost(simulation, host).nfs)
+    return exit(32, '', 'mount: /mnt: bad option\n')
   const targetStorage =
     kind === 'nfs' ? { kind, url: `nfs://${serverOrPath}${folder}` } : { kind, path: serverOrPath }
-  const sourceStore = getBlobStoreId(estate, dtr, id)
-  const targetStore = getBlobStoreId(estate, dtr, id, targetStorage)
+  const sourceStore = getBlobStoreId(simulation, dtr, id)
+  const targetStore = getBlobStoreId(simulation, dtr, id, targetStorage)
   const sourceTags = Object.entries(dtr.tags).filter(([, { stores }]) => stores.includes(sourceStore))
   const missing = sourceTags.filter(([, { stores }]) => !stores.includes(targetStore)).map(([tag]) => tag)
   return exit(0, `looked=${sourceTags.length}\nmissing=${missing.length}\nfirst=${missing[0] ?? ''}\nend=1\n`)
@@ -29,13 +30,20 @@ export function simulateImageCheck(
   [, port = '', maxRepositories = '']: readonly string[],
   curlLogin: string,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit {
-  const response = simulateApiRequest(estate, host, Number(port), curlLogin, 'GET', '/api/v0/repositories?')
-  const dtr = twinDtr(estate)
+  const response = simulateApiRequest(
+    simulation,
+    host,
+    Number(port),
+    curlLogin,
+    'GET',
+    '/api/v0/repositories?',
+  )
+  const dtr = getSimulatedDtr(simulation)
   if (!response || !dtr) return connectionRefusedExit(Number(port))
   if (response.code !== 200) return exit(22, '', `${response.body}\n`)
-  const blobStoreId = getBlobStoreId(estate, dtr, findReplicaOnPort(estate, host, Number(port)) ?? '')
+  const blobStoreId = getBlobStoreId(simulation, dtr, findReplicaOnPort(simulation, host, Number(port)) ?? '')
   const lines = dtr.repositories.slice(0, Number(maxRepositories)).flatMap(name => {
     const [tag, image] = Object.entries(dtr.tags).find(([tag]) => tag.startsWith(`${name}:`)) ?? []
     return image ? [`"${tag}":${image.stores.includes(blobStoreId)}`] : []
@@ -44,11 +52,23 @@ export function simulateImageCheck(
 }
 
 /** Simulates the script that moves DTR to another object store and keeps the image tags. */
-export function simulateStorageSwitch(port: number, stdin: string, host: string, estate: Estate): Exit {
+export function simulateStorageSwitch(
+  port: number,
+  stdin: string,
+  host: string,
+  simulation: Simulation,
+): Exit {
   const [curlLogin = '', storageJson = ''] = stdin.split('\n')
   const body = JSON.stringify({ keep_metadata: true, storage: JSON.parse(storageJson) as object })
   const config = `${curlLogin}\ndata = ${JSON.stringify(body)}\n`
-  const response = simulateApiRequest(estate, host, port, config, 'PUT', '/api/v0/admin/settings/registry')
+  const response = simulateApiRequest(
+    simulation,
+    host,
+    port,
+    config,
+    'PUT',
+    '/api/v0/admin/settings/registry',
+  )
   if (!response) return connectionRefusedExit(port)
   return response.code < 300 ? exit(0) : httpErrorExit(response)
 }

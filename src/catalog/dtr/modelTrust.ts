@@ -1,37 +1,37 @@
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { getOsState } from '../os/bareHost.ts'
-import { getServedCa, findControllerOnHost, getSimulatedUcp } from '../ucp/estate.ts'
-import { type TwinDtr, twinDtr } from './state.ts'
+import { getServedCa, findControllerOnHost, getSimulatedUcp } from '../ucp/simulatedState.ts'
+import { type SimulatedDtr, getSimulatedDtr } from './simulatedState.ts'
 
 /** Returns the CA that the simulated UCP serves at a URL. A URL of no known host gets the CA from the installation. */
-export function ucpCaAtUrl(estate: Estate, url: string): string {
-  const ucp = getSimulatedUcp(estate)
-  return ucp ? getServedCa(ucp, findHostByUrl(estate, url) ?? '') : ''
+export function ucpCaAtUrl(simulation: Simulation, url: string): string {
+  const ucp = getSimulatedUcp(simulation)
+  return ucp ? getServedCa(ucp, findHostByUrl(simulation, url) ?? '') : ''
 }
 
 /** Extracts the UCP URL and CA from the flags of DTR's installer. DTR stores both to verify logins. */
-export function ucpEndpointFromFlags(flag: (name: string) => string): Pick<TwinDtr, 'asks'> {
+export function ucpEndpointFromFlags(flag: (name: string) => string): Pick<SimulatedDtr, 'asks'> {
   const ca = flag('--ucp-ca')
   return ca === '' ? {} : { asks: { url: flag('--ucp-url'), ca } }
 }
 
 /** True if DTR trusts the certificate of the UCP manager that authenticates its users. */
-export function trustsUcp(estate: Estate): boolean {
-  const ucpEndpoint = twinDtr(estate)?.asks
-  const manager = ucpEndpoint && findHostByUrl(estate, ucpEndpoint.url)
+export function trustsUcp(simulation: Simulation): boolean {
+  const ucpEndpoint = getSimulatedDtr(simulation)?.asks
+  const manager = ucpEndpoint && findHostByUrl(simulation, ucpEndpoint.url)
   // If the UCP manager is down, its certificate is not the problem; `reachesUcp` covers that case.
-  if (!ucpEndpoint || manager === undefined || !findControllerOnHost(estate, manager)) return true
-  return ucpEndpoint.ca.trim() === ucpCaAtUrl(estate, ucpEndpoint.url).trim()
+  if (!ucpEndpoint || manager === undefined || !findControllerOnHost(simulation, manager)) return true
+  return ucpEndpoint.ca.trim() === ucpCaAtUrl(simulation, ucpEndpoint.url).trim()
 }
 
 /** False while the UCP manager that authenticates DTR's users is down. */
-export function reachesUcp(estate: Estate): boolean {
-  const ucpEndpoint = twinDtr(estate)?.asks
-  const manager = ucpEndpoint && findHostByUrl(estate, ucpEndpoint.url)
-  return manager === undefined || findControllerOnHost(estate, manager) !== undefined
+export function reachesUcp(simulation: Simulation): boolean {
+  const ucpEndpoint = getSimulatedDtr(simulation)?.asks
+  const manager = ucpEndpoint && findHostByUrl(simulation, ucpEndpoint.url)
+  return manager === undefined || findControllerOnHost(simulation, manager) !== undefined
 }
 
-function findHostByUrl(estate: Estate, url: string): string | undefined {
+function findHostByUrl(simulation: Simulation, url: string): string | undefined {
   const address = new URL(url).hostname.replace(/^\[|\]$/g, '')
-  return Object.keys(estate.hosts).find(host => getOsState(estate, host).address === address)
+  return Object.keys(simulation.hosts).find(host => getOsState(simulation, host).address === address)
 }

@@ -1,7 +1,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
-import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
+import { parseKeyValueLines, isProgramMissing, requireStringArg } from '../os/text.ts'
 import { nfsMountOptionsShortcut } from './shortcuts.ts'
 
 /** Prints the mount options of the NFS volume of DTR replica $1. The volume has one of two names. */
@@ -18,8 +18,8 @@ export const mountFact: Fact<{ readonly options: readonly string[] }> = {
     'The options with which a replica mounts its NFS export, args {id}: null if none is mounted, else {options}: sorted, without addr.',
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', textArg(args, 'id')],
-    shortcut: nfsMountOptionsShortcut(textArg(args, 'id')),
+    argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', requireStringArg(args, 'id')],
+    shortcut: nfsMountOptionsShortcut(requireStringArg(args, 'id')),
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null

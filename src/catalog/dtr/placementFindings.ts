@@ -2,11 +2,11 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { findInstalledReplicas } from '../recover/stoppedEngines.ts'
 import { mayHaveDtrNetwork } from '../ucp/drift.ts'
-import { listSwarmNodes } from '../ucp/leavers.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import type { DtrChanges } from './changes.ts'
 import { isMemberHealthy } from './clusterStatus.ts'
-import { createDtrFinding } from './find.ts'
-import { askCluster, askReplica, askSettings, type DtrTopology } from './questions.ts'
+import { createDtrFinding } from './createFinding.ts'
+import { dtrClusterQuery, dtrReplicaQuery, dtrSettingsQuery, type DtrTopology } from './queries.ts'
 
 /** Refuses to install a second DTR when one may already run on swarm nodes that the playbook does not name. */
 export function checkRegistryOnUnlistedNodes(
@@ -39,7 +39,7 @@ export function checkReplicaPorts(
 ): readonly Finding[] {
   if (membership.database !== 'silent') return []
   const running = dtr.replicas.flatMap(replica => {
-    const containers = lookUpAnswer(askReplica(replica), facts)?.[replica.id]
+    const containers = lookUpAnswer(dtrReplicaQuery(replica), facts)?.[replica.id]
     return containers?.running ? [{ ...replica, currentPort: containers.httpsPort ?? replica.httpsPort }] : []
   })
   // If any DTR replica already listens on its port from the playbook, wrong ports are not why DTR does not answer.
@@ -66,8 +66,8 @@ export function checkMovedReplicas(
 ): readonly Finding[] {
   const { reportingReplica, installed } = membership
   if (!reportingReplica) return []
-  const replicaSettings = lookUpAnswer(askSettings(dtrTopology, reportingReplica), facts)?.replicas
-  const members = lookUpAnswer(askCluster(dtrTopology, reportingReplica), facts)?.members
+  const replicaSettings = lookUpAnswer(dtrSettingsQuery(dtrTopology, reportingReplica), facts)?.replicas
+  const members = lookUpAnswer(dtrClusterQuery(dtrTopology, reportingReplica), facts)?.members
   return dtrTopology.dtr.replicas.flatMap(({ host, id }, i) => {
     const instances = installed.filter(replica => replica.id === id && replica.containers > 0)
     const currentHost =

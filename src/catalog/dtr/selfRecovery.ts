@@ -2,7 +2,7 @@ import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import { isEngineStopped } from './members.ts'
-import type { DtrTopology } from './questions.ts'
+import type { DtrTopology } from './queries.ts'
 
 export function hostsWithStoppedEngine({ topology }: DtrTopology, facts: Facts): readonly HostName[] {
   return topology.docker.hosts.filter(host => isEngineStopped(topology, facts, host)).sort()

@@ -1,6 +1,6 @@
-import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
-import { textArg } from '../os/text.ts'
-import type { DtrTopology } from './questions.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
+import { requireStringArg } from '../os/text.ts'
+import type { DtrTopology } from './queries.ts'
 
 /** Prints the pinned image of every swarm service. Runs on a manager. */
 export const serviceImagesScript = `ids=$(docker service ls --quiet) || exit
@@ -18,7 +18,7 @@ export const serviceImagesFact: Fact<readonly string[]> = {
   parse(exit, args) {
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
-    const registryPrefix = `${textArg(args, 'registry')}/`
+    const registryPrefix = `${requireStringArg(args, 'registry')}/`
     const images = lines
       .filter(line => line.startsWith(registryPrefix))
       .flatMap(line => {
@@ -30,9 +30,9 @@ export const serviceImagesFact: Fact<readonly string[]> = {
   },
 }
 
-export function askServiceImages(
+export function serviceImagesQuery(
   { ucp, dtr }: DtrTopology,
   url = dtr.externalUrl,
-): Question<readonly string[]> {
+): TypedQuery<readonly string[]> {
   return factQuery(serviceImagesFact, ucp.managers[0] ?? '', { registry: new URL(url).host })
 }

@@ -4,24 +4,24 @@ import {
   containersPath,
   formatCreatedAt,
   formatImage,
-  formatNames,
+  formatContainerNames,
   formatPorts,
   listVolumeNames,
   volumesPath,
 } from '../docker/containerListing.ts'
-import { engineShortcut, itemsOf, textAt } from '../docker/engineApi.ts'
+import { createEngineApiShortcut, requireJsonArray, requireStringField } from '../docker/engineApi.ts'
 import { getProperty, stringOrEmpty } from '../os/text.ts'
 
 /** Faster HTTP replacements for DTR's query scripts. Each prints the same output as the script that it replaces. */
 
-export const listReplicasShortcut = engineShortcut(
+export const listReplicasShortcut = createEngineApiShortcut(
   [containersPath('dtr-'), volumesPath('dtr-')],
   (containers, volumes) => [
-    ...itemsOf(containers).map(container =>
+    ...requireJsonArray(containers).map(container =>
       [
-        formatNames(container),
+        formatContainerNames(container),
         getLabel(container, 'com.docker.dtr.version') || getLabel(container, 'com.docker.compose.project'),
-        textAt(container, 'Status'),
+        requireStringField(container, 'Status'),
         formatCreatedAt(container),
         formatPorts(container),
       ].join('|'),
@@ -34,20 +34,24 @@ function getLabel(container: Json, name: string): string {
   return stringOrEmpty(getProperty(getProperty(container, 'Labels'), name))
 }
 
-export const portsShortcut = engineShortcut([containersPath('dtr-nginx-')], containers => [
-  ...itemsOf(containers).map(
-    container => `${formatNames(container)}|${formatImage(container)}|${formatPorts(container)}`,
+export const portsShortcut = createEngineApiShortcut([containersPath('dtr-nginx-')], containers => [
+  ...requireJsonArray(containers).map(
+    container => `${formatContainerNames(container)}|${formatImage(container)}|${formatPorts(container)}`,
   ),
   'end',
 ])
 
 export function nfsMountOptionsShortcut(replicaId: string): Shortcut {
   const nfsVolumeNames = [`dtr-registry-nfs-${replicaId}`, `dtr-nfs-registry-${replicaId}`]
-  return engineShortcut([volumesPath('dtr-')], listing => {
-    const volumes = itemsOf(getProperty(listing, 'Volumes'))
-    const [nfsVolume, duplicate] = volumes.filter(volume => nfsVolumeNames.includes(textAt(volume, 'Name')))
+  return createEngineApiShortcut([volumesPath('dtr-')], listing => {
+    const volumes = requireJsonArray(getProperty(listing, 'Volumes'))
+    const [nfsVolume, duplicate] = volumes.filter(volume =>
+      nfsVolumeNames.includes(requireStringField(volume, 'Name')),
+    )
     if (nfsVolume === undefined) return ['none=1', 'end=1']
-    return duplicate === undefined ? [`options=${textAt(nfsVolume, 'Options.o')}`, 'end=1'] : undefined
+    return duplicate === undefined
+      ? [`options=${requireStringField(nfsVolume, 'Options.o')}`, 'end=1']
+      : undefined
   })
 }
 

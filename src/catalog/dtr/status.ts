@@ -3,25 +3,25 @@ import type { Topology } from '../../playbook/topology.ts'
 
 import type { StatusRow } from '../product.ts'
 import { MAX_REPORT_AGE_SECONDS } from './clusterStatus.ts'
-import { requiredComponents, type ReplicaContainers } from './containers.ts'
-import { observeMembership } from './members.ts'
+import { listRequiredContainers, type ReplicaContainers } from './containers.ts'
+import { readDtrMembership } from './members.ts'
 import {
-  askCluster,
-  askPing,
-  askReplica,
-  askHealthReports,
-  askWebCertificate,
-  chooseDonorReplica,
+  dtrClusterQuery,
+  dtrPingQuery,
+  dtrReplicaQuery,
+  healthReportsQuery,
+  dtrWebCertificateQuery,
+  chooseContactReplica,
   type DtrTopology,
   asDtrTopology,
-} from './questions.ts'
+} from './queries.ts'
 
 export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const rows: StatusRow[] = dtrTopology.dtr.replicas.map((replica): StatusRow => {
     const row = { item: `DTR replica ${replica.id}`, host: replica.host }
-    const onHost = lookUpAnswer(askReplica(replica), facts)
+    const onHost = lookUpAnswer(dtrReplicaQuery(replica), facts)
     if (onHost === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
     if (onHost === null) return { ...row, state: 'absent', detail: 'not installed' }
     const containers = onHost[replica.id]
@@ -29,7 +29,7 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
     const { version } = containers
     if (!containers.running)
       return { ...row, state: 'degraded', detail: `${version}: ${describeRunningContainers(containers)}` }
-    const ping = lookUpAnswer(askPing(replica), facts)
+    const ping = lookUpAnswer(dtrPingQuery(replica), facts)
     if (ping === undefined)
       return { ...row, state: 'unknown', detail: `${version}: its /_ping endpoint could not be queried` }
     if (ping?.code === 200)
@@ -41,11 +41,11 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
     const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
     return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
   })
-  const donor = chooseDonorReplica(dtrTopology, facts)
+  const donor = chooseContactReplica(dtrTopology, facts)
   rows.push(...buildCertificateStatusRows(dtrTopology, facts))
-  const cluster = lookUpAnswer(askCluster(dtrTopology, donor), facts)
+  const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, donor), facts)
   const row = { item: 'DTR database' }
-  if (observeMembership(dtrTopology, facts).database === 'no-login')
+  if (readDtrMembership(dtrTopology, facts).database === 'no-login')
     return [
       ...rows,
       { ...row, state: 'degraded', detail: 'has its majority; logins fail, so members cannot be listed' },
@@ -66,12 +66,12 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
 
 function describeRunningContainers({ version, containers, up, half }: ReplicaContainers): string {
   if (!half) return `${up} of ${containers} containers up`
-  return `${up} of ${requiredComponents(version).length} containers up; the others were never made or are gone`
+  return `${up} of ${listRequiredContainers(version).length} containers up; the others were never made or are gone`
 }
 
 /** Formats the age of a DTR replica's last health report, such as ', reported itself 12 s ago'. */
 function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Facts): string {
-  const query = askHealthReports(dtrTopology, chooseDonorReplica(dtrTopology, facts))
+  const query = healthReportsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts))
   const age = lookUpAnswer(query, facts)?.[id]?.ageSeconds
   if (age === undefined || age === null) return ''
   return `, reported itself ${Math.max(0, age)} s ago${age > MAX_REPORT_AGE_SECONDS ? ', which is too long' : ''}`
@@ -81,7 +81,7 @@ function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Fa
 function buildCertificateStatusRows(dtrTopology: DtrTopology, facts: Facts): readonly StatusRow[] {
   const hostsByExpiry = new Map<string, string>()
   for (const replica of dtrTopology.dtr.replicas) {
-    const endsAt = lookUpAnswer(askWebCertificate(replica), facts)?.expires
+    const endsAt = lookUpAnswer(dtrWebCertificateQuery(replica), facts)?.expires
     if (endsAt !== undefined && !hostsByExpiry.has(endsAt)) hostsByExpiry.set(endsAt, replica.host)
   }
   return [...hostsByExpiry].map(([endsAt, host]) => ({

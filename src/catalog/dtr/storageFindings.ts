@@ -4,7 +4,7 @@ import type { Json } from '../../plan/step.ts'
 import type { StorageSpec } from '../../playbook/topology.ts'
 import { formatJsonValue } from '../os/text.ts'
 import { queryStorageCopyComparison, canVerifyCopy, type CopyComparison } from './copyComparison.ts'
-import { createDtrFinding } from './find.ts'
+import { createDtrFinding } from './createFinding.ts'
 import {
   type DtrChanges,
   needsStorageSwitch,
@@ -14,8 +14,8 @@ import {
   isImageCopyConfirmed,
 } from './changes.ts'
 import { buildStorageLocationSettings } from './plays/objectStorage.ts'
-import { askStoreKey } from './storeKey.ts'
-import { askSettings, chooseDonorReplica, type DtrTopology } from './questions.ts'
+import { storeKeyQuery } from './storeKey.ts'
+import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from './queries.ts'
 import type { SettingsAnswer } from './settings.ts'
 
 const path = ['storage']
@@ -26,9 +26,9 @@ export function checkStorageSettings(
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const donor = chooseDonorReplica(dtrTopology, facts)
+  const donor = chooseContactReplica(dtrTopology, facts)
   const target = dtrTopology.topology.storage
-  const settings = lookUpAnswer(askSettings(dtrTopology, donor), facts)
+  const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, donor), facts)
   if (!settings?.storage || !needsStorageSwitch(target, settings))
     return [
       ...checkStorageConnection(target, settings, donor.host),
@@ -64,7 +64,7 @@ export function checkLocalImageLoss(
   facts: Facts,
 ): readonly Finding[] {
   const { reportingReplica, installed } = changes.membership
-  const settings = reportingReplica && lookUpAnswer(askSettings(dtrTopology, reportingReplica), facts)
+  const settings = reportingReplica && lookUpAnswer(dtrSettingsQuery(dtrTopology, reportingReplica), facts)
   // Ignore replicas whose host is lost, because the images on that host are gone already.
   const members = [
     ...changes.unhealthyToRemove,
@@ -116,8 +116,8 @@ function checkStorageConnection(
 
 /** Reports that DTR uses another S3 access key than the playbook. Revoking that key would break all replicas. */
 function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
-  const donor = chooseDonorReplica(dtrTopology, facts)
-  const query = askStoreKey(dtrTopology, donor)
+  const donor = chooseContactReplica(dtrTopology, facts)
+  const query = storeKeyQuery(dtrTopology, donor)
   if (!query || lookUpAnswer(query, facts)?.key !== 'other') return []
   return [
     createDtrFinding(
@@ -155,7 +155,7 @@ function checkMigrationReadiness(
   settings: SettingsAnswer,
   facts: Facts,
 ): readonly Finding[] {
-  const donor = chooseDonorReplica(dtrTopology, facts)
+  const donor = chooseContactReplica(dtrTopology, facts)
   const query = queryStorageCopyComparison(dtrTopology.topology.storage, donor)
   const comparison = query && lookUpAnswer(query, facts)
   const observed = canVerifyCopy(settings?.storage, comparison) ? comparison : undefined

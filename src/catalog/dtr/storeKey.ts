@@ -1,8 +1,8 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
+import { parseKeyValueLines, getProperty, requireStringArg } from '../os/text.ts'
 import { buildCurlLoginFromArgs } from './facts.ts'
-import { adminQueryArgs, type DtrTopology } from './questions.ts'
+import { adminQueryArgs, type DtrTopology } from './queries.ts'
 
 /**
  * Compares an access key with DTR's S3 key without printing either. Prints 'none' if they cannot be compared.
@@ -25,9 +25,13 @@ export const storeKeyFact: Fact<{ readonly key: string }> = {
     "Whether the registry uses the playbook's access key for its store, args {port, username, password, key}: null if nothing listens, else {key: same | other | none}; none: it does not say.",
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', storeKeyScript, 'runbook-dtr-storekey', textArg(args, 'port')],
+    argv: ['sh', '-c', storeKeyScript, 'runbook-dtr-storekey', requireStringArg(args, 'port')],
     stdin: {
-      join: [{ secret: textArg(getProperty(args, 'key'), 'secret') }, '\n', buildCurlLoginFromArgs(args)],
+      join: [
+        { secret: requireStringArg(getProperty(args, 'key'), 'secret') },
+        '\n',
+        buildCurlLoginFromArgs(args),
+      ],
     },
   }),
   parse(exit) {
@@ -38,7 +42,7 @@ export const storeKeyFact: Fact<{ readonly key: string }> = {
 }
 
 /** Builds the query that compares DTR's S3 access key with the playbook's; undefined if the playbook sets no key. */
-export function askStoreKey(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function storeKeyQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   const { storage } = dtrTopology.topology
   if (storage.kind !== 's3' || !storage.accessKey) return undefined
   return factQuery(storeKeyFact, replica.host, {

@@ -1,12 +1,12 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { downgradeIfBackedUp } from '../backup/wanted.ts'
+import { downgradeIfBackedUp } from '../backup/backupRequired.ts'
 import { findRuntimeApi } from '../loadBalancer/programs.ts'
 import { willEnforceContentTrust } from '../ucp/trust.ts'
-import { createDtrFinding } from './find.ts'
+import { createDtrFinding } from './createFinding.ts'
 import type { DtrChanges } from './changes.ts'
-import { chooseHealthyManager, type DtrTopology } from './questions.ts'
+import { chooseHealthyManager, type DtrTopology } from './queries.ts'
 
 /** Reports that the plan upgrades DTR, and anything that blocks the upgrade. */
 export function checkDtrUpgrade(

@@ -14,7 +14,7 @@ const INTERMEDIATE_RELEASES: { readonly [line: string]: string } = {
 }
 
 /** Returns the DTR versions that an upgrade must install in turn, including the target. */
-export function dtrUpgradePath(from: string, to: string, newest?: string): UpgradePath {
+export function findDtrUpgradePath(from: string, to: string, newest?: string): UpgradePath {
   return findUpgradePath({ lines: MINOR_VERSIONS, stations: INTERMEDIATE_RELEASES }, from, to, newest)
 }
 

@@ -1,13 +1,13 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askPing, getReplicaRunState } from './questions.ts'
+import { dtrPingQuery, getReplicaRunState } from './queries.ts'
 
 /** Returns the DTR replicas that report a storage failure. Removing such a replica would not help. */
 export function findReplicasWithoutStorage(topology: Topology, facts: Facts): readonly ReplicaSpec[] {
   return (topology.dtr?.replicas ?? []).filter(replica => {
     // A stopped DTR container causes the same health error as a storage failure, but only needs to be started.
     if (getReplicaRunState(replica, facts) === 'stopped') return false
-    const ping = lookUpAnswer(askPing(replica), facts)
+    const ping = lookUpAnswer(dtrPingQuery(replica), facts)
     return ping?.healthy === false && /storage|registry|filesystem|s3/i.test(ping.error)
   })
 }

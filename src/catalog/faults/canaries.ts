@@ -1,4 +1,4 @@
-import type { Canaries, CanaryLine, CanarySeen } from '../../plan/drill.ts'
+import type { Canaries, CanaryRequest, CanaryResult } from '../../plan/drill.ts'
 import type { Exit } from '../../plan/fact.ts'
 import type { HostName, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -47,7 +47,7 @@ export function buildCanaries(topology: Topology, from: HostName): Canaries | un
   const client = chooseCanaryClient(topology)
   if (!client) return undefined
   const { script, scriptName, registry, repository } = client
-  const buildCommand = (verb: string, target: string, ...extraArgs: readonly string[]): CanaryLine => ({
+  const buildCommand = (verb: string, target: string, ...extraArgs: readonly string[]): CanaryRequest => ({
     host: from,
     command: {
       argv: ['sh', '-c', script, scriptName, verb, registry, repository, target, ...extraArgs],
@@ -68,7 +68,7 @@ export function buildCanaries(topology: Topology, from: HostName): Canaries | un
 }
 
 /** Exit code 3 with `absent` means that the registry confirmed the item is missing. Other failures are inconclusive. */
-function parseCanaryResult({ code, stdout, stderr }: Exit): CanarySeen {
+function parseCanaryResult({ code, stdout, stderr }: Exit): CanaryResult {
   const digest = /^digest (sha256:[0-9a-f]{64})$/m.exec(stdout)?.[1]
   if (code === 0) return { ok: true, ...(digest !== undefined && { digest }) }
   if (code === 3 && stdout.includes('absent')) return { ok: false, detail: 'absent' }

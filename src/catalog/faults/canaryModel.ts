@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { isAdminLogin } from '../dtr/modelApi.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
-import { simulatePing, getBlobStoreId, twinDtr } from '../dtr/state.ts'
+import { simulatePing, getBlobStoreId, getSimulatedDtr } from '../dtr/simulatedState.ts'
 import { exit } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
@@ -14,32 +14,32 @@ const FULL_BELOW_MB = 100
 
 /** Simulates the requests of a drill's test client to DTR behind its load balancer. */
 export function simulateDtrCanary(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   args: readonly string[],
   curlConfig: string,
 ): Exit | PendingCommand {
-  if (estate.hosts[host]?.up !== true) return exit(CURL_CANNOT_CONNECT)
+  if (simulation.hosts[host]?.up !== true) return exit(CURL_CANNOT_CONNECT)
   return {
-    tookMs: findServingReplicaId(estate) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
-    finish: laterEstate => answerCanaryRequest(laterEstate, args, curlConfig),
+    tookMs: findServingReplicaId(simulation) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
+    finish: laterSimulation => answerCanaryRequest(laterSimulation, args, curlConfig),
   }
 }
 
 function answerCanaryRequest(
-  estate: Estate,
+  simulation: Simulation,
   [verb = '', registry = '', repository = '', target = '', digest = '']: readonly string[],
   curlConfig: string,
 ): Exit {
-  const dtr = twinDtr(estate)
-  const replicaId = findServingReplicaId(estate)
+  const dtr = getSimulatedDtr(simulation)
+  const replicaId = findServingReplicaId(simulation)
   if (!dtr || replicaId === undefined || normalizeHostName(dtr.externalHost) !== registry)
     return exit(CURL_CANNOT_CONNECT, '', `curl: (7) Failed to connect to ${registry}\n`)
-  if (!isAdminLogin(estate, curlConfig)) return exit(22, '', 'status 401\n')
+  if (!isAdminLogin(simulation, curlConfig)) return exit(22, '', 'status 401\n')
   const namespace = repository.split('/')[0] ?? ''
   const fullName = verb === 'make' || verb === 'have' ? `${namespace}/${target}` : repository
   // DTR replicates metadata but not blobs, so a replica can only serve images that were pushed to its own storage.
-  const storeId = getBlobStoreId(estate, dtr, replicaId)
+  const storeId = getBlobStoreId(simulation, dtr, replicaId)
   switch (verb) {
     case 'prepare':
     case 'make':
@@ -49,7 +49,7 @@ function answerCanaryRequest(
       return dtr.repositories.includes(fullName) ? exit(0) : exit(3, 'absent\n')
     case 'push': {
       const replicaHost = dtr.members[replicaId]?.host ?? ''
-      if (getOsState(estate, replicaHost).freeDiskMb < FULL_BELOW_MB) return exit(22, '', 'status 500\n')
+      if (getOsState(simulation, replicaHost).freeDiskMb < FULL_BELOW_MB) return exit(22, '', 'status 500\n')
       const pushedDigest = `sha256:${createHash('sha256').update(`${repository}:${target}`).digest('hex')}`
       dtr.tags[`${repository}:${target}`] = { digest: pushedDigest, stores: [storeId] }
       return exit(0, `digest ${pushedDigest}\n`)
@@ -70,12 +70,12 @@ function answerCanaryRequest(
   return exit(64)
 }
 
-function findServingReplicaId(estate: Estate): string | undefined {
-  const healthyReplicas = Object.entries(twinDtr(estate)?.members ?? {}).filter(
-    ([, { host, httpsPort }]) => simulatePing(estate, host, httpsPort)?.code === 200,
+function findServingReplicaId(simulation: Simulation): string | undefined {
+  const healthyReplicas = Object.entries(getSimulatedDtr(simulation)?.members ?? {}).filter(
+    ([, { host, httpsPort }]) => simulatePing(simulation, host, httpsPort)?.code === 200,
   )
   const healthyHosts = healthyReplicas.map(([, { host }]) => host)
-  const chosenHost = pickBackendHost(estate, 'dtr_https', healthyHosts)
+  const chosenHost = pickBackendHost(simulation, 'dtr_https', healthyHosts)
   const [replicaId] = healthyReplicas.find(([, { host }]) => host === chosenHost) ?? []
   return replicaId
 }

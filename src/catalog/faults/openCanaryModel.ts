@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { simulateHttpStatus, getLoadedFiles, resolveStoreName } from '../registry/state.ts'
@@ -10,37 +10,37 @@ import { CURL_CANNOT_CONNECT } from '../os/text.ts'
 
 /** Simulates the requests of a drill's test client to the open-source registry behind its load balancer. */
 export function simulateRegistryCanary(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   args: readonly string[],
   curlConfig: string,
 ): Exit | PendingCommand {
-  if (estate.hosts[host]?.up !== true) return exit(CURL_CANNOT_CONNECT)
+  if (simulation.hosts[host]?.up !== true) return exit(CURL_CANNOT_CONNECT)
   return {
-    tookMs: findServingRegistryHost(estate) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
-    finish: laterEstate => answerCanaryRequest(laterEstate, args, curlConfig),
+    tookMs: findServingRegistryHost(simulation) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
+    finish: laterSimulation => answerCanaryRequest(laterSimulation, args, curlConfig),
   }
 }
 
 /** The simulated store holds each image as a file named `REPOSITORY:TAG` that contains the digest. */
 function answerCanaryRequest(
-  estate: Estate,
+  simulation: Simulation,
   [verb = '', registry = '', repository = '', target = '', digest = '']: readonly string[],
   curlConfig: string,
 ): Exit {
   if (verb === 'prepare') return exit(0)
-  const registryHost = findServingRegistryHost(estate)
+  const registryHost = findServingRegistryHost(simulation)
   if (registryHost === undefined) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  const registryConfig = getLoadedFiles(estate, registryHost)?.[registryPaths.config] ?? ''
+  const registryConfig = getLoadedFiles(simulation, registryHost)?.[registryPaths.config] ?? ''
   if (registryConfig.includes('\nauth:\n') && !curlConfig.startsWith('user = '))
     return exit(22, '', 'status 401\n')
-  const storeName = resolveStoreName(estate, registryHost, registryConfig)
-  const store = getStore(estate, storeName)
+  const storeName = resolveStoreName(simulation, registryHost, registryConfig)
+  const store = getStore(simulation, storeName)
   const markerTag = `${repository.split('/')[0] ?? ''}/${target}:made`
   const push = (tag: string): Exit => {
     if (registryConfig.includes('readonly: { enabled: true }')) return exit(22, '', 'status 405\n')
     const pushedDigest = `sha256:${createHash('sha256').update(tag).digest('hex')}`
-    setStore(estate, storeName, { ...store, files: { ...store.files, [tag]: pushedDigest } })
+    setStore(simulation, storeName, { ...store, files: { ...store.files, [tag]: pushedDigest } })
     return exit(0, `digest ${pushedDigest}\n`)
   }
   const reportPresence = (exists: boolean): Exit =>
@@ -62,11 +62,11 @@ function answerCanaryRequest(
   return exit(64)
 }
 
-function findServingRegistryHost(estate: Estate): string | undefined {
+function findServingRegistryHost(simulation: Simulation): string | undefined {
   const isHealthy = (host: string): boolean => {
-    const registryConfig = getLoadedFiles(estate, host)?.[registryPaths.config] ?? ''
+    const registryConfig = getLoadedFiles(simulation, host)?.[registryPaths.config] ?? ''
     const [, port] = /^ {2}addr: ':(\d+)'$/m.exec(registryConfig) ?? []
-    return port !== undefined && [200, 401].includes(simulateHttpStatus(estate, host, Number(port)))
+    return port !== undefined && [200, 401].includes(simulateHttpStatus(simulation, host, Number(port)))
   }
-  return pickBackendHost(estate, 'registry', Object.keys(estate.hosts).filter(isHealthy))
+  return pickBackendHost(simulation, 'registry', Object.keys(simulation.hosts).filter(isHealthy))
 }

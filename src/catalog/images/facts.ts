@@ -1,16 +1,18 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import { isProgramMissing, textArg } from '../os/text.ts'
+import { isProgramMissing, requireStringArg } from '../os/text.ts'
 import { listScript } from './scripts.ts'
 
 /** Whether a host has all images that a UCP or DTR installer lists. */
 export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly missing: readonly string[] }> = {
   name: 'images.listed',
-  subject: (args, host) => `the images of ${textArg(args, 'image')} on ${host}`,
+  subject: (args, host) => `the images of ${requireStringArg(args, 'image')} on ${host}`,
   about:
     'Whether a host has all images that a bootstrapper lists, args {image}: {complete, missing: [names]}; null if they were never fetched on that host.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', listScript, 'runbook-images-listed', textArg(args, 'image')] }),
+  probe: args => ({
+    argv: ['sh', '-c', listScript, 'runbook-images-listed', requireStringArg(args, 'image')],
+  }),
   parse(exit) {
     const errors = exit.stderr.split('\n').filter(line => line.trim() !== '')
     if (exit.code === 3 || isProgramMissing(exit, 'docker')) return null

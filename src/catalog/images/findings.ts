@@ -4,7 +4,7 @@ import type { Finding } from '../../plan/finding.ts'
 import { formatBytes } from '../../plan/size.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { engineQuery } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
 import { freeDataMb } from '../os/preflight.ts'
 import { findBundledArchive, BUNDLE_HELP, findBundleProblem } from './bundled.ts'
@@ -44,7 +44,7 @@ function listBrokenBundlePackages(topology: Topology, facts: Facts): readonly st
   const willInstallEngine =
     docker.install !== undefined &&
     (findOutdatedEngineHosts(topology, facts).length > 0 ||
-      docker.hosts.some(host => lookUpAnswer(askEngine(topology, host), facts) === null))
+      docker.hosts.some(host => lookUpAnswer(engineQuery(topology, host), facts) === null))
   if (!bundle || !willInstallEngine) return []
   return bundle.packages.flatMap(({ file, wrong: defect }) =>
     defect === undefined ? [] : [`${file} ${defect}`],

@@ -1,6 +1,6 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
-import { isEngineUp, ensureEngineState, getEngineVersion, peekEngine } from '../docker/estate.ts'
+import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
+import { isEngineUp, ensureEngineState, getEngineVersion, readEngineState } from '../docker/simulatedState.ts'
 import { commandNotFound } from '../docker/model.ts'
 import { exit } from '../os/model.ts'
 import { daemonUnreachable } from '../docker/modelErrors.ts'
@@ -10,50 +10,50 @@ const PULL_TAKES_MS = 60_000
 const LOAD_TAKES_MS = 30_000
 
 /** Simulates the scripts that pull, load and list the images of UCP and DTR. */
-export const imagesModel: CommandModel = (line, host, estate) => {
+export const imagesModel: CommandModel = (line, host, simulation) => {
   const [program, flag, , scriptName, image = '', archive = ''] = line.argv
   if (program !== 'sh' || flag !== '-c' || !scriptName?.startsWith('runbook-images-')) return undefined
   if (scriptName === 'runbook-images-listed') {
-    const images = peekEngine(estate, host).images?.[image]
+    const images = readEngineState(simulation, host).images?.[image]
     if (images === undefined) return exit(3)
-    if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
-    return isEngineUp(estate, host)
+    if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
+    return isEngineUp(simulation, host)
       ? exit(0, `listed=${images.length}\n${images.map(() => 'there\n').join('')}`)
       : daemonUnreachable(`listed=${images.length}\n`)
   }
-  if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(estate, host)) return daemonUnreachable()
-  if (scriptName === 'runbook-images-load') return simulateDockerLoad(estate, host, image, archive)
+  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
+  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  if (scriptName === 'runbook-images-load') return simulateDockerLoad(simulation, host, image, archive)
   if (scriptName !== 'runbook-images-pull') return undefined
   return {
     tookMs: PULL_TAKES_MS,
-    finish: laterEstate => {
-      addReleaseImages(laterEstate, host, image)
+    finish: laterSimulation => {
+      addReleaseImages(laterSimulation, host, image)
       return exit(0, `pulled ${image}\n`)
     },
   }
 }
 
 function simulateDockerLoad(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   image: string,
   archive: string,
 ): Exit | PendingCommand {
-  if (!estate.hosts[host]?.files[archive])
+  if (!simulation.hosts[host]?.files[archive])
     return exit(1, '', `sh: 1: cannot open ${archive}: No such file or directory\n`)
   return {
     tookMs: LOAD_TAKES_MS,
-    finish: laterEstate => {
-      Reflect.deleteProperty(laterEstate.hosts[host]?.files ?? {}, archive)
-      addReleaseImages(laterEstate, host, image)
+    finish: laterSimulation => {
+      Reflect.deleteProperty(laterSimulation.hosts[host]?.files ?? {}, archive)
+      addReleaseImages(laterSimulation, host, image)
       return exit(0, `Loaded image: ${image}\n`)
     },
   }
 }
 
-export function addReleaseImages(estate: Estate, host: string, installerImage: string): void {
-  const state = ensureEngineState(estate, host)
+export function addReleaseImages(simulation: Simulation, host: string, installerImage: string): void {
+  const state = ensureEngineState(simulation, host)
   const [repository = '', version = ''] = installerImage.split(/:(?=[^/]*$)/)
   const components = repository.endsWith('/ucp')
     ? ['agent', 'controller', 'etcd']

@@ -2,11 +2,11 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { formatBytes } from '../../plan/size.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { engineQuery } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
 import { stepDefaults, execOp } from '../os/steps.ts'
-import type { Play } from '../product.ts'
-import { planInterleavedUpgrade } from '../upgrades/climb.ts'
+import type { StepPlanner } from '../product.ts'
+import { planInterleavedUpgrade } from '../upgrades/interleaved.ts'
 import { listImagesCommand } from './commands.ts'
 import { queryReleaseImages } from './facts.ts'
 import { loadScript, pullScript } from './scripts.ts'
@@ -17,7 +17,7 @@ import { listNeededReleases, type NeededRelease } from './wanted.ts'
 const SECTION = 'Images'
 
 /** Fetches images after the engine is installed. Each host waits only for its own engine. */
-export const fetchImagesAfterEngines: Play = ({ topology, facts, after }) => {
+export const fetchImagesAfterEngines: StepPlanner = ({ topology, facts, after }) => {
   const prefetchHosts = listHostsToPrefetchImages(topology, facts)
   const earlierSteps = new Set(after)
   const needsOf = (host: HostName): readonly StepId[] => {
@@ -28,7 +28,7 @@ export const fetchImagesAfterEngines: Play = ({ topology, facts, after }) => {
 }
 
 /** Fetches images on hosts with a running engine, before any engine is stopped for an upgrade. */
-export const fetchImagesBeforeEngines: Play = ({ topology, facts, after }) => {
+export const fetchImagesBeforeEngines: StepPlanner = ({ topology, facts, after }) => {
   const prefetchHosts = listHostsToPrefetchImages(topology, facts)
   const isPrefetchHost = (host: HostName): boolean => prefetchHosts.includes(host)
   const steps = buildImageFetchSteps(topology, facts, () => after, isPrefetchHost)
@@ -61,7 +61,8 @@ function buildWaitForImagesStep(host: HostName, steps: readonly Step[]): Step {
 function listHostsToPrefetchImages(topology: Topology, facts: Facts): readonly HostName[] {
   const isUpgradePlanned =
     planInterleavedUpgrade(topology, facts) || findOutdatedEngineHosts(topology, facts).length > 0
-  const isEngineRunning = (host: HostName) => lookUpAnswer(askEngine(topology, host), facts)?.running === true
+  const isEngineRunning = (host: HostName) =>
+    lookUpAnswer(engineQuery(topology, host), facts)?.running === true
   return isUpgradePlanned ? topology.docker.hosts.filter(isEngineRunning) : []
 }
 
@@ -95,7 +96,7 @@ function buildImageStepDefaults(
     section: SECTION,
     host,
     needs,
-    requires: [{ ...askEngine(topology, host), is: { running: true } }],
+    requires: [{ ...engineQuery(topology, host), is: { running: true } }],
     goal: [{ ...queryReleaseImages(host, image), is: { complete: true } }],
     withinSeconds: 5,
     // A rollback keeps the images: they are harmless, and the next attempt needs them.

@@ -2,14 +2,14 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { withDtrVersion, getDtrImageRepository, dtrUpgradePath } from '../dtr/upgradePath.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { askReplica, asDtrTopology } from '../dtr/questions.ts'
+import { withDtrVersion, getDtrImageRepository, findDtrUpgradePath } from '../dtr/upgradePath.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
 import type { UpgradePath } from '../hops.ts'
-import { askUcpNode } from '../ucp/facts.ts'
-import { ucpSpecAtVersion, getUcpImageOrganization } from '../ucp/hops.ts'
+import { ucpNodeQuery } from '../ucp/facts.ts'
+import { ucpSpecAtVersion, getUcpImageOrganization } from '../ucp/upgradePath.ts'
 import { planUcpUpgradePath } from '../ucp/plays/upgrade.ts'
-import { planInterleavedUpgrade } from '../upgrades/climb.ts'
+import { planInterleavedUpgrade } from '../upgrades/interleaved.ts'
 import type { UpgradeComponent } from '../upgrades/rules.ts'
 import type { Release } from './release.ts'
 
@@ -42,7 +42,7 @@ function listNeededUcpReleases(
   if (!ucp) return []
   const upgradeVersions = listUpgradeVersions('ucp', planUcpUpgradePath(ucp, facts))
   return [...ucp.managers, ...ucp.workers].flatMap(host => {
-    const node = lookUpAnswer(askUcpNode(host), facts)
+    const node = lookUpAnswer(ucpNodeQuery(host), facts)
     if (node === undefined) return []
     // A new node joins after the upgrade, so it needs only the final version.
     const versions =
@@ -64,11 +64,11 @@ function listNeededDtrReleases(
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const { dtr } = dtrTopology
-  const { version: running, newest } = observeMembership(dtrTopology, facts)
-  const upgradePath = running === undefined ? undefined : dtrUpgradePath(running, dtr.version, newest)
+  const { version: running, newest } = readDtrMembership(dtrTopology, facts)
+  const upgradePath = running === undefined ? undefined : findDtrUpgradePath(running, dtr.version, newest)
   const upcoming = listUpgradeVersions('dtr', upgradePath)
   return dtr.replicas.flatMap(({ host, id }) => {
-    const replicasOnHost = lookUpAnswer(askReplica({ host }), facts)
+    const replicasOnHost = lookUpAnswer(dtrReplicaQuery({ host }), facts)
     if (replicasOnHost === undefined) return []
     const replica = replicasOnHost?.[id]
     const isInstalled = replica !== undefined && replica.containers > 0

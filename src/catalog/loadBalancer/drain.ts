@@ -2,8 +2,8 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
-  askBalancer,
-  askExternalMembers,
+  balancerQuery,
+  externalMembersQuery,
   buildMemberListedCheck,
   serversInStateCheck,
   buildExternalCommandOp,
@@ -19,7 +19,7 @@ import {
 } from './pools.ts'
 import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
 import type { RuntimeApi } from './program.ts'
-import { findRuntimeApi, programs } from './programs.ts'
+import { findRuntimeApi, balancerPrograms } from './programs.ts'
 
 /** Returns operations that stop the load balancer from sending new connections to a host. Open connections continue. */
 export function drainHostOps(topology: Topology, host: HostName): readonly Op[] {
@@ -60,7 +60,7 @@ function buildSetHostStateOps(topology: Topology, host: HostName, state: 'ready'
       const member = { product, ...server }
       return isDrain ? [buildExternalBalancerOp(spec, 'remove', member)] : buildAddAndAwaitOps(spec, member)
     })
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
       return activateConfigOps(renderBalancerConfig(topology, spec, isDrain ? [host] : []), balancerHost)
@@ -92,7 +92,7 @@ export function takeOutOfBalancers(
     return listExternalMemberships(topology, spec, facts, host, products).map(member =>
       buildExternalBalancerOp(spec, 'remove', member),
     )
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
       return isPresumedPoolMember(topology, spec, facts, balancerHost, host, products)
@@ -120,7 +120,7 @@ export function putBackIntoBalancers(
     return listExternalMemberships(topology, spec, facts, host, products).flatMap(member =>
       buildAddAndAwaitOps(spec, member),
     )
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
       return isPresumedPoolMember(topology, spec, facts, balancerHost, host, products)
@@ -165,9 +165,11 @@ export function buildInServiceChecks(
   if (spec === undefined) return []
   if (spec.kind === 'external')
     return products
-      .filter(product => Object.keys(lookUpAnswer(askExternalMembers(spec, product), facts) ?? {}).length > 0)
+      .filter(
+        product => Object.keys(lookUpAnswer(externalMembersQuery(spec, product), facts) ?? {}).length > 0,
+      )
       .map(product => buildMemberListedCheck(spec, product, host))
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   if (!runtime) return []
   return spec.hosts.flatMap((balancerHost): readonly Check[] => {
     const pools = listServersOfHost(runtime, facts, balancerHost, host, products)
@@ -215,7 +217,7 @@ function isPresumedPoolMember(
   host: HostName,
   products: readonly PoolProduct[],
 ): boolean {
-  if (!lookUpAnswer(askBalancer(spec.kind, balancerHost), facts)) return false
+  if (!lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts)) return false
   if (products.every(product => product === 'dtr')) return topology.loadBalancer?.dtr !== undefined
   return listPoolsOfHost(topology, host).some(pool => products.includes(pool.product))
 }
@@ -229,7 +231,7 @@ function listExternalMemberships(
 ): readonly ExternalMember[] {
   const address = topology.hosts[host]?.address ?? host
   return products
-    .filter(product => lookUpAnswer(askExternalMembers(spec, product), facts)?.[host])
+    .filter(product => lookUpAnswer(externalMembersQuery(spec, product), facts)?.[host])
     .map(product => ({ product, host, address, port: findServerPort(topology, product, host) }))
 }
 
@@ -251,9 +253,9 @@ export function buildReloadAndEnableOps(topology: Topology, facts: Facts, host: 
   const spec = topology.loadBalancer
   if (!spec?.dtr) return []
   if (spec.kind === 'external') return enableHostOps(topology, host)
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
-    if (!lookUpAnswer(askBalancer(spec.kind, balancerHost), facts)) return []
+    if (!lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts)) return []
     const reload = activateConfigOps(renderBalancerConfig(topology, spec), balancerHost)
     if (!runtime) return reload
     const hostPools = listPoolsOfHost(topology, host)
@@ -270,7 +272,7 @@ export function buildBalancerReloadedChecks(topology: Topology, facts: Facts): r
   const spec = topology.loadBalancer
   if (!spec?.dtr || spec.kind === 'external') return []
   return spec.hosts
-    .filter(balancerHost => lookUpAnswer(askBalancer(spec.kind, balancerHost), facts))
+    .filter(balancerHost => lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts))
     .flatMap(balancerHost => configLoadedChecks(balancerHost, spec, renderBalancerConfig(topology, spec)))
 }
 

@@ -1,9 +1,9 @@
-import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op } from '../../plan/step.ts'
 import { haproxyFact } from './haproxy.ts'
 import type { ExternalSpec, ManagedSpec, Pool, Server } from './pools.ts'
 import type { LoadedConfig, RuntimeApi, RuntimeState, ServerState } from './program.ts'
-import { type ProgramName, programNames, programs } from './programs.ts'
+import { type ProgramName, programNames, balancerPrograms } from './programs.ts'
 
 const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
   name: 'loadBalancer.external',
@@ -25,11 +25,11 @@ const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
 }
 
 export const balancerFacts: readonly Fact[] = [
-  ...programNames.map(name => programs[name].fact),
+  ...programNames.map(name => balancerPrograms[name].fact),
   externalMembersFact,
 ]
 
-export function askHaproxy(host: HostName) {
+export function haproxyQuery(host: HostName) {
   return factQuery(haproxyFact, host)
 }
 
@@ -39,17 +39,20 @@ export function readRuntimeStates(
   facts: Facts,
 ): readonly (RuntimeState | null | undefined)[] {
   if (spec === undefined || spec.kind === 'external') return []
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   return runtime ? spec.hosts.map(host => lookUpAnswer(factQuery(runtime.fact, host), facts)) : []
 }
 
 /** Builds the query for the configuration that a balancer program has loaded. The answer is null if the program is not running. */
-export function askBalancer(kind: ProgramName, host: HostName): Question<LoadedConfig> {
-  return factQuery(programs[kind].fact, host)
+export function balancerQuery(kind: ProgramName, host: HostName): TypedQuery<LoadedConfig> {
+  return factQuery(balancerPrograms[kind].fact, host)
 }
 
-export function askOtherPrograms({ kind }: ManagedSpec, host: HostName): readonly Question<LoadedConfig>[] {
-  return programNames.filter(name => name !== kind).map(name => askBalancer(name, host))
+export function otherProgramsQuery(
+  { kind }: ManagedSpec,
+  host: HostName,
+): readonly TypedQuery<LoadedConfig>[] {
+  return programNames.filter(name => name !== kind).map(name => balancerQuery(name, host))
 }
 
 /** Returns HAProxy or NGINX if that program still runs on the host although the playbook now names the other one. */
@@ -58,7 +61,7 @@ export function findReplacedProgram(
   facts: Facts,
   host: HostName,
 ): ProgramName | undefined {
-  return programNames.find(name => name !== kind && lookUpAnswer(askBalancer(name, host), facts))
+  return programNames.find(name => name !== kind && lookUpAnswer(balancerQuery(name, host), facts))
 }
 
 /** Builds a check that all servers of the pools, or just those on `onlyHost`, are in the given state. */
@@ -122,10 +125,10 @@ export function buildExternalCommandOp(
   return { exec: { argv: labelExternalCommand(verb, product, server.host, command) }, timeoutSeconds: 120 }
 }
 
-export function askExternalMembers({ host, list }: ExternalSpec, product: string) {
+export function externalMembersQuery({ host, list }: ExternalSpec, product: string) {
   return factQuery(externalMembersFact, host, { argv: fillPlaceholders(list, { product }), product })
 }
 
 export function buildMemberListedCheck(spec: ExternalSpec, product: string, member: HostName): Check {
-  return { ...askExternalMembers(spec, product), is: { [member]: true } }
+  return { ...externalMembersQuery(spec, product), is: { [member]: true } }
 }

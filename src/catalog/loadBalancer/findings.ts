@@ -3,9 +3,9 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { askMachine, fileFact, packageFact, serviceFact } from '../os/facts.ts'
+import { machineQuery, fileFact, packageFact, serviceFact } from '../os/facts.ts'
 import { listAddressFindings, addressFindingPages } from './address/findings.ts'
-import { askBalancer, askHaproxy } from './facts.ts'
+import { balancerQuery, haproxyQuery } from './facts.ts'
 import { findRejectedLine, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
 import { type ManagedSpec, MIGRATED_POOL, listPools } from './pools.ts'
 import { findTakenPorts, takenPortPage } from './ports.ts'
@@ -36,7 +36,7 @@ function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Fa
   const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const fileState = lookUpAnswer(factQuery(fileFact, host, { path: config }), facts)
-    const loaded = lookUpAnswer(askBalancer(spec.kind, host), facts)
+    const loaded = lookUpAnswer(balancerQuery(spec.kind, host), facts)
     const isForeign =
       loaded === null && lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.active === true
     const isEdited = loaded?.description === description && fileState?.sha256 !== sha256Hex(text)
@@ -62,7 +62,7 @@ function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts
   const { text } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const installed = lookUpAnswer(factQuery(packageFact, host, { name: 'haproxy' }), facts)
-    const machine = lookUpAnswer(askMachine(host), facts)
+    const machine = lookUpAnswer(machineQuery(host), facts)
     const release =
       installed === null
         ? machine && findOutdatedPackagedHaproxy(machine.distribution, machine.release)
@@ -83,7 +83,7 @@ function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts
 
 function reportHaproxyCrashLoops(spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return spec.hosts.flatMap((host): readonly Finding[] => {
-    const restarts = lookUpAnswer(askHaproxy(host), facts)?.restarts
+    const restarts = lookUpAnswer(haproxyQuery(host), facts)?.restarts
     if (restarts === undefined) return []
     const message = `HAProxy on ${host} keeps crashing: systemd has restarted it ${restarts} times`
     const help = `see why with 'journalctl -u haproxy' on ${host}`
@@ -93,7 +93,7 @@ function reportHaproxyCrashLoops(spec: ManagedSpec, facts: Facts): readonly Find
 
 function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return spec.hosts.flatMap(host => {
-    const servers = lookUpAnswer(askHaproxy(host), facts)?.servers
+    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers
     if (!servers) return []
     const migratedHosts = topology.loadBalancer?.dtr?.servedBy
       ? []

@@ -1,29 +1,29 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate } from '../../twin/estate.ts'
-import { simulatePing } from '../dtr/state.ts'
+import type { Simulation } from '../../twin/simulation.ts'
+import { simulatePing } from '../dtr/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { simulateHttpStatus, getLoadedFiles } from '../registry/state.ts'
-import { findControllerOnHost } from '../ucp/estate.ts'
+import { findControllerOnHost } from '../ucp/simulatedState.ts'
 import { getSimulatedBalancer, isProgramRunning, type ProgramModel, setSimulatedBalancer } from './state.ts'
 
 /** Time that HAProxy's health checks need to settle a server's status (`inter 1s fall 2 rise 2`). */
 const CHECKED_AFTER_MS = 2_000
 
 export const haproxyModel: ProgramModel = {
-  runScript(estate, host, scriptName, args) {
+  runScript(simulation, host, scriptName, args) {
     switch (scriptName) {
       case 'runbook-haproxy-state':
-        return simulateHaproxyShowStat(estate, host)
+        return simulateHaproxyShowStat(simulation, host)
       case 'runbook-haproxy-set':
-        return simulateSetState(estate, host, args)
+        return simulateSetState(simulation, host, args)
       // The simulation tracks only the final state of the servers, not open connections or temporary traffic shifts.
       case 'runbook-haproxy-idle':
       case 'runbook-haproxy-steer':
-        return exit(isProgramRunning(estate, host, 'haproxy') ? 0 : 1)
+        return exit(isProgramRunning(simulation, host, 'haproxy') ? 0 : 1)
       case 'runbook-haproxy-steer-end':
-        return simulateSetState(estate, host, ['ready', ...args])
+        return simulateSetState(simulation, host, ['ready', ...args])
       default:
         return undefined
     }
@@ -32,9 +32,9 @@ export const haproxyModel: ProgramModel = {
     config.includes('monitor-uri')
       ? '<html><body><h1>200 OK</h1>\nService ready.\n</body></html>\n'
       : undefined,
-  listUpServers: (estate, host, pool) =>
-    (parseConfiguredServers(getSimulatedBalancer(estate, host)?.config ?? '')[pool] ?? [])
-      .filter(server => simulateServerStatus(estate, host, pool, server) === 'UP')
+  listUpServers: (simulation, host, pool) =>
+    (parseConfiguredServers(getSimulatedBalancer(simulation, host)?.config ?? '')[pool] ?? [])
+      .filter(server => simulateServerStatus(simulation, host, pool, server) === 'UP')
       .map(server => server.host),
 }
 
@@ -68,47 +68,57 @@ function parseConfiguredServers(config: string): Record<string, readonly Configu
 
 /** Returns the status that HAProxy would report for a server, from its admin state and its simulated health check. */
 export function simulateServerStatus(
-  estate: Estate,
+  simulation: Simulation,
   balancer: string,
   pool: string,
   server: CheckedServer,
 ): 'UP' | 'DOWN' | 'DRAIN' | 'MAINT' {
-  const balancerState = getSimulatedBalancer(estate, balancer)
+  const balancerState = getSimulatedBalancer(simulation, balancer)
   const admin = balancerState?.admin[`${pool}/${server.host}`]
   if (admin === 'drain') return 'DRAIN'
   if (admin === 'maint') return 'MAINT'
   // HAProxy treats every server as up until the first health checks have run.
-  if (balancerState && estate.clockMs - balancerState.loadedMs < CHECKED_AFTER_MS) return 'UP'
-  return passesHealthCheck(estate, pool, server) ? 'UP' : 'DOWN'
+  if (balancerState && simulation.clockMs - balancerState.loadedMs < CHECKED_AFTER_MS) return 'UP'
+  return passesHealthCheck(simulation, pool, server) ? 'UP' : 'DOWN'
 }
 
-function passesHealthCheck(estate: Estate, pool: string, { host, port, checksOverTls }: CheckedServer) {
-  if (pool.startsWith('dtr')) return simulatePing(estate, host, port)?.code === 200
-  if (pool !== 'registry') return findControllerOnHost(estate, host)?.healthy === true
-  const usesTls = /^ +tls:/m.test(getLoadedFiles(estate, host)?.[registryPaths.config] ?? '')
-  return [200, 401].includes(simulateHttpStatus(estate, host, port)) && (checksOverTls ?? usesTls) === usesTls
+function passesHealthCheck(
+  simulation: Simulation,
+  pool: string,
+  { host, port, checksOverTls }: CheckedServer,
+) {
+  if (pool.startsWith('dtr')) return simulatePing(simulation, host, port)?.code === 200
+  if (pool !== 'registry') return findControllerOnHost(simulation, host)?.healthy === true
+  const usesTls = /^ +tls:/m.test(getLoadedFiles(simulation, host)?.[registryPaths.config] ?? '')
+  return (
+    [200, 401].includes(simulateHttpStatus(simulation, host, port)) && (checksOverTls ?? usesTls) === usesTls
+  )
 }
 
 /** Imitates `show info;show stat` of HAProxy 2.6 (see test/fixtures/haproxy), without most columns after `status`. */
-function simulateHaproxyShowStat(estate: Estate, host: string): Exit {
-  const balancer = getSimulatedBalancer(estate, host)
-  if (balancer?.kind !== 'haproxy' || !isProgramRunning(estate, host, 'haproxy')) return exit(3)
+function simulateHaproxyShowStat(simulation: Simulation, host: string): Exit {
+  const balancer = getSimulatedBalancer(simulation, host)
+  if (balancer?.kind !== 'haproxy' || !isProgramRunning(simulation, host, 'haproxy')) return exit(3)
   const description = /^ {4}description (.*)$/m.exec(balancer.config)?.[1] ?? ''
   const rows = Object.entries(parseConfiguredServers(balancer.config)).flatMap(([pool, servers]) =>
     servers.map(
       server =>
-        `${pool},${server.host},0,0,0,0,,0,0,0,,0,,0,0,0,0,${simulateServerStatus(estate, host, pool, server)},1,1,0,${server.endpoint},\n`,
+        `${pool},${server.host},0,0,0,0,,0,0,0,,0,,0,0,0,0,${simulateServerStatus(simulation, host, pool, server)},1,1,0,${server.endpoint},\n`,
     ),
   )
   const header =
     '# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight,act,bck,addr,'
-  const stdout = `Name: HAProxy\nVersion: ${getOsState(estate, host).packages['haproxy'] ?? ''}\ndescription: ${description}\n\n${header}\n${rows.join('')}\n`
+  const stdout = `Name: HAProxy\nVersion: ${getOsState(simulation, host).packages['haproxy'] ?? ''}\ndescription: ${description}\n\n${header}\n${rows.join('')}\n`
   return exit(0, stdout)
 }
 
-function simulateSetState(estate: Estate, host: string, [state = '', ...servers]: readonly string[]): Exit {
-  const balancer = getSimulatedBalancer(estate, host)
-  if (!balancer || !isProgramRunning(estate, host, 'haproxy')) {
+function simulateSetState(
+  simulation: Simulation,
+  host: string,
+  [state = '', ...servers]: readonly string[],
+): Exit {
+  const balancer = getSimulatedBalancer(simulation, host)
+  if (!balancer || !isProgramRunning(simulation, host, 'haproxy')) {
     const stderr = 'socat[1] E connect(5, AF=1 "/var/lib/haproxy/runbook.sock", 31): Connection refused\n'
     return exit(1, '', stderr)
   }
@@ -122,6 +132,6 @@ function simulateSetState(estate: Estate, host: string, [state = '', ...servers]
     if (state === 'ready') Reflect.deleteProperty(admin, server)
     else admin[server] = state
   }
-  setSimulatedBalancer(estate, host, { ...balancer, admin })
+  setSimulatedBalancer(simulation, host, { ...balancer, admin })
   return exit(0)
 }

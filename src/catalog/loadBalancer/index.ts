@@ -2,19 +2,19 @@ import type { Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product } from '../product.ts'
 import { deliveryFact } from './address/delivery.ts'
-import { askKeepalived, sharedAddressFacts } from './address/facts.ts'
+import { keepalivedQuery, sharedAddressFacts } from './address/facts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from './address/plan.ts'
-import { askOtherPrograms, balancerFacts, buildMemberListedCheck, serversInStateCheck } from './facts.ts'
+import { otherProgramsQuery, balancerFacts, buildMemberListedCheck, serversInStateCheck } from './facts.ts'
 import { checkBalancerState, balancerFindingPages } from './findings.ts'
 import { balancerStepKinds } from './kinds.ts'
 import { balancerModel } from './model.ts'
 import { convergeBalancer } from './plays/converge.ts'
-import { askPortListeners } from './ports.ts'
+import { listPortListenerQueries } from './ports.ts'
 import { isMainPool, listPools } from './pools.ts'
 import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
 import { balancerRulePages, checkBalancerSpec } from './rules.ts'
 import { balancerStatus } from './status.ts'
-import { programs } from './programs.ts'
+import { balancerPrograms } from './programs.ts'
 
 /** The load balancer in front of UCP, DTR or the open registry: either managed by runbook, or external and driven by the playbook's commands. */
 export const loadBalancer: Product = {
@@ -24,10 +24,10 @@ export const loadBalancer: Product = {
   asks: topology => {
     const spec = topology.loadBalancer
     if (!spec || spec.kind === 'external') return []
-    const pruneQuestions = topology.prune ? spec.hosts.map(askKeepalived) : []
+    const pruneQuestions = topology.prune ? spec.hosts.map(keepalivedQuery) : []
     return [
-      ...spec.hosts.flatMap(host => askOtherPrograms(spec, host)),
-      ...askPortListeners(topology, spec),
+      ...spec.hosts.flatMap(host => otherProgramsQuery(spec, host)),
+      ...listPortListenerQueries(topology, spec),
       ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : pruneQuestions),
     ]
   },
@@ -51,7 +51,7 @@ function buildBalancerHealthChecks(topology: Topology): readonly Check[] {
       .filter(isMainPool)
       .flatMap(pool => pool.servers.map(server => buildMemberListedCheck(spec, pool.product, server.host)))
   }
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap(host => [
     ...configLoadedChecks(host, spec, renderBalancerConfig(topology, spec)),
     ...(runtime ? [serversInStateCheck(runtime, host, allPools, 'up')] : []),

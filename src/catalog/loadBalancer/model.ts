@@ -1,12 +1,12 @@
 import type { Exit } from '../../plan/fact.ts'
 import { parseScriptCall } from '../../steps/kinds/scripts.ts'
-import type { Estate, CommandModel } from '../../twin/estate.ts'
+import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { sharedAddressModel } from './address/model.ts'
 import { haproxyModel } from './haproxyModel.ts'
 import { nginxPaths } from './nginxConfig.ts'
-import { type ProgramName, programNames, programs } from './programs.ts'
+import { type ProgramName, programNames, balancerPrograms } from './programs.ts'
 import {
   findRunningBalancer,
   getSimulatedBalancer,
@@ -22,9 +22,9 @@ const programModels: Readonly<Record<ProgramName, ProgramModel>> = {
   },
 }
 
-/** Simulates balancer commands. An external balancer's members are stored in `estate.shared.balancer`, by product. */
-export const balancerModel: CommandModel = (line, host, estate) => {
-  const addressResult = sharedAddressModel(line, host, estate)
+/** Simulates balancer commands. An external balancer's members are stored in `simulation.shared.balancer`, by product. */
+export const balancerModel: CommandModel = (line, host, simulation) => {
+  const addressResult = sharedAddressModel(line, host, simulation)
   if (addressResult) return addressResult
   const { name: scriptName = '', args = [] } = parseScriptCall(line) ?? {}
   const [firstArg = '', secondArg = ''] = args
@@ -32,54 +32,63 @@ export const balancerModel: CommandModel = (line, host, estate) => {
   if (scriptName === 'runbook-install' && programNames.some(name => firstArg.startsWith(name)))
     return simulateInstall(args, host)
   const tested = programNames.find(name =>
-    programs[name].testCommand.slice(0, 2).every((arg, i) => arg === line.argv[i]),
+    balancerPrograms[name].testCommand.slice(0, 2).every((arg, i) => arg === line.argv[i]),
   )
-  if (tested) return simulateConfigTest(estate, host, lastArg, tested)
+  if (tested) return simulateConfigTest(simulation, host, lastArg, tested)
   const activated = programNames.find(name => lastArg === `runbook-${name}-activate`)
-  if (activated && scriptName === lastArg) return simulateActivate(estate, host, activated)
+  if (activated && scriptName === lastArg) return simulateActivate(simulation, host, activated)
   if (activated && scriptName === 'runbook-make-way') {
-    const replaced = getOsState(estate, host).services[firstArg]
+    const replaced = getOsState(simulation, host).services[firstArg]
     if (!replaced) return exit(5, '', `Failed to stop ${firstArg}.service\n`)
     replaced.active = false
-    const result = simulateActivate(estate, host, activated)
+    const result = simulateActivate(simulation, host, activated)
     replaced.active = result.code !== 0
     replaced.enabled = replaced.active
     return result
   }
   for (const model of Object.values(programModels)) {
-    const result = model.runScript?.(estate, host, scriptName, args)
+    const result = model.runScript?.(simulation, host, scriptName, args)
     if (result) return result
   }
   // The simulator has no network connections, so these two scripts always succeed.
   if (scriptName === 'runbook-balancer-end-old' || scriptName === 'runbook-balancer-reaches') return exit(0)
   if (scriptName.startsWith('runbook-balancer-'))
-    return simulateExternalCommand(estate, scriptName, firstArg, secondArg)
+    return simulateExternalCommand(simulation, scriptName, firstArg, secondArg)
   if (line.argv[0] === 'curl' && lastArg === `http://127.0.0.1:${nginxPaths.statusPort}/`)
-    return simulateStatusRequest(estate, host)
+    return simulateStatusRequest(simulation, host)
   return undefined
 }
 
 /** Returns the servers of a pool that pass the balancer's health checks, or undefined if its program has no health checks. */
-export function listUpServers(estate: Estate, host: string, pool: string): readonly string[] | undefined {
-  const balancer = getSimulatedBalancer(estate, host)
-  return balancer && programModels[balancer.kind].listUpServers?.(estate, host, pool)
+export function listUpServers(
+  simulation: Simulation,
+  host: string,
+  pool: string,
+): readonly string[] | undefined {
+  const balancer = getSimulatedBalancer(simulation, host)
+  return balancer && programModels[balancer.kind].listUpServers?.(simulation, host, pool)
 }
 
-function simulateStatusRequest(estate: Estate, host: string): Exit {
-  const balancer = findRunningBalancer(estate, host)
+function simulateStatusRequest(simulation: Simulation, host: string): Exit {
+  const balancer = findRunningBalancer(simulation, host)
   const page = balancer && programModels[balancer.kind].renderStatusPage(balancer.config)
   return page === undefined
     ? exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1 port 8182: Connection refused\n')
     : exit(0, page)
 }
 
-function simulateExternalCommand(estate: Estate, scriptName: string, product: string, member: string): Exit {
-  const membersByProduct = (estate.shared['balancer'] ?? {}) as { [product: string]: string[] }
+function simulateExternalCommand(
+  simulation: Simulation,
+  scriptName: string,
+  product: string,
+  member: string,
+): Exit {
+  const membersByProduct = (simulation.shared['balancer'] ?? {}) as { [product: string]: string[] }
   const members = membersByProduct[product] ?? []
   if (scriptName === 'runbook-balancer-list') return exit(0, members.map(name => `${name}\n`).join(''))
   const others = members.filter(name => name !== member)
   const updated = scriptName === 'runbook-balancer-add' ? [...others, member].sort() : others
-  estate.shared['balancer'] = { ...membersByProduct, [product]: updated }
+  simulation.shared['balancer'] = { ...membersByProduct, [product]: updated }
   return exit(0)
 }
 
@@ -88,11 +97,11 @@ function simulateInstall(packageLists: readonly string[], host: string): ReturnT
   const debianPackages = packageLists.slice(0, packageLists.length / 2).flatMap(list => list.split(' '))
   return {
     tookMs: 15_000,
-    finish: laterEstate => {
-      const os = getOsState(laterEstate, host)
+    finish: laterSimulation => {
+      const os = getOsState(laterSimulation, host)
       for (const name of debianPackages) {
         os.packages[name] ??= os.archive[name]?.version ?? '1.0'
-        if (Object.hasOwn(programs, name)) os.services[name] ??= { active: true, enabled: true }
+        if (Object.hasOwn(balancerPrograms, name)) os.services[name] ??= { active: true, enabled: true }
         // keepalived does not start without a configuration.
         if (name === 'keepalived') os.services[name] ??= { active: false, enabled: true }
       }
@@ -101,24 +110,24 @@ function simulateInstall(packageLists: readonly string[], host: string): ReturnT
   }
 }
 
-function simulateConfigTest(estate: Estate, host: string, path: string, kind: ProgramName): Exit {
-  const release = getOsState(estate, host).packages[kind]
+function simulateConfigTest(simulation: Simulation, host: string, path: string, kind: ProgramName): Exit {
+  const release = getOsState(simulation, host).packages[kind]
   if (release === undefined) return exit(127, '', `sh: 1: ${kind}: not found\n`)
-  const text = estate.hosts[host]?.files[path]?.content
+  const text = simulation.hosts[host]?.files[path]?.content
   if (text === undefined) {
     const stderr = `[ALERT] (1) : config : Could not open configuration file ${path} : No such file or directory\n`
     return exit(1, '', stderr)
   }
-  return programs[kind].simulateConfigTest(text, path, release)
+  return balancerPrograms[kind].simulateConfigTest(text, path, release)
 }
 
-function simulateActivate(estate: Estate, host: string, kind: ProgramName): Exit {
-  const { paths } = programs[kind]
-  const files = estate.hosts[host]?.files
-  const service = getOsState(estate, host).services[kind]
+function simulateActivate(simulation: Simulation, host: string, kind: ProgramName): Exit {
+  const { paths } = balancerPrograms[kind]
+  const files = simulation.hosts[host]?.files
+  const service = getOsState(simulation, host).services[kind]
   if (!files || !service)
     return exit(5, '', `Failed to enable unit: Unit file ${kind}.service does not exist.\n`)
-  const running = findRunningBalancer(estate, host)
+  const running = findRunningBalancer(simulation, host)
   if (running && running.kind !== kind) {
     const stderr = `Job for ${kind}.service failed: bind() to 0.0.0.0:443 failed (98: Address already in use)\n`
     return exit(1, '', stderr)
@@ -133,11 +142,11 @@ function simulateActivate(estate: Estate, host: string, kind: ProgramName): Exit
   }
   service.active = true
   service.enabled = true
-  setSimulatedBalancer(estate, host, {
+  setSimulatedBalancer(simulation, host, {
     kind,
     config: files[paths.config]?.content ?? '',
-    admin: getSimulatedBalancer(estate, host)?.admin ?? {},
-    loadedMs: estate.clockMs,
+    admin: getSimulatedBalancer(simulation, host)?.admin ?? {},
+    loadedMs: simulation.clockMs,
   })
   return exit(0)
 }

@@ -2,12 +2,12 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askListener, describeListener } from '../os/listener.ts'
-import { askBalancer, findReplacedProgram } from './facts.ts'
+import { listenerQuery, describeListener } from '../os/listener.ts'
+import { balancerQuery, findReplacedProgram } from './facts.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
 import { renderBalancerConfig } from './renderConfig.ts'
-import { programs } from './programs.ts'
+import { balancerPrograms } from './programs.ts'
 
 export const takenPortPage: RulePage = {
   code: 'RB0641',
@@ -26,7 +26,7 @@ function listBalancerPorts(topology: Topology, spec: ManagedSpec) {
     bindsAllAddresses: ['*', '::', '0.0.0.0'].includes(bind),
     isConfigurable: port === spec[product]?.port,
   }))
-  if (!programs[spec.kind].alwaysUsesStatusPort && !spec.address) return frontendPorts
+  if (!balancerPrograms[spec.kind].alwaysUsesStatusPort && !spec.address) return frontendPorts
   const statusPort = {
     port: nginxPaths.statusPort,
     path: ['loadBalancer'],
@@ -36,15 +36,15 @@ function listBalancerPorts(topology: Topology, spec: ManagedSpec) {
   return [...frontendPorts, statusPort]
 }
 
-export function askPortListeners(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
+export function listPortListenerQueries(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
   const ports = listBalancerPorts(topology, spec)
-  return spec.hosts.flatMap(host => ports.map(({ port }) => askListener(host, port)))
+  return spec.hosts.flatMap(host => ports.map(({ port }) => listenerQuery(host, port)))
 }
 
 export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { description } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap(host => {
-    const running = lookUpAnswer(askBalancer(spec.kind, host), facts)
+    const running = lookUpAnswer(balancerQuery(spec.kind, host), facts)
     if (running?.description === description) return []
     const managedPrograms: readonly (string | undefined)[] = [
       running ? spec.kind : undefined,
@@ -53,7 +53,7 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
     const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listBalancerPorts(topology, spec).flatMap(
       ({ port, path, bindsAllAddresses, isConfigurable }): readonly Finding[] => {
-        const listener = lookUpAnswer(askListener(host, port), facts)
+        const listener = lookUpAnswer(listenerQuery(host, port), facts)
         if (!listener || listener.unit === spec.kind || managedPrograms.includes(listener.program)) return []
         const stop =
           listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { needsStickyClients } from '../storage/lookupCache.ts'
-import { askBalancer } from './facts.ts'
+import { balancerQuery } from './facts.ts'
 import { type ManagedSpec, type Pool, listPools } from './pools.ts'
 import { serviceRunningCheck } from '../os/steps.ts'
 import type { ConfigText } from './program.ts'
-import { type ProgramName, programs } from './programs.ts'
+import { type ProgramName, balancerPrograms } from './programs.ts'
 
 /** A balancer's configuration file, with the paths and the command needed to install it. */
 export interface RenderedConfig extends ConfigText {
@@ -30,7 +30,7 @@ export function renderBalancerConfig(
 ): RenderedConfig {
   const sticky = needsStickyClients(topology)
   const balanced = allPools.map(pool => ({ ...pool, isSticky: sticky && pool.product !== 'ucp' }))
-  const program = programs[spec.kind]
+  const program = balancerPrograms[spec.kind]
   const { config, candidate } = program.paths
   const hasSharedAddress = spec.address !== undefined
   return {
@@ -56,6 +56,6 @@ export function configLoadedChecks(
   return [
     { fact: 'os.file', host, args: { path: rendered.config }, is: { kind: 'file', sha256 } },
     serviceRunningCheck(host, rendered.service),
-    { ...askBalancer(spec.kind, host), is: { description: rendered.description } },
+    { ...balancerQuery(spec.kind, host), is: { description: rendered.description } },
   ]
 }

@@ -2,12 +2,12 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildExternalBalancerOp, isBalancerCutOffFromPool, takeOutOfBalancers } from './drain.ts'
-import { askBalancer, askExternalMembers, buildMemberListedCheck, serversInStateCheck } from './facts.ts'
+import { balancerQuery, externalMembersQuery, buildMemberListedCheck, serversInStateCheck } from './facts.ts'
 import { activateConfigOps } from './plays/managed.ts'
 import { type ExternalSpec, type ManagedSpec, type Pool, listPools } from './pools.ts'
 import { configLoadedChecks, renderBalancerConfig } from './renderConfig.ts'
 import type { RuntimeApi } from './program.ts'
-import { programs } from './programs.ts'
+import { balancerPrograms } from './programs.ts'
 
 /** A snapshot of a balancer pool during a rolling change, with the port that each server uses at that time. */
 export interface PoolState {
@@ -39,9 +39,9 @@ export function planDrainAroundRestart(topology: Topology, facts: Facts, restart
   if (spec === undefined) return NO_OPS
   if (spec.kind === 'external') return planExternalRestartOps(spec, facts, restart)
   const runningBalancers = spec.hosts.filter(balancerHost =>
-    lookUpAnswer(askBalancer(spec.kind, balancerHost), facts),
+    lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts),
   )
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   if (runtime) return planRuntimeRestartOps(runtime, topology, spec, facts, runningBalancers, restart)
   const { host, before, after } = restart
   const drainedConfig = renderWithPool(topology, spec, { ...before, drained: [...before.drained, host] })
@@ -100,7 +100,7 @@ function planRuntimeRestartOps(
 function planExternalRestartOps(spec: ExternalSpec, facts: Facts, restart: Restart): BalancerOps {
   const { host, before, after } = restart
   const { product } = after.pool
-  const members = lookUpAnswer(askExternalMembers(spec, product), facts) ?? {}
+  const members = lookUpAnswer(externalMembersQuery(spec, product), facts) ?? {}
   // An external load balancer without servers needs no draining. Later steps add the servers once all of them work.
   if (Object.keys(members).length === 0) return NO_OPS
   const command = (verb: 'add' | 'remove', { servers }: Pool, hosts: readonly HostName[]): readonly Op[] =>

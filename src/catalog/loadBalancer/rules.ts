@@ -6,7 +6,7 @@ import { interlockPorts, listUcpPorts } from '../ports.ts'
 import { addressRulePages, listAddressRuleFindings } from './address/rules.ts'
 import { externalUrlPages, checkExternalUrl } from './urlRules.ts'
 import type { ManagedSpec } from './pools.ts'
-import { programs } from './programs.ts'
+import { balancerPrograms } from './programs.ts'
 
 const ownPages: readonly RulePage[] = [
   {
@@ -199,7 +199,7 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
     const help = 'list two balancer hosts, with a shared IP address or DNS in front of them'
     findings.push(createFinding('RB0615', ['loadBalancer', 'hosts'], message, help))
   }
-  const { label, runtime } = programs[balancer.kind]
+  const { label, runtime } = balancerPrograms[balancer.kind]
   if (!runtime) {
     const message = `${label} keeps sending clients to servers that accept connections but are unhealthy`
     findings.push(createFinding('RB0613', ['loadBalancer', 'kind'], message, 'haproxy asks each member'))

@@ -1,10 +1,10 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, MutableJson } from '../../twin/estate.ts'
+import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 import { getOsState } from '../os/bareHost.ts'
 import type { ProgramName } from './programs.ts'
 
-/** Simulated state of a balancer, stored in `estate.hosts[h].state.loadBalancer`. */
-export interface TwinBalancer {
+/** Simulated state of a balancer, stored in `simulation.hosts[h].state.loadBalancer`. */
+export interface SimulatedBalancer {
   kind: ProgramName
   /** The configuration that the running process has loaded. */
   config: string
@@ -17,35 +17,46 @@ export interface TwinBalancer {
 /** The behaviour of one balancer program on a simulated host. */
 export interface ProgramModel {
   /** Simulates the scripts of the program's runtime API. Returns undefined for any other script. */
-  runScript?(estate: Estate, host: string, scriptName: string, args: readonly string[]): Exit | undefined
+  runScript?(
+    simulation: Simulation,
+    host: string,
+    scriptName: string,
+    args: readonly string[],
+  ): Exit | undefined
   /** Returns the response of the loopback status port, or undefined if this configuration does not listen there. */
   renderStatusPage(config: string): string | undefined
   /** Returns the servers of a pool that pass their health checks. Null if the program has no health checks. */
-  readonly listUpServers: ((estate: Estate, host: string, pool: string) => readonly string[]) | null
+  readonly listUpServers: ((simulation: Simulation, host: string, pool: string) => readonly string[]) | null
 }
 
-export function isProgramRunning(estate: Estate, host: string, program: ProgramName): boolean {
-  return estate.hosts[host]?.up === true && getOsState(estate, host).services[program]?.active === true
+export function isProgramRunning(simulation: Simulation, host: string, program: ProgramName): boolean {
+  return (
+    simulation.hosts[host]?.up === true && getOsState(simulation, host).services[program]?.active === true
+  )
 }
 
-export function findRunningBalancer(estate: Estate, host: string): TwinBalancer | undefined {
-  const balancer = getSimulatedBalancer(estate, host)
-  return balancer && isProgramRunning(estate, host, balancer.kind) ? balancer : undefined
+export function findRunningBalancer(simulation: Simulation, host: string): SimulatedBalancer | undefined {
+  const balancer = getSimulatedBalancer(simulation, host)
+  return balancer && isProgramRunning(simulation, host, balancer.kind) ? balancer : undefined
 }
 
-export function getSimulatedBalancer(estate: Estate, host: string): TwinBalancer | undefined {
-  return estate.hosts[host]?.state['loadBalancer'] as unknown as TwinBalancer | undefined
+export function getSimulatedBalancer(simulation: Simulation, host: string): SimulatedBalancer | undefined {
+  return simulation.hosts[host]?.state['loadBalancer'] as unknown as SimulatedBalancer | undefined
 }
 
-export function setSimulatedBalancer(estate: Estate, host: string, balancer: TwinBalancer): void {
-  const simulatedHost = estate.hosts[host]
+export function setSimulatedBalancer(
+  simulation: Simulation,
+  host: string,
+  balancer: SimulatedBalancer,
+): void {
+  const simulatedHost = simulation.hosts[host]
   if (simulatedHost) simulatedHost.state['loadBalancer'] = balancer as unknown as MutableJson
 }
 
 type Fault = { readonly kind?: string; readonly state?: string }
 
 /** True while a failure drill blocks this balancer from reaching its servers. */
-export function hasBrokenHealthChecks(estate: Estate, host: string): boolean {
-  const faults = (estate.hosts[host]?.state['drill'] ?? {}) as Record<string, Fault | null>
+export function hasBrokenHealthChecks(simulation: Simulation, host: string): boolean {
+  const faults = (simulation.hosts[host]?.state['drill'] ?? {}) as Record<string, Fault | null>
   return Object.values(faults).some(fault => fault?.kind === 'break-health-check' && fault.state === 'on')
 }

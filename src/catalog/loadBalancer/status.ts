@@ -4,9 +4,9 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { StatusRow } from '../product.ts'
 import { hasSharedAddress } from './address/plan.ts'
 import { sharedAddressStatus } from './address/status.ts'
-import { askBalancer, askExternalMembers } from './facts.ts'
+import { balancerQuery, externalMembersQuery } from './facts.ts'
 import { isMainPool, listPools } from './pools.ts'
-import { programs } from './programs.ts'
+import { balancerPrograms } from './programs.ts'
 
 /** Returns one status row per pool and balancer. */
 export function balancerStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -16,7 +16,7 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
   if (spec.kind === 'external') {
     return allPools.filter(isMainPool).map(pool => {
       const row = { item: `load balancer: ${pool.product}`, host: spec.host }
-      const members = lookUpAnswer(askExternalMembers(spec, pool.product), facts)
+      const members = lookUpAnswer(externalMembersQuery(spec, pool.product), facts)
       if (!members) return { ...row, state: 'unknown', detail: 'its list command could not be asked' }
       const missing = pool.servers.filter(server => !members[server.host]).map(server => server.host)
       return missing.length === 0
@@ -26,12 +26,12 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
   }
   const address = hasSharedAddress(spec) ? [sharedAddressStatus(spec, facts)] : []
   const rows = spec.hosts.flatMap((host): readonly StatusRow[] => {
-    const loadedConfig = lookUpAnswer(askBalancer(spec.kind, host), facts)
+    const loadedConfig = lookUpAnswer(balancerQuery(spec.kind, host), facts)
     const row = { item: `load balancer: ${spec.kind}`, host }
     if (loadedConfig === undefined) return [{ ...row, state: 'unknown', detail: 'could not tell' }]
     if (loadedConfig === null)
       return [{ ...row, state: 'absent', detail: 'not configured by us, or not running' }]
-    const { runtime } = programs[spec.kind]
+    const { runtime } = balancerPrograms[spec.kind]
     if (!runtime) return [{ ...row, state: 'ok', detail: loadedConfig.description }]
     const servers = lookUpAnswer(factQuery(runtime.fact, host), facts)?.servers
     return allPools.map(pool => {

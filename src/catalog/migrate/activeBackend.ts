@@ -1,9 +1,9 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { askBalancer, askExternalMembers } from '../loadBalancer/facts.ts'
+import { balancerQuery, externalMembersQuery } from '../loadBalancer/facts.ts'
 import { MIGRATED_POOL } from '../loadBalancer/pools.ts'
-import { programs } from '../loadBalancer/programs.ts'
+import { balancerPrograms } from '../loadBalancer/programs.ts'
 import { renderBalancerConfig } from '../loadBalancer/renderConfig.ts'
 import { memberEndpoints } from './registries.ts'
 
@@ -30,16 +30,16 @@ function findActiveBackend(
   const moved = withDtrBackend(topology, memberEndpoints(registryTopology, spec))
   const usesRegistry = new Set<boolean | undefined>()
   if (loadBalancer.kind === 'external') {
-    const members = lookUpAnswer(askExternalMembers(loadBalancer, 'dtr'), facts)
+    const members = lookUpAnswer(externalMembersQuery(loadBalancer, 'dtr'), facts)
     usesRegistry.add(members === undefined ? undefined : spec.hosts.some(host => members?.[host] === true))
   } else
     for (const host of loadBalancer.hosts) {
-      const { runtime } = programs[loadBalancer.kind]
+      const { runtime } = balancerPrograms[loadBalancer.kind]
       if (runtime) {
         const state = lookUpAnswer(factQuery(runtime.fact, host), facts)
         usesRegistry.add(state === undefined ? undefined : state?.servers[MIGRATED_POOL] !== undefined)
       } else {
-        const loaded = lookUpAnswer(askBalancer(loadBalancer.kind, host), facts)
+        const loaded = lookUpAnswer(balancerQuery(loadBalancer.kind, host), facts)
         usesRegistry.add(
           loaded === undefined
             ? undefined

@@ -1,5 +1,5 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { textArg } from '../os/text.ts'
+import { requireStringArg } from '../os/text.ts'
 
 /**
  * A client of the registry: one address and account, with its requests for manifests.
@@ -64,7 +64,7 @@ export const registryClientsFact: Fact<readonly RegistryClient[]> = {
   probe: args => ({
     argv: [
       ...['sh', '-c', registryLogScript, 'runbook-migrate-registry-log'],
-      ...[`dtr-registry-${textArg(args, 'id')}`, textArg(args, 'seconds')],
+      ...[`dtr-registry-${requireStringArg(args, 'id')}`, requireStringArg(args, 'seconds')],
     ],
   }),
   parse: exit =>
@@ -86,7 +86,7 @@ export const balancerClientsFact: Fact<{ readonly [address: string]: number }> =
   scope: 'host',
   volatile: true,
   probe: args => ({
-    argv: ['sh', '-c', balancerLogScript, 'runbook-migrate-balancer-log', textArg(args, 'seconds')],
+    argv: ['sh', '-c', balancerLogScript, 'runbook-migrate-balancer-log', requireStringArg(args, 'seconds')],
   }),
   parse(exit) {
     const rows = parseRows(exit)

@@ -1,7 +1,7 @@
 import { factQuery, lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
 import type { FactRef } from '../../plan/step.ts'
-import type { DtrTopology } from '../dtr/questions.ts'
+import type { DtrTopology } from '../dtr/queries.ts'
 import {
   balancerClientsFact,
   kubernetesFact,

@@ -1,6 +1,6 @@
-import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
-import type { DtrTopology } from '../dtr/questions.ts'
-import { textArg } from '../os/text.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
+import type { DtrTopology } from '../dtr/queries.ts'
+import { requireStringArg } from '../os/text.ts'
 
 /**
  * Marker file written to DTR's hosts when clients move to the new registry.
@@ -32,7 +32,7 @@ export const cutoverMarkerFact: Fact<CutoverMarker> = {
   },
 }
 
-export const cutoverMarkerQuery = (host: string): Question<CutoverMarker> =>
+export const cutoverMarkerQuery = (host: string): TypedQuery<CutoverMarker> =>
   factQuery(cutoverMarkerFact, host)
 
 /**
@@ -59,12 +59,12 @@ export const answeredByFact: Fact<{ readonly by: AnsweredBy }> = {
   name: 'migrate.answeredBy',
   about:
     "The registry that a host reaches under DTR's name, args {url}: {by: 'DTR', 'another registry', 'both' or 'nobody'}.",
-  subject: (args, host) => `${textArg(args, 'url')} as ${host} reaches it`,
+  subject: (args, host) => `${requireStringArg(args, 'url')} as ${host} reaches it`,
   reason: (seen, host) =>
     `${host} gets its answer from ${seen?.by ?? 'nobody'}; change DNS or the balancer, and allow for the TTL of the record`,
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', answeredByScript, 'runbook-migrate-answered-by', textArg(args, 'url')],
+    argv: ['sh', '-c', answeredByScript, 'runbook-migrate-answered-by', requireStringArg(args, 'url')],
   }),
   parse({ code, stdout }) {
     const answers = new Set(stdout.split('\n').filter(Boolean))
@@ -74,6 +74,6 @@ export const answeredByFact: Fact<{ readonly by: AnsweredBy }> = {
   },
 }
 
-export function askAnsweredBy({ dtr }: DtrTopology, host: string): Question<{ readonly by: AnsweredBy }> {
+export function answeredByQuery({ dtr }: DtrTopology, host: string): TypedQuery<{ readonly by: AnsweredBy }> {
   return factQuery(answeredByFact, host, { url: new URL(dtr.externalUrl).origin })
 }

@@ -2,14 +2,14 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, ImageRegistry, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { readOnlyModeStep } from '../dtr/plays/readOnly.ts'
-import { askPing, chooseDonorReplica, type DtrTopology } from '../dtr/questions.ts'
-import { askServiceImages } from '../dtr/serviceImages.ts'
+import { buildReadOnlyModeStep } from '../dtr/plays/readOnly.ts'
+import { dtrPingQuery, chooseContactReplica, type DtrTopology } from '../dtr/queries.ts'
+import { serviceImagesQuery } from '../dtr/serviceImages.ts'
 import { type CutoverSteps, planCutover } from '../loadBalancer/cutover.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context } from '../product.ts'
 import {
-  askAnsweredBy,
+  answeredByQuery,
   cutoverMarkerQuery,
   formatCutoverMarker,
   type CutoverMarker,
@@ -55,9 +55,9 @@ export function listHandoverQueries(
   return [
     ...dtrTopology.dtr.replicas.map(({ host }) => cutoverMarkerQuery(host)),
     ...(way !== 'copy' && servers
-      ? dtrTopology.topology.docker.hosts.map(host => askAnsweredBy(dtrTopology, host))
+      ? dtrTopology.topology.docker.hosts.map(host => answeredByQuery(dtrTopology, host))
       : []),
-    ...(way === 'back' ? [askServiceImages(dtrTopology, target.url)] : []),
+    ...(way === 'back' ? [serviceImagesQuery(dtrTopology, target.url)] : []),
   ]
 }
 
@@ -71,8 +71,8 @@ export function buildHandoverSteps(
   handover: Handover,
 ): readonly Step[] {
   const { target, selection, servers } = handover
-  const replica = chooseDonorReplica(dtrTopology, context.facts)
-  const also = lookUpAnswer(askServiceImages(dtrTopology), context.facts) ?? []
+  const replica = chooseContactReplica(dtrTopology, context.facts)
+  const also = lookUpAnswer(serviceImagesQuery(dtrTopology), context.facts) ?? []
   const transfer = { copy: buildDtrEndpoint(dtrTopology, replica), into: target, also, ...selection }
   // If an earlier cutover left its marker file, clients may have pushed to the new registry. Copy nothing then.
   const hasMarker = listCutoverMarkers(dtrTopology, context.facts).length > 0
@@ -112,7 +112,7 @@ export function buildReturnSteps(
   handover: Handover,
 ): readonly Step[] {
   const { target, selection, quietSeconds } = handover
-  const replica = chooseDonorReplica(dtrTopology, context.facts)
+  const replica = chooseContactReplica(dtrTopology, context.facts)
   const transfer = {
     ...{ copy: target, into: buildDtrEndpoint(dtrTopology, replica), ...selection },
     also: listReturningImages(dtrTopology, handover, context.facts),
@@ -120,9 +120,9 @@ export function buildReturnSteps(
     ...({ reverse: true, keepNewer: true } as const),
   }
   const isClosed = listCutoverMarkers(dtrTopology, context.facts).some(({ way }) => way === 'cutover')
-  const { goal, run, withinSeconds } = readOnlyModeStep(dtrTopology, replica, true, [])
+  const { goal, run, withinSeconds } = buildReadOnlyModeStep(dtrTopology, replica, true, [])
   const opened = {
-    ...readOnlyModeStep(dtrTopology, replica, false, context.after),
+    ...buildReadOnlyModeStep(dtrTopology, replica, false, context.after),
     ...{
       title: 'Have DTR take pushes again',
       section: SECTIONS.images,
@@ -162,8 +162,8 @@ function listReturningImages(
   facts: Facts,
 ): readonly string[] {
   const queries = [
-    askServiceImages(dtrTopology, target.url),
-    ...(servers ? [askServiceImages(dtrTopology)] : []),
+    serviceImagesQuery(dtrTopology, target.url),
+    ...(servers ? [serviceImagesQuery(dtrTopology)] : []),
   ]
   return [...new Set(queries.flatMap(query => lookUpAnswer(query, facts) ?? []))].sort()
 }
@@ -204,7 +204,7 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
   const { topology, dtr } = dtrTopology
   const [atDtr, atTarget] = [withDtrBackend(topology), withDtrBackend(topology, servers)]
   const isManaged = switchesBalancer(topology, handover)
-  const dtrAnswers = dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200 } }))
+  const dtrAnswers = dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } }))
   const balancer: CutoverSteps = !isManaged
     ? { before: [], then: () => [] }
     : planCutover(
@@ -215,14 +215,14 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
       )
   // Wait only for hosts that can reach DTR's host name now. Other hosts are not clients.
   const clients = topology.docker.hosts.filter(
-    host => lookUpAnswer(askAnsweredBy(dtrTopology, host), context.facts)?.by !== 'nobody',
+    host => lookUpAnswer(answeredByQuery(dtrTopology, host), context.facts)?.by !== 'nobody',
   )
   const hosts = clients.length > 0 ? clients : topology.docker.hosts
   const goal = hosts.map(host => ({
-    ...askAnsweredBy(dtrTopology, host),
+    ...answeredByQuery(dtrTopology, host),
     is: { by: way === 'back' ? 'DTR' : 'another registry' },
   }))
-  const replica = chooseDonorReplica(dtrTopology, context.facts)
+  const replica = chooseContactReplica(dtrTopology, context.facts)
   const addresses = (
     way === 'back' ? buildDtrEndpoint(dtrTopology, replica).members : Object.values(servers)
   ).join(', ')

@@ -1,5 +1,5 @@
 import type { KindPage } from '../../plan/kind.ts'
-import type { CommandModel } from '../../twin/estate.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
 import { disableProduct } from '../idle.ts'
 import { MIGRATED_POOL } from '../loadBalancer/pools.ts'
 import { exit } from '../os/model.ts'
@@ -37,14 +37,14 @@ const migrationKinds: readonly KindPage[] = [
  * Simulates the migration's scripts.
  * DTR's host name reaches the new registry if a balancer was switched or `shared.dtrNameMoved` is set.
  */
-const migrationModel: CommandModel = ({ argv }, host, estate) => {
+const migrationModel: CommandModel = ({ argv }, host, simulation) => {
   switch (argv[3]) {
     case 'runbook-migrate-note':
-      return exit(0, estate.hosts[host]?.files[CUTOVER_MARKER_PATH]?.content ?? '')
+      return exit(0, simulation.hosts[host]?.files[CUTOVER_MARKER_PATH]?.content ?? '')
     case 'runbook-migrate-answered-by': {
-      const files = Object.values(estate.hosts).flatMap(({ files: byPath }) => Object.entries(byPath))
+      const files = Object.values(simulation.hosts).flatMap(({ files: byPath }) => Object.entries(byPath))
       const isMoved =
-        estate.shared['dtrNameMoved'] === true ||
+        simulation.shared['dtrNameMoved'] === true ||
         files.some(([path, { content }]) => /\.(cfg|conf)$/.test(path) && content.includes(MIGRATED_POOL))
       return exit(0, isMoved ? 'another registry\n' : 'DTR\n')
     }

@@ -1,13 +1,13 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ImageCopy, Step, StepId, Value } from '../../plan/step.ts'
 import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { readOnlyModeStep } from '../dtr/plays/readOnly.ts'
-import { askPing, chooseDonorReplica, type DtrTopology, asDtrTopology } from '../dtr/questions.ts'
-import { askServiceImages } from '../dtr/serviceImages.ts'
+import { buildReadOnlyModeStep } from '../dtr/plays/readOnly.ts'
+import { dtrPingQuery, chooseContactReplica, type DtrTopology, asDtrTopology } from '../dtr/queries.ts'
+import { serviceImagesQuery } from '../dtr/serviceImages.ts'
 import { planCutover } from '../loadBalancer/cutover.ts'
 import { stepDefaults } from '../os/steps.ts'
-import type { Context, Play } from '../product.ts'
-import { askMember } from '../registry/facts.ts'
+import type { Context, StepPlanner } from '../product.ts'
+import { registryMemberQuery } from '../registry/facts.ts'
 import { refusePushesStep, allowPushesSteps } from '../registry/plays/collect.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
 import { withDtrBackend } from './activeBackend.ts'
@@ -45,7 +45,7 @@ export interface Migration extends Pick<Selection, 'except' | 'only'> {
  * Moves clients from DTR to the open registry, or back: copies the images, makes the source read-only, copies the
  * remaining images, switches the load balancer, and makes the source writable again.
  */
-export function createMigrationPlanner(migration: Migration): Play {
+export function createMigrationPlanner(migration: Migration): StepPlanner {
   return context => {
     const dtrTopology = asDtrTopology(context.topology)
     if (!dtrTopology || migration.way === 'copy') return []
@@ -60,7 +60,7 @@ function buildCutoverSteps(
   dtrTopology: DtrTopology,
   { registryTopology, spec, also, except, only }: Migration,
 ): readonly Step[] {
-  const replica = chooseDonorReplica(dtrTopology, context.facts)
+  const replica = chooseContactReplica(dtrTopology, context.facts)
   const transfer = {
     copy: buildDtrEndpoint(dtrTopology, replica),
     into: buildRegistryEndpoint(registryTopology, spec),
@@ -75,14 +75,17 @@ function buildCutoverSteps(
     {
       from: withDtrBackend(context.topology),
       to: withDtrBackend(context.topology, memberEndpoints(registryTopology, spec)),
-      requires: spec.hosts.map(host => ({ ...askMember(spec, host), is: { serves: true, readOnly: false } })),
+      requires: spec.hosts.map(host => ({
+        ...registryMemberQuery(spec, host),
+        is: { serves: true, readOnly: false },
+      })),
     },
   )
   const closed = buildDtrReadOnlyStep(dtrTopology, replica, listLeafStepIds([first, ...trusted, ...before]))
   const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, [closed.id])
   const switched = then([last.id]).map(step => ({ ...step, section: SECTIONS.cutover }))
   const opened = {
-    ...readOnlyModeStep(dtrTopology, replica, false, listLeafStepIds([last, ...switched])),
+    ...buildReadOnlyModeStep(dtrTopology, replica, false, listLeafStepIds([last, ...switched])),
     ...{ title: 'Have DTR take pushes again; no client is led to it any more', section: SECTIONS.afterwards },
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
@@ -95,7 +98,7 @@ export function buildDtrReadOnlyStep(
   needs: readonly StepId[],
 ): Step {
   return {
-    ...readOnlyModeStep(dtrTopology, replica, true, needs),
+    ...buildReadOnlyModeStep(dtrTopology, replica, true, needs),
     title: 'Have DTR refuse pushes',
     section: SECTIONS.closed,
     risk: 'interrupts',
@@ -138,7 +141,7 @@ function buildSwitchBackSteps(
   dtrTopology: DtrTopology,
   { registryTopology, spec, also, except, only }: Migration,
 ): readonly Step[] {
-  const replica = chooseDonorReplica(dtrTopology, context.facts)
+  const replica = chooseContactReplica(dtrTopology, context.facts)
   const registryContext = { ...context, topology: registryTopology }
   const transfer = {
     copy: buildRegistryEndpoint(registryTopology, spec),
@@ -153,7 +156,7 @@ function buildSwitchBackSteps(
     {
       from: withDtrBackend(context.topology, memberEndpoints(registryTopology, spec)),
       to: withDtrBackend(context.topology),
-      requires: dtrTopology.dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200 } })),
+      requires: dtrTopology.dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } })),
     },
   )
   const closed: Step[] = []
@@ -172,7 +175,7 @@ function buildSwitchBackSteps(
 
 /** Returns the untagged images that swarm services use; none if the services could not be read. */
 function listImagesInUse(dtrTopology: DtrTopology, facts: Facts): readonly string[] {
-  return lookUpAnswer(askServiceImages(dtrTopology), facts) ?? []
+  return lookUpAnswer(serviceImagesQuery(dtrTopology), facts) ?? []
 }
 
 export function buildCopyImagesStep(

@@ -3,12 +3,12 @@ import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { caFact } from '../dtr/facts.ts'
-import { askCluster, askPing, asDtrTopology, type DtrTopology } from '../dtr/questions.ts'
-import { askServiceImages } from '../dtr/serviceImages.ts'
+import { dtrClusterQuery, dtrPingQuery, asDtrTopology, type DtrTopology } from '../dtr/queries.ts'
+import { serviceImagesQuery } from '../dtr/serviceImages.ts'
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
-import { askBalancer, askExternalMembers } from '../loadBalancer/facts.ts'
-import type { Play, Product } from '../product.ts'
+import { balancerQuery, externalMembersQuery } from '../loadBalancer/facts.ts'
+import type { StepPlanner, Product } from '../product.ts'
 import { type ClientSearch, listClientQueries } from './clients.ts'
 import {
   buildHandoverSteps,
@@ -79,7 +79,7 @@ export function productsForQueryingDtr(search?: ClientSearch): readonly Product[
 /** Disables all products except DTR, whose steps are replaced by the migration's steps. */
 function replaceProductsByDtrMigration(parts: {
   readonly asks: (dtrTopology: DtrTopology) => readonly FactRef[]
-  readonly play?: Play
+  readonly play?: StepPlanner
   readonly findings?: (dtrTopology: DtrTopology, facts: Facts) => readonly Finding[]
 }): readonly Product[] {
   return products.map(product => {
@@ -103,11 +103,11 @@ function replaceProductsByDtrMigration(parts: {
 function listDtrQueries(dtrTopology: DtrTopology): readonly FactRef[] {
   return [
     ...dtrTopology.dtr.replicas.flatMap(replica => [
-      askPing(replica),
-      askCluster(dtrTopology, replica),
+      dtrPingQuery(replica),
+      dtrClusterQuery(dtrTopology, replica),
       factQuery(caFact, replica.host, { port: replica.httpsPort }),
     ]),
-    askServiceImages(dtrTopology),
+    serviceImagesQuery(dtrTopology),
   ]
 }
 
@@ -116,8 +116,11 @@ function listBalancerQueries(topology: Topology): readonly FactRef[] {
   if (!spec) return []
   if (spec.kind === 'external')
     return (['dtr', 'registry'] as const).flatMap(name =>
-      spec[name] ? [askExternalMembers(spec, name)] : [],
+      spec[name] ? [externalMembersQuery(spec, name)] : [],
     )
   const balancerProduct = products.find(({ name }) => name === 'loadBalancer')
-  return [...spec.hosts.map(host => askBalancer(spec.kind, host)), ...(balancerProduct?.asks(topology) ?? [])]
+  return [
+    ...spec.hosts.map(host => balancerQuery(spec.kind, host)),
+    ...(balancerProduct?.asks(topology) ?? []),
+  ]
 }

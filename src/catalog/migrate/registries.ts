@@ -1,6 +1,6 @@
 import type { ImageRegistry } from '../../plan/step.ts'
 import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import type { DtrTopology } from '../dtr/questions.ts'
+import type { DtrTopology } from '../dtr/queries.ts'
 import { formatEndpoint } from '../loadBalancer/pools.ts'
 import { chooseTestAccount } from '../registry/facts.ts'
 

@@ -1,5 +1,5 @@
 import type { Topology } from '../../playbook/topology.ts'
-import type { Estate, EstateHost } from '../../twin/estate.ts'
+import type { Simulation, SimulatedHost } from '../../twin/simulation.ts'
 
 /** Operating system state of a simulated host, stored in `state.os`. */
 export interface OsState {
@@ -34,7 +34,11 @@ export type BareHostOptions = Partial<OsState> & {
   readonly engine?: string
 }
 
-export function createBareHost(hostname: string, address: string, options: BareHostOptions = {}): EstateHost {
+export function createBareHost(
+  hostname: string,
+  address: string,
+  options: BareHostOptions = {},
+): SimulatedHost {
   const { engine, ...overrides } = options
   const os: OsState = {
     hostname,
@@ -71,7 +75,7 @@ export function createBareHost(hostname: string, address: string, options: BareH
     },
     ...overrides,
   }
-  const state = { os: structuredClone(os) as unknown as EstateHost['state'][string] }
+  const state = { os: structuredClone(os) as unknown as SimulatedHost['state'][string] }
   return { up: true, files: {}, jobs: {}, state }
 }
 
@@ -79,10 +83,10 @@ export function createBareHost(hostname: string, address: string, options: BareH
  * Creates fresh simulated hosts for a playbook. Docker Engine is preinstalled if the playbook does not install it.
  * @param overridesByHost overrides by host name; '*' applies to all hosts
  */
-export function createBareEstate(
+export function createBareSimulation(
   topology: Topology,
   overridesByHost: { readonly [host: string]: BareHostOptions } = {},
-): Estate {
+): Simulation {
   const preinstalledEngine = topology.docker.install ? {} : { engine: padVersion(topology.docker.version) }
   const hosts = Object.values(topology.hosts).map(({ name, address }) => {
     const engine = topology.docker.hosts.includes(name) ? preinstalledEngine : {}
@@ -99,8 +103,8 @@ function padVersion(version: string): string {
   return [...parts, '0', '0'].slice(0, Math.max(3, parts.length)).join('.')
 }
 
-export function getOsState(estate: Estate, host: string): OsState {
-  const os = estate.hosts[host]?.state['os']
+export function getOsState(simulation: Simulation, host: string): OsState {
+  const os = simulation.hosts[host]?.state['os']
   if (os === undefined) throw new Error(`${host} has no state.os; make it with bareHost`)
   return os as unknown as OsState
 }

@@ -4,7 +4,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { engineQuery } from '../docker/preflight.ts'
 
 /** Only cgroup v2 has the file cgroup.controllers at its root [man 7 cgroups]. */
 const PROBE = 'if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo v2; else echo v1; fi'
@@ -37,15 +37,15 @@ function listHostsWithOldEngine({ docker }: Topology): readonly HostName[] {
   return isVersionAtLeast(docker.version, '20') ? [] : docker.hosts
 }
 
-export function askCgroups(topology: Topology): readonly FactRef[] {
+export function listCgroupQueries(topology: Topology): readonly FactRef[] {
   return listHostsWithOldEngine(topology).map(host => factQuery(cgroupsFact, host))
 }
 
 /** Reports hosts whose Docker Engine is too old for cgroup v2. Skips hosts where Docker already runs, so that repairs stay possible. */
-export function cgroupFindings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkCgroupSupport(topology: Topology, facts: Facts): readonly Finding[] {
   return listHostsWithOldEngine(topology)
     .filter(host => lookUpAnswer(factQuery(cgroupsFact, host), facts)?.onlyV2 === true)
-    .filter(host => lookUpAnswer(askEngine(topology, host), facts)?.running !== true)
+    .filter(host => lookUpAnswer(engineQuery(topology, host), facts)?.running !== true)
     .map(host => {
       const message = `${host} has only cgroup v2, on which Docker Engine ${topology.docker.version} starts no container`
       const help = `use engine 20.10 or later, or boot ${host} with systemd.unified_cgroup_hierarchy=0`

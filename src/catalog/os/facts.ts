@@ -1,6 +1,6 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import { parseKeyValueLines, getProperty, formatJsonValue, textArg } from './text.ts'
+import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } from './text.ts'
 
 /** Script that prints the machine's properties. Uses only shell built-ins, since it runs on every host in every run. */
 const MACHINE = `read -r name </proc/sys/kernel/hostname; echo "hostname=$name"
@@ -73,7 +73,7 @@ export const diskFact: Fact<{ readonly freeMb: number }> = {
     'Free space for root on the file system of args {path}: {freeMb}. Changes by itself, so it is used only for findings.',
   scope: 'host',
   volatile: true,
-  probe: args => ({ argv: ['df', '-Pk', textArg(args, 'path')] }),
+  probe: args => ({ argv: ['df', '-Pk', requireStringArg(args, 'path')] }),
   parse(exit) {
     const last = exit.stdout.trimEnd().split('\n').at(-1) ?? ''
     const match = /\s\d+\s+\d+\s+(\d+)\s+\d+%\s+\//.exec(last)
@@ -93,7 +93,7 @@ export const fileFact: Fact<{
   subject: (args, host) => `${formatJsonValue(getProperty(args, 'path'))} on ${host}`,
   about: "What is at args {path}: null, or {kind: 'file'|'directory'|'other', mode: '0644', sha256}.",
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', FILE, 'runbook-os-file', textArg(args, 'path')] }),
+  probe: args => ({ argv: ['sh', '-c', FILE, 'runbook-os-file', requireStringArg(args, 'path')] }),
   parse(exit) {
     if (exit.code !== 0) return /No such file or directory/.test(exit.stderr) ? null : undefined
     const [, type, mode, sha256 = ''] =
@@ -115,7 +115,7 @@ export const fileTextFact: Fact<{ readonly text: string }> = {
     'The text of the file at args {path}, up to 64 KiB: null, or {text}. Used only to show what will change.',
   scope: 'host',
   volatile: true,
-  probe: args => ({ argv: ['sh', '-c', TEXT, 'runbook-os-filetext', textArg(args, 'path')] }),
+  probe: args => ({ argv: ['sh', '-c', TEXT, 'runbook-os-filetext', requireStringArg(args, 'path')] }),
   parse(exit) {
     if (exit.code === 3 && exit.stderr.includes('No such file or directory')) return null
     const [, size, text] = /^\s*(\d+)\n([^]*)$/.exec(exit.stdout) ?? []
@@ -139,7 +139,12 @@ export const serviceFact: Fact<{
     'A systemd unit, args {name}: null if there is none, or {active, enabled, fixed}. fixed: the state of a unit that is never enabled, such as static.',
   scope: 'host',
   probe: args => ({
-    argv: ['systemctl', 'show', '--property=LoadState,ActiveState,UnitFileState', textArg(args, 'name')],
+    argv: [
+      'systemctl',
+      'show',
+      '--property=LoadState,ActiveState,UnitFileState',
+      requireStringArg(args, 'name'),
+    ],
   }),
   parse(exit) {
     const fields = parseKeyValueLines(exit.stdout)
@@ -163,7 +168,7 @@ export const packageFact: Fact<{ readonly version: string }> = {
   name: 'os.package',
   about: 'An installed package (dpkg or rpm), args {name}: null if it is not installed, or {version}.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', PACKAGE, 'runbook-os-package', textArg(args, 'name')] }),
+  probe: args => ({ argv: ['sh', '-c', PACKAGE, 'runbook-os-package', requireStringArg(args, 'name')] }),
   parse(exit) {
     if (/no packages found matching|is not installed/.test(exit.stderr + exit.stdout)) return null
     // dpkg's status code holds the wanted action, the current state and an error flag. State 'i' means installed [dpkg-query(1)].
@@ -183,7 +188,7 @@ export const listeningFact: Fact<{ readonly listening: boolean }> = {
   }),
   parse(exit, args) {
     if (exit.code !== 0 || !exit.stdout.includes('local_address')) return undefined
-    const port = Number(textArg(args, 'port'))
+    const port = Number(requireStringArg(args, 'port'))
     const ports = [...exit.stdout.matchAll(/^\s*\d+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} 0A /gm)]
     return { listening: ports.some(([, hexPort = '']) => parseInt(hexPort, 16) === port) }
   },
@@ -200,6 +205,6 @@ export const osFacts: readonly Fact[] = [
   listeningFact,
 ]
 
-export function askMachine(host: HostName) {
+export function machineQuery(host: HostName) {
   return factQuery(machineFact, host)
 }

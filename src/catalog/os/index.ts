@@ -3,7 +3,7 @@ import { cgroupsFact } from './cgroups.ts'
 import { osFacts } from './facts.ts'
 import { firewallFact } from './firewall/fact.ts'
 import { listenerFact, listenerModel } from './listener.ts'
-import { listOsPreflightQueries, osFindings, osFindingPages } from './preflight.ts'
+import { listOsPreflightQueries, checkOperatingSystems, osFindingPages } from './preflight.ts'
 import { packagingFact } from './packaging.ts'
 import { osModel } from './model.ts'
 import { emptyProduct } from '../idle.ts'
@@ -15,7 +15,7 @@ export const os: Product = {
   wanted: () => true,
   facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact],
   asks: listOsPreflightQueries,
-  findings: osFindings,
+  findings: checkOperatingSystems,
   pages: osFindingPages,
   model: (...call) => listenerModel(...call) ?? osModel(...call),
 }

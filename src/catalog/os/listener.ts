@@ -1,8 +1,8 @@
-import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import type { Estate, CommandModel } from '../../twin/estate.ts'
+import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import { exit } from './model.ts'
-import { parseKeyValueLines, getProperty, formatJsonValue, textArg } from './text.ts'
+import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } from './text.ts'
 
 /** The process that listens on a port. Its arguments are left out, since they may contain passwords. */
 export type Listener = {
@@ -31,7 +31,9 @@ export const listenerFact: Fact<Listener> = {
     'The process that listens on the TCP port args {port}: null if the port is free, or {program, unit}. unit: its systemd service, if it has one. Used only for findings.',
   scope: 'host',
   volatile: true,
-  probe: args => ({ argv: ['sh', '-c', listenerScript, 'runbook-os-listener', textArg(args, 'port')] }),
+  probe: args => ({
+    argv: ['sh', '-c', listenerScript, 'runbook-os-listener', requireStringArg(args, 'port')],
+  }),
   parse({ code, stdout }) {
     if (code === 3) return null
     const fields = parseKeyValueLines(stdout)
@@ -40,7 +42,7 @@ export const listenerFact: Fact<Listener> = {
   },
 }
 
-export function askListener(host: HostName, port: number): Question<Listener> {
+export function listenerQuery(host: HostName, port: number): TypedQuery<Listener> {
   return factQuery(listenerFact, host, { port })
 }
 
@@ -51,15 +53,15 @@ export function describeListener({ program, unit }: Listener): string {
 type Listeners = { readonly [port: string]: Listener }
 
 /** Makes an unrelated program listen on a port of a simulated host. */
-export function occupyPort(estate: Estate, host: HostName, port: number, occupant: Listener): void {
-  const state = estate.hosts[host]?.state
+export function occupyPort(simulation: Simulation, host: HostName, port: number, occupant: Listener): void {
+  const state = simulation.hosts[host]?.state
   if (state) state['listeners'] = { ...(state['listeners'] as Listeners | undefined), [port]: occupant }
 }
 
 /** Simulates the script that finds the process on a port. Reports only programs that a test added with `occupyPort`. */
-export const listenerModel: CommandModel = ({ argv }, host, estate) => {
+export const listenerModel: CommandModel = ({ argv }, host, simulation) => {
   const [, , , scriptName, port = ''] = argv
   if (scriptName !== 'runbook-os-listener') return undefined
-  const listener = (estate.hosts[host]?.state['listeners'] as Listeners | undefined)?.[port]
+  const listener = (simulation.hosts[host]?.state['listeners'] as Listeners | undefined)?.[port]
   return listener ? exit(0, `program=${listener.program}\nunit=${listener.unit}\n`) : exit(3)
 }

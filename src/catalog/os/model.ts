@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, CommandModel } from '../../twin/estate.ts'
-import { simulateEngineStop } from '../docker/estate.ts'
+import type { Simulation, CommandModel } from '../../twin/simulation.ts'
+import { simulateEngineStop } from '../docker/simulatedState.ts'
 import { getOsState, type OsState } from './bareHost.ts'
 
 export function exit(code: number, stdout = '', stderr = ''): Exit {
@@ -16,23 +16,23 @@ export function exitWithLines(lines: readonly string[]): Exit {
 const SIMULATION_START_MS = 1_704_067_200_000
 
 /** Simulates operating system commands: fact probes, package managers, systemctl and directory creation. */
-export const osModel: CommandModel = (line, host, estate) => {
+export const osModel: CommandModel = (line, host, simulation) => {
   const [program, ...args] = line.argv
-  const os = getOsState(estate, host)
+  const os = getOsState(simulation, host)
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
   if (scriptName === 'runbook-os-machine') return exit(0, formatMachineOutput(os))
   if (scriptName === 'runbook-os-cgroups') return exit(0, 'v1\n')
   if (scriptName === 'runbook-os-packaging') return exit(0, `${os.packaging ?? ''}end\n`)
   if (scriptName === 'runbook-os-firewall') return exit(0, `${os.firewallRules ?? ''}end\n`)
   const scriptArg = args[3] ?? ''
-  if (scriptName === 'runbook-os-file') return simulateStat(estate, host, scriptArg)
+  if (scriptName === 'runbook-os-file') return simulateStat(simulation, host, scriptArg)
   if (scriptName === 'runbook-os-audit') {
-    const simulatedHost = estate.hosts[host]
+    const simulatedHost = simulation.hosts[host]
     if (simulatedHost) (simulatedHost.custody ??= { leases: [], audit: [], kept: {} }).audit.push(scriptArg)
     return exit(0)
   }
   if (scriptName === 'runbook-os-filetext') {
-    const content = estate.hosts[host]?.files[scriptArg]?.content
+    const content = simulation.hosts[host]?.files[scriptArg]?.content
     return content === undefined
       ? exit(3, '', 'No such file or directory\n')
       : exit(0, `${Buffer.byteLength(content)}\n${content}`)
@@ -44,7 +44,7 @@ export const osModel: CommandModel = (line, host, estate) => {
       : exit(0, `ii |${version}\n`)
   }
   if (program === 'date' && args[0] === '+%s')
-    return exit(0, `${Math.floor((SIMULATION_START_MS + estate.clockMs + os.skewMs) / 1000)}\n`)
+    return exit(0, `${Math.floor((SIMULATION_START_MS + simulation.clockMs + os.skewMs) / 1000)}\n`)
   if (program === 'df') {
     const total = 209_715_200
     const free = os.freeDiskMb * 1024
@@ -52,9 +52,9 @@ export const osModel: CommandModel = (line, host, estate) => {
     return exitWithLines([header, `/dev/sda1        ${total} ${total - free} ${free}      40% /`])
   }
   const onStop = (unit: string): void => {
-    if (unit === 'docker' && os.services[unit]?.active === true) simulateEngineStop(estate, host)
+    if (unit === 'docker' && os.services[unit]?.active === true) simulateEngineStop(simulation, host)
   }
-  if (program === 'systemctl') return simulateSystemctl(estate, host, args, onStop)
+  if (program === 'systemctl') return simulateSystemctl(simulation, host, args, onStop)
   if (program === 'yum' || program === 'dnf') return simulatePackageManager(os, program, args, onStop)
   if (scriptName === 'runbook-zypper-install')
     return simulatePackageManager(os, 'zypper', ['install', ...args.slice(3)], onStop)
@@ -62,12 +62,12 @@ export const osModel: CommandModel = (line, host, estate) => {
     return simulatePackageManager(os, 'apt-get', args.slice(3), onStop)
   if (program === 'rpm' && args[0] === '--import') {
     const path = args[1] ?? ''
-    const exists = estate.hosts[host]?.files[path] !== undefined
+    const exists = simulation.hosts[host]?.files[path] !== undefined
     return exists ? exit(0) : exit(1, '', `error: ${path}: import read failed(2).\n`)
   }
   if (program === 'install' && args[0] === '-d') {
     const folder = args.at(-1) ?? ''
-    const files = estate.hosts[host]?.files ?? {}
+    const files = simulation.hosts[host]?.files ?? {}
     files[`${folder.replace(/\/$/, '')}/`] = { content: '', mode: parseModeOption(args).slice(-4) }
     return exit(0)
   }
@@ -87,8 +87,8 @@ function formatMachineOutput(os: OsState): string {
   ].join('\n')
 }
 
-function simulateStat(estate: Estate, host: string, path: string): Exit {
-  const files = estate.hosts[host]?.files ?? {}
+function simulateStat(simulation: Simulation, host: string, path: string): Exit {
+  const files = simulation.hosts[host]?.files ?? {}
   const file = files[path]
   if (file) {
     const sha256 = createHash('sha256').update(file.content).digest('hex')
@@ -109,13 +109,13 @@ const UNIT_FOLDERS = [
 ]
 
 function findSystemdUnit(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   name: string,
 ): OsState['services'][string] | undefined {
-  const unit = getOsState(estate, host).services[name]
+  const unit = getOsState(simulation, host).services[name]
   if (unit !== undefined && !unit.written) return unit
-  const unitFile = readUnitFile(estate, host, name)
+  const unitFile = readUnitFile(simulation, host, name)
   // systemd still reports a running unit after its file is deleted.
   if (unitFile === undefined) return unit?.active ? unit : undefined
   const { active = false, enabled = false } = unit ?? {}
@@ -123,23 +123,25 @@ function findSystemdUnit(
   return { active, enabled, written: true, ...(!hasInstallSection && { fixed: 'static' }) }
 }
 
-function readUnitFile(estate: Estate, host: string, unitName: string): string | undefined {
+function readUnitFile(simulation: Simulation, host: string, unitName: string): string | undefined {
   const fileName = /\.[a-z]+$/.test(unitName) ? unitName : `${unitName}.service`
   const templateName = fileName.replace(/@[^.]*/, '@')
   const paths = UNIT_FOLDERS.flatMap(folder => [`${folder}/${fileName}`, `${folder}/${templateName}`])
-  return paths.map(path => estate.hosts[host]?.files[path]?.content).find(content => content !== undefined)
+  return paths
+    .map(path => simulation.hosts[host]?.files[path]?.content)
+    .find(content => content !== undefined)
 }
 
 const NO_INSTALL_SECTION =
   'The unit files have no installation config (WantedBy=, RequiredBy=, Also=, Alias=\n'
 
 function simulateSystemctl(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   args: readonly string[],
   onStop: (unit: string) => void,
 ): Exit | undefined {
-  const os = getOsState(estate, host)
+  const os = getOsState(simulation, host)
   const names = args
     .slice(1)
     .filter(arg => !arg.startsWith('-'))
@@ -147,14 +149,14 @@ function simulateSystemctl(
   const verb = args[0] ?? ''
   if (verb === 'is-system-running') return exit(0, 'running\n')
   if (verb === 'show') {
-    const unit = findSystemdUnit(estate, host, names[0] ?? '')
+    const unit = findSystemdUnit(simulation, host, names[0] ?? '')
     if (!unit) return exit(0, 'LoadState=not-found\nActiveState=inactive\nUnitFileState=\n')
     const activeState = unit.active ? 'active' : 'inactive'
     const fileState = unit.fixed ?? (unit.enabled ? 'enabled' : 'disabled')
     return exit(0, `LoadState=loaded\nActiveState=${activeState}\nUnitFileState=${fileState}\n`)
   }
   for (const name of names) {
-    const unit = findSystemdUnit(estate, host, name)
+    const unit = findSystemdUnit(simulation, host, name)
     // Report an unknown systemd unit as "not simulated" instead of failing, because a real machine might have that unit.
     if (!unit && !Object.values(os.archive).some(offered => offered.unit === name)) return undefined
     if (!unit) return exit(5, '', `Failed to ${verb} ${name}.service: Unit ${name}.service not found.\n`)

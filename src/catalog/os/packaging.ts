@@ -3,8 +3,8 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { PackageManager, Topology } from '../../playbook/topology.ts'
-import { askEngine } from '../docker/preflight.ts'
-import { askBalancer } from '../loadBalancer/facts.ts'
+import { engineQuery } from '../docker/preflight.ts'
+import { balancerQuery } from '../loadBalancer/facts.ts'
 import { HAS_APT } from './rpm.ts'
 
 /** Prints the host's package managers, and whether its system is read-only (ostree or SUSE's transactional-update). */
@@ -72,7 +72,7 @@ function listPackagedRegistryHosts({ registry }: Topology): readonly HostName[] 
   return registry !== undefined && registry.image === undefined ? registry.hosts : []
 }
 
-export function askPackaging(topology: Topology): readonly FactRef[] {
+export function listPackagingQueries(topology: Topology): readonly FactRef[] {
   const { install, hosts } = topology.docker
   const engineHosts = install ? hosts : []
   const installHosts = new Set([
@@ -89,13 +89,13 @@ export function findPackagingProblems(topology: Topology, facts: Facts): readonl
     new Set(listPackagedRegistryHosts(topology)),
     new Set(listBalancerHosts(topology)),
   ]
-  return askPackaging(topology).flatMap(({ host }) => {
+  return listPackagingQueries(topology).flatMap(({ host }) => {
     const { managers = [], readOnly } = lookUpAnswer(factQuery(packagingFact, host), facts) ?? {}
     const lacks = (manager: PackageManager): boolean => managers.length > 0 && !managers.includes(manager)
-    const install = lookUpAnswer(askEngine(topology, host), facts) === null ? docker.install : undefined
+    const install = lookUpAnswer(engineQuery(topology, host), facts) === null ? docker.install : undefined
     const balancer = balancers.has(host) && loadBalancer?.kind !== 'external' ? loadBalancer?.kind : undefined
     const newBalancer =
-      balancer && lookUpAnswer(askBalancer(balancer, host), facts) === null ? balancer : undefined
+      balancer && lookUpAnswer(balancerQuery(balancer, host), facts) === null ? balancer : undefined
     const findings: Finding[] = []
     if (readOnly && (install ?? newBalancer)) {
       const message = `${host} has a read-only system, where runbook cannot install ${install ? 'Docker Engine' : newBalancer}`

@@ -5,10 +5,10 @@ import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { usedHosts } from '../usedHosts.ts'
-import { askCgroups, cgroupFindings, cgroupPage } from './cgroups.ts'
-import { askMachine, clockFact, diskFact } from './facts.ts'
-import { askFirewalls, closedPortPage, findClosedPorts } from './firewall/findings.ts'
-import { askPackaging, findPackagingProblems, packagingPages } from './packaging.ts'
+import { listCgroupQueries, checkCgroupSupport, cgroupPage } from './cgroups.ts'
+import { machineQuery, clockFact, diskFact } from './facts.ts'
+import { listFirewallQueries, closedPortPage, findClosedPorts } from './firewall/findings.ts'
+import { listPackagingQueries, findPackagingProblems, packagingPages } from './packaging.ts'
 
 const MAX_CLOCK_SKEW_SECONDS = 1
 const ENGINE_DATA_PATH = '/var'
@@ -18,24 +18,29 @@ export function listOsPreflightQueries(topology: Topology): readonly FactRef[] {
   const comparesClocks = hosts.length > 1 && getClusterSpec(topology) !== undefined
   const engineHosts = new Set(topology.docker.hosts)
   const perHost = hosts.flatMap(host => [
-    askMachine(host),
+    machineQuery(host),
     ...(comparesClocks ? [factQuery(clockFact, host)] : []),
     ...(engineHosts.has(host) ? [factQuery(diskFact, host, { path: ENGINE_DATA_PATH })] : []),
   ])
-  return [...perHost, ...askCgroups(topology), ...askPackaging(topology), ...askFirewalls(topology)]
+  return [
+    ...perHost,
+    ...listCgroupQueries(topology),
+    ...listPackagingQueries(topology),
+    ...listFirewallQueries(topology),
+  ]
 }
 
 export function freeDataMb(facts: Facts, host: HostName): number | undefined {
   return lookUpAnswer(factQuery(diskFact, host, { path: ENGINE_DATA_PATH }), facts)?.freeMb
 }
 
-export function osFindings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkOperatingSystems(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = usedHosts(topology)
   const hasSwarm = getClusterSpec(topology) !== undefined
   return applyAcceptances(topology, osFindingPages, [
     ...findMissingCurl(topology, facts),
     ...findNonRootLogins(topology, facts),
-    ...cgroupFindings(topology, facts),
+    ...checkCgroupSupport(topology, facts),
     ...findPackagingProblems(topology, facts),
     ...findClosedPorts(topology, facts),
     ...(hasSwarm ? [...findHostnameProblems(hosts, topology, facts), ...checkClockSkew(hosts, facts)] : []),
@@ -44,7 +49,7 @@ export function osFindings(topology: Topology, facts: Facts): readonly Finding[]
 
 function findMissingCurl(topology: Topology, facts: Facts): readonly Finding[] {
   return topology.docker.hosts
-    .filter(host => lookUpAnswer(askMachine(host), facts)?.curl === false)
+    .filter(host => lookUpAnswer(machineQuery(host), facts)?.curl === false)
     .map(host => ({
       code: 'RB0801',
       severity: 'error',
@@ -57,7 +62,7 @@ function findMissingCurl(topology: Topology, facts: Facts): readonly Finding[] {
 
 function findNonRootLogins(topology: Topology, facts: Facts): readonly Finding[] {
   return topology.docker.hosts
-    .filter(host => lookUpAnswer(askMachine(host), facts)?.root === false)
+    .filter(host => lookUpAnswer(machineQuery(host), facts)?.root === false)
     .map(host => ({
       code: 'RB0805',
       severity: 'warning',
@@ -76,7 +81,7 @@ function findHostnameProblems(
   const problems: Finding[] = []
   const hostByHostname = new Map<string, HostName>()
   for (const host of hosts) {
-    const hostname = lookUpAnswer(askMachine(host), facts)?.hostname
+    const hostname = lookUpAnswer(machineQuery(host), facts)?.hostname
     if (hostname === undefined) continue
     const report = (code: string, message: string, help: string) =>
       problems.push({ code, severity: 'error', message, path: ['hosts', host], host, help })

@@ -17,14 +17,14 @@ export function parseKeyValueLines(text: string): ReadonlyMap<string, string> {
 export const noMasking = (text: string): string => text
 
 /** Returns a required argument of a host query as a string. A missing argument is a bug in runbook, so this throws. */
-export function textArg(queryArgs: Json | undefined, name: string): string {
+export function requireStringArg(queryArgs: Json | undefined, name: string): string {
   const value = isObject(queryArgs) ? queryArgs[name] : undefined
   if (typeof value === 'string' || typeof value === 'number') return String(value)
   throw new Error(`a question needs the argument '${name}'`)
 }
 
 /** Returns the reference to the secret in a query's `password` argument. Throws for a plain-text password, which would leak into plans. */
-export function secretArg(queryArgs: Json | undefined): { readonly secret: string } {
+export function requirePasswordSecretArg(queryArgs: Json | undefined): { readonly secret: string } {
   const secret = getProperty(getProperty(queryArgs, 'password'), 'secret')
   if (typeof secret !== 'string') throw new Error("a question needs the argument 'password' as {secret}")
   return { secret }

@@ -5,8 +5,8 @@ import { parseFactKey } from '../../plan/factChanges.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../index.ts'
 import type { RecipePart } from './products.ts'
-import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './narrow.ts'
-import { askNodes } from '../docker/swarmFacts.ts'
+import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './remainingTopology.ts'
+import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 
 /** Diagnostics that must not block a recovery: pending upgrades, changed settings, members missing from the playbook. */
 const IGNORED_FINDING_CODES = [
@@ -28,7 +28,7 @@ function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts 
   return new Map(
     [...facts].map(([key, value]) => {
       const { question: factName, host } = parseFactKey(key)
-      const nodes = factName === 'docker.nodes' && lookUpAnswer(askNodes(host), facts)
+      const nodes = factName === 'docker.nodes' && lookUpAnswer(swarmNodesQuery(host), facts)
       if (!nodes) return [key, value]
       return [key, nodes.map(node => (lostHosts.includes(node.hostname) ? { ...node, state: 'down' } : node))]
     }),
@@ -81,7 +81,7 @@ export const hostSetupKinds = {
   images: ['images.pull', 'images.load'],
 } as const
 /** The kinds of steps that start, remove and join DTR replicas. */
-export const registryMembershipKinds = [
+export const dtrMembershipKinds = [
   'dtr.clear',
   'dtr.start',
   'dtr.login',

@@ -9,7 +9,7 @@ import { quorumLoss, swarmQuorumLoss } from './quorumLoss.ts'
 import {
   isOpenRegistryInstalled,
   memberLoss,
-  openStorageLoss,
+  openRegistryStorageLoss,
   withoutUninstalledRegistryHosts,
 } from './openRegistry.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
@@ -17,7 +17,7 @@ import { nodeLoss, replicaLoss } from './registryMembers.ts'
 import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
-import { managersTotalLoss, openTotalLoss, registryTotalLoss, swarmTotalLoss } from './totalLoss.ts'
+import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
 import { getSwarmHealth, assessDtr, withoutUnjoinedMembers } from './verdicts.ts'
 
 /** All recovery recipes, ordered from the smallest loss to the largest. */
@@ -31,7 +31,7 @@ export const recipes: readonly Recipe[] = [
   replicaLoss,
   nodeLoss,
   majorityLoss,
-  registryTotalLoss,
+  dtrTotalLoss,
   managerLoss,
   swarmManagerLoss,
   quorumLoss,
@@ -41,8 +41,8 @@ export const recipes: readonly Recipe[] = [
   siteLoss,
   siteRejoin,
   memberLoss,
-  openStorageLoss,
-  openTotalLoss,
+  openRegistryStorageLoss,
+  openRegistryTotalLoss,
 ]
 
 export function findRecipeByName(name: string): Recipe | undefined {

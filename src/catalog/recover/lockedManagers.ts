@@ -2,9 +2,9 @@ import type { HostName, Step, Value } from '../../plan/step.ts'
 import { getSwarmOutage } from '../docker/preflight.ts'
 import { findUnlockKey, withSwarmUnlock } from '../docker/unlock.ts'
 import { stepDefaults } from '../os/steps.ts'
-import type { Play } from '../product.ts'
+import type { StepPlanner } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { listSwarmNodes } from '../ucp/leavers.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
 import { defineRecipe } from './products.ts'
@@ -26,7 +26,7 @@ function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonl
 }
 
 /** Unlocks all managers in parallel, because the first one would otherwise wait for a quorum. */
-function planUnlockManagers(lost: readonly HostName[]): Play {
+function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const unlockKeyOf = (host: HostName) => findUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT
     return findLockedManagers({ topology, facts, lost }).map((host): Step => ({

@@ -1,17 +1,17 @@
 import type { HostName } from '../../plan/step.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildMoveLoginsStep } from '../dtr/plays/login.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
-import { buildRegistryRepairPart } from './majorityLoss.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
+import { buildDtrRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { withoutLostHosts } from './narrow.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe } from './recipe.ts'
 import { type RecipePart, defineRecipe } from './products.ts'
 import { isEngineDown, getSwarmHealth, formatHostList, refuseRecipe, assessDtr } from './verdicts.ts'
 
 /** If DTR logins fail because the UCP manager that verifies them is down, plans pointing DTR at a healthy manager. */
 export function buildLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
-  const { asks } = buildRegistryRepairPart(lostHosts)
+  const { asks } = buildDtrRepairPart(lostHosts)
   return {
     of: 'dtr',
     ...(asks && { asks }),
@@ -52,6 +52,6 @@ export const loginLoss: Recipe = defineRecipe({
   },
   parts: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
-    { ...buildRegistryRepairPart(lostHosts), ...buildLoginRecoveryPart(lostHosts) },
+    { ...buildDtrRepairPart(lostHosts), ...buildLoginRecoveryPart(lostHosts) },
   ],
 })

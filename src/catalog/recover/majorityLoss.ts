@@ -5,17 +5,23 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import { dtr } from '../dtr/index.ts'
 import { listDtrQueries, listDtrFindings } from '../dtr/findings.ts'
-import { askLastWrite, askDatabaseWorks } from '../dtr/lossFacts.ts'
+import { lastWriteQuery, databaseWorksQuery } from '../dtr/lossFacts.ts'
 import { buildRemoveHelperStep } from '../dtr/plays/clear.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildJoinReplicaStep } from '../dtr/plays/join.ts'
 import { buildEmergencyRepairStep, buildRepairAndLoginSteps } from '../dtr/plays/repair.ts'
 import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
-import { askCluster, askHelper, askPing, getReplicaRunState, asDtrTopology } from '../dtr/questions.ts'
-import type { Play } from '../product.ts'
-import { askUcpPing } from '../ucp/facts.ts'
+import {
+  dtrClusterQuery,
+  dtrHelperContainerQuery,
+  dtrPingQuery,
+  getReplicaRunState,
+  asDtrTopology,
+} from '../dtr/queries.ts'
+import type { StepPlanner } from '../product.ts'
+import { ucpPingQuery } from '../ucp/facts.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { withoutLostHosts } from './narrow.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
@@ -25,7 +31,7 @@ import { isEngineDown, getSwarmHealth, formatHostList, refuseRecipe, assessDtr }
 const path = ['dtr', 'replicas']
 
 /** Plans DTR's emergency repair on the replica with the newest data, then rejoins the other replicas one at a time. */
-export function planRegistryRepair(lostHosts: readonly HostName[]): Play {
+export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
@@ -38,7 +44,7 @@ export function planRegistryRepair(lostHosts: readonly HostName[]): Play {
     const context = createDtrContext(dtrTopology, facts, survivor)
     const hostsWithHelper = usedHosts(dtrTopology.topology)
       .sort()
-      .filter(host => lookUpAnswer(askHelper({ host }), facts)?.left)
+      .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
     const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
     return chainSteps(after, [
       ...hostsWithHelper.map(host => buildRemoveHelperStep(context, { host }, [])),
@@ -50,18 +56,18 @@ export function planRegistryRepair(lostHosts: readonly HostName[]): Play {
 }
 
 /** Returns the repair steps, host queries and checks that DTR contributes to a recovery procedure. */
-export function buildRegistryRepairPart(lostHosts: readonly HostName[]): RecipePart {
+export function buildDtrRepairPart(lostHosts: readonly HostName[]): RecipePart {
   return {
     of: 'dtr',
-    play: planRegistryRepair(lostHosts),
+    play: planDtrRepair(lostHosts),
     asks: topology => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       if (!dtrTopology) return []
       const { replicas } = dtrTopology.dtr
       return [
         ...listDtrQueries(dtrTopology.topology),
-        ...replicas.flatMap(replica => [askLastWrite(replica), askDatabaseWorks(dtrTopology, replica)]),
-        ...dtrTopology.ucp.managers.map(host => askUcpPing(dtrTopology.ucp, host)),
+        ...replicas.flatMap(replica => [lastWriteQuery(replica), databaseWorksQuery(dtrTopology, replica)]),
+        ...dtrTopology.ucp.managers.map(host => ucpPingQuery(dtrTopology.ucp, host)),
       ]
     },
     quorums: (topology, facts) => {
@@ -103,7 +109,7 @@ export function checkRepairPreconditions(
       ? [recoveryFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
       : refuseRecipe(recipe, 'the playbook has no registry', ['dtr'])
   const responses = dtrTopology.dtr.replicas.map(replica =>
-    lookUpAnswer(askCluster(dtrTopology, replica), facts),
+    lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts),
   )
   const refused = responses.map(response => response?.code).find(code => code === 401 || code === 403)
   const { verdict } = assessment.diagnosis
@@ -115,7 +121,7 @@ export function checkRepairPreconditions(
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
     return refuseRecipe(recipe, `the registry has its majority and is ${verdict}`, path)
   const connected = dtrTopology.dtr.replicas.filter(
-    replica => lookUpAnswer(askPing(replica), facts)?.database === true,
+    replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
   )
   if (verdict === 'no-login') {
     const reason = `the database has its majority (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`
@@ -183,6 +189,6 @@ export const majorityLoss: Recipe = defineRecipe({
   },
   parts: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
-    buildRegistryRepairPart(lostHosts),
+    buildDtrRepairPart(lostHosts),
   ],
 })

@@ -3,13 +3,13 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { objectOrEmpty } from '../os/text.ts'
-import { askMember } from '../registry/facts.ts'
+import { registryMemberQuery } from '../registry/facts.ts'
 import { hasIncompatibleSettings, listMembersInRolloutOrder } from '../registry/rollout.ts'
-import { askMarkers } from '../storage/facts.ts'
+import { storageMarkersQuery } from '../storage/facts.ts'
 import { storageStatus } from '../storage/status.ts'
 import { findDirectStorage, replicaHosts } from '../storage/target.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
-import { withoutLostHosts } from './narrow.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe, RecipeName, RecoveryContext } from './recipe.ts'
 import { type RecipePart, defineRecipe } from './products.ts'
 import { formatHostList, refuseRecipe } from './verdicts.ts'
@@ -25,7 +25,7 @@ function groupHostsByState({ topology, facts, lost }: RecoveryContext) {
   const members = listMembersInRolloutOrder(remainingTopology, registry, facts)
   const usesOldEndpoint = (host: HostName) =>
     members.some(member => member.host === host && member.oldEndpoint)
-  const stateOf = (host: HostName) => lookUpAnswer(askMember(registry, host), facts)
+  const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(registry, host), facts)
   const lacksStorage = (host: HostName): boolean => {
     const state = stateOf(host)
     return !!state && ((!state.serves && state.code !== 0) || storageFailures.some(row => row.host === host))
@@ -48,7 +48,7 @@ export function isOpenRegistryInstalled(context: RecoveryContext): boolean {
 /** Each registry host leaves a marker file in the shared storage. These queries read them, to tell a lost host from a new one. */
 function listStorageMarkerQueries(topology: Topology) {
   const target = findDirectStorage(topology.storage)
-  return target ? replicaHosts(topology).map(host => askMarkers(topology, target, host)) : []
+  return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
 }
 
 /** Leaves out the registry hosts that were never set up: they have neither the registry nor a marker file in the storage. */
@@ -60,7 +60,7 @@ export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts
     return answers && 'marks' in answers ? Object.keys(objectOrEmpty(answers.marks)) : []
   })
   const isUninstalled = (host: HostName): boolean => {
-    const member = lookUpAnswer(askMember(registry, host), facts)
+    const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
     // A host removed with `--prune` still has the registry package, but no marker file in the storage any more.
     return (
       (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
@@ -154,7 +154,7 @@ export const memberLoss: Recipe = defineRecipe({
     ),
 })
 
-export const openStorageLoss: Recipe = defineRecipe({
+export const openRegistryStorageLoss: Recipe = defineRecipe({
   name: 'registry-storage-loss',
   title: 'The storage of the open registry is lost, unreachable or not writable',
   when: 'Members answer that they do not reach their storage, or hosts that look into it are refused.',
@@ -167,7 +167,7 @@ export const openStorageLoss: Recipe = defineRecipe({
   source: SOURCE,
   beyondApply: true,
   applies: context => {
-    const { name } = openStorageLoss
+    const { name } = openRegistryStorageLoss
     const members = groupHostsByState(context)
     if (!members) return refuseForLackOfRegistryHosts(context, name)
     if (context.topology.storage.kind === 'local')

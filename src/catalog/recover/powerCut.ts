@@ -1,19 +1,19 @@
 import { factKey } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { askStoppedEngine, findStoppedSwarmHosts } from '../docker/stoppedEngine.ts'
+import { stoppedEngineQuery, findStoppedSwarmHosts } from '../docker/stoppedEngine.ts'
 import { ensureEnginesRunning } from '../docker/converge.ts'
 import { getSwarmField } from '../docker/preflight.ts'
-import { askSwarm } from '../docker/swarmFacts.ts'
+import { swarmQuery } from '../docker/swarmFacts.ts'
 import { listDtrQueries } from '../dtr/findings.ts'
 import { buildStartContainersStep } from '../dtr/plays/start.ts'
-import { askCluster, askPing, asDtrTopology } from '../dtr/questions.ts'
+import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../dtr/queries.ts'
 import { stepDefaults } from '../os/steps.ts'
-import type { Play } from '../product.ts'
+import type { StepPlanner } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { withoutLostHosts } from './narrow.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { findEnginesToStart, findInstalledReplicas } from './stoppedEngines.ts'
 import { defineRecipe } from './products.ts'
@@ -22,7 +22,7 @@ import { isEngineDown, refuseRecipe, assessDtr } from './verdicts.ts'
 const STARTUP_TIMEOUT_SECONDS = 600
 
 /** Starts the Docker Engines and waits for the managers. Nothing is installed or joined. */
-function startEngines(lost: readonly HostName[]): Play {
+function startEngines(lost: readonly HostName[]): StepPlanner {
   return ({ topology: fullTopology, facts, after }) => {
     const topology = withoutLostHosts(fullTopology, lost)
     const stoppedEngines = findEnginesToStart(topology, facts)
@@ -30,7 +30,7 @@ function startEngines(lost: readonly HostName[]): Play {
     // runbook reads a stopped engine's disk only if a step refers to it, so keep the start step until that disk has been read.
     const isNeeded = (host: HostName): boolean =>
       stoppedEngines.some(engine => engine.host === host) ||
-      (isOff(host) && !facts.has(factKey(askStoppedEngine(host))))
+      (isOff(host) && !facts.has(factKey(stoppedEngineQuery(host))))
     const hosts = [...new Set([...topology.docker.hosts, ...stoppedEngines.map(({ host }) => host)])]
     const starts = ensureEnginesRunning({
       topology: { ...topology, docker: { ...topology.docker, hosts } },
@@ -43,7 +43,7 @@ function startEngines(lost: readonly HostName[]): Play {
     )
     const { ucp } = topology
     const goal = managers.flatMap(({ host, containers }): readonly Check[] => [
-      { ...askSwarm(host), is: { state: 'active', quorum: true } },
+      { ...swarmQuery(host), is: { state: 'active', quorum: true } },
       ...(ucp && 'ucp-controller' in containers ? [buildUcpHealthyCheck(ucp, host)] : []),
     ])
     const [first] = managers
@@ -54,7 +54,7 @@ function startEngines(lost: readonly HostName[]): Play {
 }
 
 /** Starts every DTR replica that has all its containers, even one that left the playbook, because the quorum may need it. */
-function startReplicas(lostHosts: readonly HostName[]): Play {
+function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology: fullTopology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(fullTopology, lostHosts))
     if (!dtrTopology || !canElectLeader(fullTopology, lostHosts)) return []
@@ -80,8 +80,8 @@ function startReplicas(lostHosts: readonly HostName[]): Play {
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
       findStoppedSwarmHosts(fullTopology, facts).some(engine => engine.manager && !willManage(engine.host))
     const goal: readonly Check[] = [
-      ...planned.map(replica => ({ ...askPing(replica), is: { database: true } })),
-      ...(mayLoginFail ? [] : [{ ...askCluster(dtrTopology, first), is: { members } }]),
+      ...planned.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
+      ...(mayLoginFail ? [] : [{ ...dtrClusterQuery(dtrTopology, first), is: { members } }]),
     ]
     const needs = [...after, ...starts.map(({ id }) => id)]
     return [

@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
-import type { Play, Product } from '../product.ts'
+import type { StepPlanner, Product } from '../product.ts'
 import { recoverPages } from './pages.ts'
 import type { Recipe } from './recipe.ts'
 
@@ -20,7 +20,7 @@ function removeEngineVersionChecks(step: Step): Step {
 /** The steps and checks that one product contributes to a recovery procedure. */
 export interface RecipePart {
   readonly of: string
-  readonly play: Play
+  readonly play: StepPlanner
   readonly asks?: (topology: Topology) => readonly FactRef[]
   readonly quorums?: (topology: Topology, facts: Facts) => readonly Quorum[]
   readonly findings?: (topology: Topology, facts: Facts) => readonly Finding[]

@@ -5,8 +5,8 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../docker/preflight.ts'
-import { askContainers } from '../docker/facts.ts'
-import type { Play } from '../product.ts'
+import { containersQuery } from '../docker/facts.ts'
+import type { StepPlanner } from '../product.ts'
 import {
   type SurvivingManager,
   buildRejoinManagerStep,
@@ -16,8 +16,8 @@ import {
 } from '../swarm/plays/forceNewCluster.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { buildDatabasesRunningCheck } from '../ucp/cluster.ts'
-import { askUcpNode } from '../ucp/facts.ts'
-import { listSwarmNodes } from '../ucp/leavers.ts'
+import { ucpNodeQuery } from '../ucp/facts.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import {
   buildRepairAuthStoreStep,
@@ -26,7 +26,7 @@ import {
 } from '../ucp/plays/repairDatabases.ts'
 import { buildLoginRecoveryPart } from './loginLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { withoutLostHosts } from './narrow.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
 import { type RecipePart, defineRecipe } from './products.ts'
@@ -87,13 +87,13 @@ function buildDatabaseRepairContext(
 ): DatabaseRepairContext | undefined {
   const { ucp } = survivor.topology
   if (!ucp) return undefined
-  const installedUcp = lookUpAnswer(askUcpNode(survivor.host), facts)
+  const installedUcp = lookUpAnswer(ucpNodeQuery(survivor.host), facts)
   const repository = installedUcp ? installedUcp.image.split('/').slice(0, -1).join('/') : ucp.repository
   return { ...survivor, ucp, version: installedUcp?.version ?? ucp.version, repository }
 }
 
 /** Plans a new cluster on the surviving manager, removes the lost managers and rejoins the others one at a time. */
-export function planNewManagerCluster(lostHosts: readonly HostName[]): Play {
+export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const survivor = pickSurvivorToRebuildFrom(topology, facts, lostHosts)
     const spec = survivor && getClusterSpec(survivor.topology)
@@ -164,7 +164,7 @@ export function checkNewClusterPreconditions(
     return [recoveryFinding('RB0864', path, message, help)]
   }
   const survivor = chooseSurvivingManager(context)
-  const containers = survivor && lookUpAnswer(askContainers(survivor, 'ucp-'), context.facts)
+  const containers = survivor && lookUpAnswer(containersQuery(survivor, 'ucp-'), context.facts)
   const missing = containers ? ['ucp-kv', 'ucp-auth-store'].filter(name => !containers[name]) : []
   if (missing.length > 0) {
     const message = `${formatHostList([survivor ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`

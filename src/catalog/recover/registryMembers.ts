@@ -4,7 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { describeVerdict } from '../dtr/verdict.ts'
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
-import { reuseApplySteps, hostSetupKinds, registryMembershipKinds } from './applySteps.ts'
+import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { defineRecipe } from './products.ts'
 import {
@@ -69,7 +69,7 @@ export const replicaLoss: Recipe = defineRecipe({
   },
   parts: lostHosts =>
     reuseApplySteps(
-      { docker: ['docker.start'], dtr: registryMembershipKinds },
+      { docker: ['docker.start'], dtr: dtrMembershipKinds },
       lostHosts,
       markFailedReplicasForRemoval,
     ),
@@ -109,7 +109,7 @@ export const nodeLoss: Recipe = defineRecipe({
         ...hostSetupKinds,
         ucp: ['ucp.strike', 'ucp.joinWorker'],
         storage: ['storage.client'],
-        dtr: registryMembershipKinds,
+        dtr: dtrMembershipKinds,
       },
       lostHosts,
     ),

@@ -1,11 +1,11 @@
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Play } from '../product.ts'
+import type { StepPlanner } from '../product.ts'
 import { convergeDtr } from '../dtr/plays/converge.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
-import { buildRegistryRepairPart, planRegistryRepair, checkRepairPreconditions } from './majorityLoss.ts'
-import { registryMembershipKinds } from './applySteps.ts'
-import { withoutLostHosts, filterStepsByKind } from './narrow.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
+import { buildDtrRepairPart, planDtrRepair, checkRepairPreconditions } from './majorityLoss.ts'
+import { dtrMembershipKinds } from './applySteps.ts'
+import { withoutLostHosts, filterStepsByKind } from './remainingTopology.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
 import {
   needsNewManagerCluster,
@@ -33,7 +33,7 @@ function removeLostHostsKeepingWorkers(topology: Topology, lostHosts: readonly H
   return { ...remainingTopology, absent: { ...absent, nodes: nodesToRemove } }
 }
 
-function planManagerRecovery(lost: readonly HostName[]): Play {
+function planManagerRecovery(lost: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
     // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
@@ -44,13 +44,13 @@ function planManagerRecovery(lost: readonly HostName[]): Play {
   }
 }
 
-function planDtrRecovery(lost: readonly HostName[]): Play {
+function planDtrRecovery(lost: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
-    if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planRegistryRepair(lost)(context)
+    if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planDtrRepair(lost)(context)
     const topology = withoutLostHosts(context.topology, lost)
     return asDtrTopology(topology)
-      ? filterStepsByKind(convergeDtr({ ...context, topology }), registryMembershipKinds)
+      ? filterStepsByKind(convergeDtr({ ...context, topology }), dtrMembershipKinds)
       : []
   }
 }
@@ -99,6 +99,6 @@ export const siteLoss: Recipe = defineRecipe({
     ...buildQuorumRecoveryParts(lostHosts).map(part =>
       part.of === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
     ),
-    { ...buildRegistryRepairPart(lostHosts), play: planDtrRecovery(lostHosts) },
+    { ...buildDtrRepairPart(lostHosts), play: planDtrRecovery(lostHosts) },
   ],
 })

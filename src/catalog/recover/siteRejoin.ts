@@ -8,17 +8,17 @@ import { buildJoinReplicaStep } from '../dtr/plays/join.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildStartReplicaStep } from '../dtr/plays/start.ts'
 import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
-import type { Play } from '../product.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
+import type { StepPlanner } from '../product.ts'
 import { convergeSwarm } from '../swarm/plays/converge.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../swarm/plays/forceNewCluster.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
-import { listSwarmNodes } from '../ucp/leavers.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
-import { buildRegistryRepairPart } from './majorityLoss.ts'
+import { buildDtrRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
-import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './narrow.ts'
+import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { defineRecipe, type RecipePart } from './products.ts'
@@ -76,7 +76,7 @@ function findNonMemberReplicaHosts(context: RecoveryContext): readonly HostName[
 }
 
 /** Rejoins the removed managers one at a time, then all other nodes that are missing from the swarm. */
-function planNodeRejoin(lost: readonly HostName[]): Play {
+function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
   return context => {
     const { facts, after } = context
     const topology = withRunningUcpVersion(withoutLostHosts(context.topology, lost), facts)
@@ -125,7 +125,7 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
 }
 
 /** Starts the stopped DTR replicas. Replicas that DTR no longer lists as members are wiped and joined again. */
-function planReplicaRejoin(lostHosts: readonly HostName[]): Play {
+function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
@@ -143,9 +143,9 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): Play {
 }
 
 function adaptPartToRejoin(part: RecipePart, lost: readonly HostName[]): RecipePart {
-  const planRejoin: Play = context =>
+  const planRejoin: StepPlanner = context =>
     getClusterSectionName(context.topology) === part.of ? planNodeRejoin(lost)(context) : []
-  const planWithoutStartingRemovedManagers: Play = context => {
+  const planWithoutStartingRemovedManagers: StepPlanner = context => {
     const removed = findRemovedManagers({ ...context, lost })
     return part.play(context).filter(({ kind, host }) => kind !== 'docker.start' || !removed.includes(host))
   }
@@ -189,6 +189,6 @@ export const siteRejoin: Recipe = defineRecipe({
     ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(part =>
       adaptPartToRejoin(part, lost),
     ),
-    { ...buildRegistryRepairPart(lost), play: planReplicaRejoin(lost) },
+    { ...buildDtrRepairPart(lost), play: planReplicaRejoin(lost) },
   ],
 })

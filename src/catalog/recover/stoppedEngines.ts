@@ -3,12 +3,12 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findStoppedSwarmHosts, type StoppedEngineHost } from '../docker/stoppedEngine.ts'
-import { askEngine, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
-import { requiredComponents } from '../dtr/containers.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
+import { engineQuery, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
+import { listRequiredContainers } from '../dtr/containers.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { listSwarmNodes } from '../ucp/leavers.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 
 /** A DTR replica that has containers on a host, whether or not the playbook lists it. */
 export interface FoundReplica {
@@ -34,7 +34,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   if (findManagersWithQuorum(spec.managers, facts).length === 0)
     return stoppedHosts.some(engine => engine.manager || !engine.readable) ? stoppedHosts : []
   const dtrTopology = asDtrTopology(topology)
-  const databaseState = dtrTopology && observeMembership(dtrTopology, facts).database
+  const databaseState = dtrTopology && readDtrMembership(dtrTopology, facts).database
   const swarmHostnames = listSwarmNodes(spec, facts).map(node => node.hostname)
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
   const mayHoldReplica = stoppedSwarmHosts.some(
@@ -47,7 +47,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
 export function findInstalledReplicas(topology: Topology, facts: Facts): readonly FoundReplica[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
-  const replicasOnRunningHosts = observeMembership(dtrTopology, facts)
+  const replicasOnRunningHosts = readDtrMembership(dtrTopology, facts)
     .installed.filter(replica => replica.containers > 0)
     .map(replica => ({ ...replica, complete: replica.half !== true }))
   return [
@@ -61,7 +61,7 @@ function findReplicasOnStoppedHost({ host, containers }: StoppedEngineHost): rea
   const replicaIds = new Set(Object.keys(containers).flatMap(name => replicaIdInName.exec(name)?.[1] ?? []))
   return [...replicaIds].map(id => {
     const nginxContainer = containers[`dtr-nginx-${id}`] ?? { version: '' }
-    const complete = requiredComponents(nginxContainer.version).every(
+    const complete = listRequiredContainers(nginxContainer.version).every(
       name => `dtr-${name}-${id}` in containers,
     )
     return { ...nginxContainer, id, host, running: false, complete }
@@ -93,7 +93,7 @@ function listNodeDifferences(
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { ucp, prune, absent } = topology
   const describe = (host: HostName): string | undefined => {
-    const engine = lookUpAnswer(askEngine(topology, host), facts)
+    const engine = lookUpAnswer(engineQuery(topology, host), facts)
     const stoppedEngine = stoppedHosts.find(engine => engine.host === host)
     if (engine === undefined) return undefined
     if (!stoppedEngine) {
@@ -128,7 +128,7 @@ function listReplicaDifferences(topology: Topology, facts: Facts): readonly stri
   })
   const missing = dtr.replicas.filter(
     ({ id, host }) =>
-      lookUpAnswer(askEngine(topology, host), facts) !== undefined &&
+      lookUpAnswer(engineQuery(topology, host), facts) !== undefined &&
       !installed.some(replica => replica.id === id),
   )
   return [...others, ...missing.map(({ id, host }) => `${host} does not have replica ${id}`)]

@@ -5,13 +5,13 @@ import type { Topology } from '../../playbook/topology.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { buildRestartReplicaStep } from '../dtr/plays/restart.ts'
 import { buildVerifyClusterStep } from '../dtr/plays/verify.ts'
-import { askPing, askReplica, asDtrTopology } from '../dtr/questions.ts'
+import { dtrPingQuery, dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
-import type { Play } from '../product.ts'
+import type { StepPlanner } from '../product.ts'
 import { storageStatus } from '../storage/status.ts'
-import { buildRegistryRepairPart } from './majorityLoss.ts'
+import { buildDtrRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { withoutLostHosts } from './narrow.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe } from './recipe.ts'
 import { defineRecipe } from './products.ts'
 import { formatHostList, refuseRecipe } from './verdicts.ts'
@@ -19,19 +19,19 @@ import { formatHostList, refuseRecipe } from './verdicts.ts'
 /** Returns the DTR hosts that cannot access the image storage. New hosts do not count, since they lack the storage client. */
 function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
   return storageStatus(topology, facts).flatMap(({ state, host }) =>
-    state === 'degraded' && host !== undefined && lookUpAnswer(askReplica({ host }), facts) !== null
+    state === 'degraded' && host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts) !== null
       ? [host]
       : [],
   )
 }
 
-function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): Play {
+function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
     const context = createDtrContext(dtrTopology, facts)
     const restarts = dtrTopology.dtr.replicas
-      .filter(replica => lookUpAnswer(askPing(replica), facts)?.code !== 200)
+      .filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code !== 200)
       .map(replica => buildRestartReplicaStep(replica, []))
     return chainSteps(after, [...restarts, buildVerifyClusterStep(context, [])])
   }
@@ -71,6 +71,6 @@ export const storageLoss: Recipe = defineRecipe({
       { os: [], docker: [], ucp: [], storage: ['storage.client', 'storage.mark', 'storage.prove'] },
       lostHosts,
     ),
-    { ...buildRegistryRepairPart(lostHosts), play: planRestartsOfUnhealthyReplicas(lostHosts) },
+    { ...buildDtrRepairPart(lostHosts), play: planRestartsOfUnhealthyReplicas(lostHosts) },
   ],
 })

@@ -1,7 +1,7 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { askLastWrite } from '../dtr/lossFacts.ts'
-import { askReplica, getReplicaRunState, type DtrTopology } from '../dtr/questions.ts'
+import { lastWriteQuery } from '../dtr/lossFacts.ts'
+import { dtrReplicaQuery, getReplicaRunState, type DtrTopology } from '../dtr/queries.ts'
 
 /** A DTR replica whose database volume still exists, so that DTR can be repaired from it. */
 export interface Survivor {
@@ -14,8 +14,8 @@ export interface Survivor {
 /** Ranks the DTR replicas as sources for an emergency repair: newest data first, then running ones, then playbook order. */
 export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): readonly Survivor[] {
   const survivors = dtr.replicas.flatMap((replica): readonly Survivor[] => {
-    const lastWrite = lookUpAnswer(askLastWrite(replica), facts)
-    if (!lookUpAnswer(askReplica(replica), facts)?.[replica.id] || lastWrite === null) return []
+    const lastWrite = lookUpAnswer(lastWriteQuery(replica), facts)
+    if (!lookUpAnswer(dtrReplicaQuery(replica), facts)?.[replica.id] || lastWrite === null) return []
     const running = getReplicaRunState(replica, facts) === 'running'
     return [{ replica, writtenSeconds: lastWrite?.writtenSeconds, running }]
   })

@@ -1,11 +1,11 @@
 import { lookUpAnswer } from '../../plan/fact.ts'
-import { queryStoredImages } from '../backup/plays/openImages.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
+import { storedImagesQuery } from '../backup/plays/openImages.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { buildRegistryRepairPart } from './majorityLoss.ts'
+import { buildDtrRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { withoutLostHosts } from './narrow.ts'
+import { withoutLostHosts } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { rankSurvivorsByLastWrite } from './survivor.ts'
@@ -29,7 +29,7 @@ const backupRequiredFindings = (recipe: Recipe['name']) => () => [
 ]
 
 /** The recovery procedure for the loss of all DTR replicas. It has no steps of its own and refers to `runbook restore`. */
-export const registryTotalLoss: Recipe = defineRecipe({
+export const dtrTotalLoss: Recipe = defineRecipe({
   name: 'dtr-total-loss',
   title: 'All DTR replicas are lost, so the registry must be restored from a backup',
   when: 'Swarm and UCP stand, and no host holds the database of a replica. The hosts cannot tell this from a registry that never was.',
@@ -61,7 +61,7 @@ export const registryTotalLoss: Recipe = defineRecipe({
   parts: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
     {
-      ...buildRegistryRepairPart(lostHosts),
+      ...buildDtrRepairPart(lostHosts),
       play: () => [],
       findings: backupRequiredFindings('dtr-total-loss'),
     },
@@ -69,7 +69,7 @@ export const registryTotalLoss: Recipe = defineRecipe({
 })
 
 /** The recovery procedure for the loss of all registry images. It has no steps of its own and refers to `runbook restore`. */
-export const openTotalLoss: Recipe = defineRecipe({
+export const openRegistryTotalLoss: Recipe = defineRecipe({
   name: 'registry-total-loss',
   title: 'The images of the open registry are lost',
   when: 'The storage can be used and has no image. The hosts cannot tell this from a registry that nobody has pushed to yet.',
@@ -81,10 +81,10 @@ export const openTotalLoss: Recipe = defineRecipe({
   source: 'distribution.github.io/distribution/about/deploying',
   restores: true,
   applies: ({ topology, facts, lost }) => {
-    const { name } = openTotalLoss
+    const { name } = openRegistryTotalLoss
     const remainingTopology = withoutLostHosts(topology, lost)
     if (!remainingTopology.registry) return refuseRecipe(name, "the playbook has no 'registry'", ['registry'])
-    const imagesQuery = queryStoredImages(remainingTopology)
+    const imagesQuery = storedImagesQuery(remainingTopology)
     // The content of an object store cannot be checked from here, so this recovery is always allowed for object stores.
     if (imagesQuery === undefined || lookUpAnswer(imagesQuery, facts) === null) return []
     const reason = `${imagesQuery.host} sees images in the storage, or could not look`
@@ -95,7 +95,7 @@ export const openTotalLoss: Recipe = defineRecipe({
       of: 'backup',
       play: () => [],
       asks: topology => {
-        const imagesQuery = queryStoredImages(withoutLostHosts(topology, lostHosts))
+        const imagesQuery = storedImagesQuery(withoutLostHosts(topology, lostHosts))
         return imagesQuery === undefined ? [] : [imagesQuery]
       },
       findings: backupRequiredFindings('registry-total-loss'),

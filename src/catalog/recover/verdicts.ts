@@ -3,22 +3,22 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../docker/nodeState.ts'
-import { askEngine, getSwarmOutage, hasStuckJoin, getSwarmField } from '../docker/preflight.ts'
+import { engineQuery, getSwarmOutage, hasStuckJoin, getSwarmField } from '../docker/preflight.ts'
 import { assessSwarm } from '../docker/health.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { askReplica, asDtrTopology } from '../dtr/questions.ts'
-import { createDtrFinding } from '../dtr/find.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
+import { createDtrFinding } from '../dtr/createFinding.ts'
 import { diagnoseRegistry } from '../dtr/verdict.ts'
 import type { ProductHealth } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { listSwarmNodes } from '../ucp/leavers.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { recoveryFinding } from './pages.ts'
 import type { RecipeName, RecoveryContext, ClusterSection } from './recipe.ts'
 
 export function assessDtr({ topology, facts }: RecoveryContext) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return undefined
-  const membership = observeMembership(dtrTopology, facts)
+  const membership = readDtrMembership(dtrTopology, facts)
   return { membership, diagnosis: diagnoseRegistry(membership) }
 }
 
@@ -60,7 +60,7 @@ export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
     membership?.database === 'listed' &&
     !membership.members.some(member => member.id === id) &&
     !membership.installed.some(replica => replica.host === host) &&
-    lookUpAnswer(askReplica({ host }), facts) !== undefined
+    lookUpAnswer(dtrReplicaQuery({ host }), facts) !== undefined
   return {
     ...topology,
     ...(ucp && { ucp: { ...ucp, managers: ucp.managers.filter(host => !isNewManager(host)) } }),
@@ -98,7 +98,7 @@ function isHostLost(
 
 /** True if Docker Engine is installed on the host but stopped; undefined if unknown. */
 export function isEngineDown({ topology, facts }: RecoveryContext, host: HostName): boolean | undefined {
-  const engine = lookUpAnswer(askEngine(topology, host), facts)
+  const engine = lookUpAnswer(engineQuery(topology, host), facts)
   return engine === undefined ? undefined : engine?.running === false
 }
 

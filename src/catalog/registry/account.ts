@@ -1,6 +1,6 @@
-import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
-import { textArg } from '../os/text.ts'
+import { requireStringArg } from '../os/text.ts'
 
 /** Script that creates the registry's user and group with the numeric id `$1`. systemd needs both to exist, even for `User=1234`. */
 export const accountScript = `set -u
@@ -19,7 +19,7 @@ export const accountFact: Fact<Account> = {
   scope: 'host',
   volatile: true,
   probe: args => ({
-    argv: ['sh', '-c', 'exec getent passwd "$1"', 'runbook-registry-user', textArg(args, 'uid')],
+    argv: ['sh', '-c', 'exec getent passwd "$1"', 'runbook-registry-user', requireStringArg(args, 'uid')],
   }),
   parse({ code, stdout }) {
     // getent exits with 2 if no such user exists.
@@ -30,6 +30,6 @@ export const accountFact: Fact<Account> = {
   },
 }
 
-export function askAccount(host: HostName, uid: number): Question<Account> {
+export function accountQuery(host: HostName, uid: number): TypedQuery<Account> {
   return factQuery(accountFact, host, { uid })
 }

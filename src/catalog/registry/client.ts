@@ -1,12 +1,17 @@
-import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { formatEndpoint } from '../loadBalancer/pools.ts'
-import { noMasking, parseKeyValueLines, getProperty, textArg } from '../os/text.ts'
+import { noMasking, parseKeyValueLines, getProperty, requireStringArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
-import { askMember, buildCurlLoginFromArgs, schemeOf, buildTestLoginQueryArgs } from './facts.ts'
+import {
+  registryMemberQuery,
+  buildCurlLoginFromArgs,
+  getUrlScheme,
+  buildTestLoginQueryArgs,
+} from './facts.ts'
 import { digestOf, testImage } from './image.ts'
-import { askRunning } from './running.ts'
+import { runningQuery } from './running.ts'
 
 /** The layer that `runbook status` pushes as a test. Its upload is always completed, since registry 2.8 never purges cancelled ones. */
 const TEST_LAYER = 'runbook status'
@@ -65,8 +70,10 @@ export const clientFact: Fact<ClientResult> = {
   probe: args => ({
     argv: [
       ...['sh', '-c', clientScript, 'runbook-registry-client'],
-      ...['url', 'name', 'manifest', 'config', 'push'].map(name => textArg(args, name)),
-      ...(getProperty(args, 'realm') === undefined ? [] : [textArg(args, 'realm'), textArg(args, 'service')]),
+      ...['url', 'name', 'manifest', 'config', 'push'].map(name => requireStringArg(args, name)),
+      ...(getProperty(args, 'realm') === undefined
+        ? []
+        : [requireStringArg(args, 'realm'), requireStringArg(args, 'service')]),
     ],
     stdin: buildCurlLoginFromArgs(args),
   }),
@@ -110,8 +117,8 @@ function explainRegistryResponse(response: string): string {
 
 /** Picks the registry host from which to test a push and a pull. Returns undefined if no reachable host has the registry. */
 function chooseClientHost(spec: RegistrySpec, facts: Facts): HostName | undefined {
-  const installed = spec.hosts.filter(host => lookUpAnswer(askMember(spec, host), facts))
-  return installed.find(host => lookUpAnswer(askMember(spec, host), facts)?.serves) ?? installed[0]
+  const installed = spec.hosts.filter(host => lookUpAnswer(registryMemberQuery(spec, host), facts))
+  return installed.find(host => lookUpAnswer(registryMemberQuery(spec, host), facts)?.serves) ?? installed[0]
 }
 
 /** Returns the registry URLs that clients use: the load balancers' shared IP, else each load balancer, else the host itself. */
@@ -121,8 +128,8 @@ function listClientUrls(
   facts: Facts,
   from: HostName,
 ): readonly string[] {
-  const { scheme, port } = lookUpAnswer(askRunning(spec, from), facts) ?? {
-    scheme: schemeOf(spec),
+  const { scheme, port } = lookUpAnswer(runningQuery(spec, from), facts) ?? {
+    scheme: getUrlScheme(spec),
     port: spec.port,
   }
   const frontend = loadBalancer?.registry
@@ -136,7 +143,7 @@ function listClientUrls(
   )
 }
 
-export function listClientQueries(topology: Topology, facts: Facts): readonly Question<ClientResult>[] {
+export function listClientQueries(topology: Topology, facts: Facts): readonly TypedQuery<ClientResult>[] {
   const { registry: spec } = topology
   const host = spec && chooseClientHost(spec, facts)
   if (!spec || host === undefined) return []
@@ -157,7 +164,7 @@ export function listClientQueries(topology: Topology, facts: Facts): readonly Qu
 export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   return listClientQueries(topology, facts).map(query => {
     const row = { item: 'push and pull', host: query.host }
-    const url = textArg(query.args, 'url')
+    const url = requireStringArg(query.args, 'url')
     const result = lookUpAnswer(query, facts)
     if (!result) return { ...row, state: 'unknown', detail: `${url}: could not tell` }
     const { pull, push } = result

@@ -4,7 +4,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { isVersionAtLeast, coversVersion } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { engineQuery } from '../docker/preflight.ts'
 
 export const containerPages: readonly RulePage[] = [
   {
@@ -71,7 +71,7 @@ export function listContainerRuleFindings({ storage }: Topology, spec: RegistryS
 export function listUnmanagedEngineQueries(topology: Topology): readonly FactRef[] {
   const { registry, docker } = topology
   if (registry?.image === undefined) return []
-  return registry.hosts.filter(host => !docker.hosts.includes(host)).map(host => askEngine(topology, host))
+  return registry.hosts.filter(host => !docker.hosts.includes(host)).map(host => engineQuery(topology, host))
 }
 
 export function reportHostsWithoutEngine(topology: Topology, facts: Facts): readonly Finding[] {

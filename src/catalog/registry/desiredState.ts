@@ -3,8 +3,8 @@ import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { serviceRunningCheck } from '../os/steps.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
 import { buildRegistryConfigFile, renderSecretsEnvFile } from './config.ts'
-import { askMember, buildSeesTestImageCheck, buildUsersMatchCheck } from './facts.ts'
-import { registryPaths, UNIT } from './paths.ts'
+import { registryMemberQuery, buildSeesTestImageCheck, buildUsersMatchCheck } from './facts.ts'
+import { registryPaths, REGISTRY_UNIT } from './paths.ts'
 import { renderUnit } from './unit.ts'
 
 export interface MemberFile {
@@ -37,7 +37,10 @@ export function memberFiles(topology: Topology, spec: RegistrySpec, host: HostNa
 
 /** Builds a check that the registry on a host runs the wanted version, has loaded its current files, and accepts pushes. */
 export function buildMemberReadyCheck(spec: RegistrySpec, host: HostName): Check {
-  return { ...askMember(spec, host), is: { asWanted: true, loaded: true, readOnly: false, serves: true } }
+  return {
+    ...registryMemberQuery(spec, host),
+    is: { asWanted: true, loaded: true, readOnly: false, serves: true },
+  }
 }
 
 export function buildRestartFinishedCheck(host: HostName): Check {
@@ -55,7 +58,7 @@ export function buildRegistryHostChecks(
       buildFileContentCheck({ path, mode }, content, host),
     ),
     ...(spec.users === undefined ? [] : [buildUsersMatchCheck(host, spec.users)]),
-    serviceRunningCheck(host, UNIT),
+    serviceRunningCheck(host, REGISTRY_UNIT),
     buildMemberReadyCheck(spec, host),
     ...(spec.mirrorOf === undefined ? [buildSeesTestImageCheck(topology, spec, host, host)] : []),
     buildRestartFinishedCheck(host),

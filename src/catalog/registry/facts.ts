@@ -1,9 +1,9 @@
-import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, HostName, Json, Value } from '../../plan/step.ts'
 import { coversVersion } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { curlLoginConfig } from '../dtr/facts.ts'
-import { parseKeyValueLines, getProperty, objectOrEmpty, textArg } from '../os/text.ts'
+import { parseKeyValueLines, getProperty, objectOrEmpty, requireStringArg } from '../os/text.ts'
 import { testImage } from './image.ts'
 import { registryPaths } from './paths.ts'
 import { settingsFact } from './settings.ts'
@@ -27,7 +27,7 @@ export const memberFact: Fact<Member> = {
     'The registry on a host, args {port, scheme, version}: null if it is not installed, or {version, asWanted, loaded, readOnly, code, serves}. loaded: it has read its files as they are now. code: what /v2/ answers, 0 if nothing. serves: that is 200 or 401.',
   scope: 'cluster',
   probe(args) {
-    const [port, scheme] = [textArg(args, 'port'), textArg(args, 'scheme')]
+    const [port, scheme] = [requireStringArg(args, 'port'), requireStringArg(args, 'scheme')]
     return { argv: ['sh', '-c', memberScript, 'runbook-registry-member', port, scheme] }
   },
   parse(exit, args) {
@@ -38,7 +38,7 @@ export const memberFact: Fact<Member> = {
     if (exit.code !== 0 || version === undefined || !Number.isInteger(code)) return undefined
     return {
       version,
-      asWanted: coversVersion(textArg(args, 'version'), version),
+      asWanted: coversVersion(requireStringArg(args, 'version'), version),
       loaded: state.get('loaded') === 'yes',
       readOnly: state.get('readonly') === 'yes',
       code,
@@ -59,13 +59,13 @@ export const pulledImageFact: Fact<{ readonly version: string; readonly asWanted
     'The image that a registry runs from, args {image, version}: null if it is not on the host or has not been looked into, else {version, asWanted}.',
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', pulledScript, 'runbook-registry-pulled', textArg(args, 'image')],
+    argv: ['sh', '-c', pulledScript, 'runbook-registry-pulled', requireStringArg(args, 'image')],
   }),
   parse({ code, stdout }, args) {
     if (code === 3) return null
     const version = parseVersion(stdout)
     if (code !== 0 || version === undefined) return undefined
-    return { version, asWanted: coversVersion(textArg(args, 'version'), version) }
+    return { version, asWanted: coversVersion(requireStringArg(args, 'version'), version) }
   },
 }
 
@@ -112,8 +112,8 @@ export const testImageFact: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
     return {
       argv: [
         ...['sh', '-c', hasTokens ? readByTokenScript : readScript, 'runbook-registry-image'],
-        ...['port', 'scheme', 'manifest', 'config'].map(name => textArg(args, name)),
-        ...(hasTokens ? [textArg(args, 'realm'), textArg(args, 'service')] : []),
+        ...['port', 'scheme', 'manifest', 'config'].map(name => requireStringArg(args, name)),
+        ...(hasTokens ? [requireStringArg(args, 'realm'), requireStringArg(args, 'service')] : []),
       ],
       stdin: buildCurlLoginFromArgs(args),
     }
@@ -128,7 +128,7 @@ export function buildCurlLoginFromArgs(args: Json | undefined): Value {
   const password = getProperty(args, 'password')
   return password === undefined
     ? ''
-    : curlLoginConfig(textArg(args, 'username'), password as unknown as { readonly secret: string })
+    : curlLoginConfig(requireStringArg(args, 'username'), password as unknown as { readonly secret: string })
 }
 
 export const registryFacts: readonly Fact[] = [
@@ -139,12 +139,12 @@ export const registryFacts: readonly Fact[] = [
   settingsFact,
 ]
 
-export function askMember(spec: RegistrySpec, host: HostName): Question<Member> {
+export function registryMemberQuery(spec: RegistrySpec, host: HostName): TypedQuery<Member> {
   const { port, version } = spec
-  return factQuery(memberFact, host, { port, scheme: schemeOf(spec), version })
+  return factQuery(memberFact, host, { port, scheme: getUrlScheme(spec), version })
 }
 
-export function schemeOf({ certificates }: RegistrySpec): 'http' | 'https' {
+export function getUrlScheme({ certificates }: RegistrySpec): 'http' | 'https' {
   return certificates === undefined ? 'http' : 'https'
 }
 
@@ -180,6 +180,6 @@ export function buildSeesTestImageCheck(
   pusher: HostName,
 ): Check {
   const { digest, configDigest } = testImage(topology.name, pusher)
-  const args = { port: spec.port, scheme: schemeOf(spec), manifest: digest, config: configDigest }
+  const args = { port: spec.port, scheme: getUrlScheme(spec), manifest: digest, config: configDigest }
   return { ...factQuery(testImageFact, host, { ...args, ...buildTestLoginQueryArgs(spec) }), is: 'whole' }
 }

@@ -4,13 +4,13 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { askListener, describeListener } from '../os/listener.ts'
-import { seesMarkersCheck } from '../storage/facts.ts'
+import { listenerQuery, describeListener } from '../os/listener.ts'
+import { buildSeesMarkersCheck } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
-import { askAccount } from './account.ts'
-import { askMember, schemeOf, buildUsersMatchCheck } from './facts.ts'
+import { accountQuery } from './account.ts'
+import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from './facts.ts'
 import { describeNfsMount } from './mount.ts'
-import { UNIT } from './paths.ts'
+import { REGISTRY_UNIT } from './paths.ts'
 import { RESTART_SECONDS } from './plays/member.ts'
 import {
   hasIncompatibleSettings,
@@ -18,7 +18,7 @@ import {
   listMembersInRolloutOrder,
   getDesiredStorageLocation,
 } from './rollout.ts'
-import { askRunning } from './running.ts'
+import { runningQuery } from './running.ts'
 
 export const registryFindingPages: readonly RulePage[] = [
   {
@@ -82,7 +82,7 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
 }
 
 function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
-  if (!lookUpAnswer(askMember(spec, host), facts)?.readOnly) return []
+  if (!lookUpAnswer(registryMemberQuery(spec, host), facts)?.readOnly) return []
   return [
     {
       code: 'RB1051',
@@ -96,11 +96,11 @@ function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName
 }
 
 function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
-  const listener = lookUpAnswer(askListener(host, spec.port), facts)
-  if (!listener || listener.unit === UNIT) return []
+  const listener = lookUpAnswer(listenerQuery(host, spec.port), facts)
+  if (!listener || listener.unit === REGISTRY_UNIT) return []
   // A containerized registry runs outside its systemd unit's control group, so recognize it by port and program name.
   const isOwnRegistry =
-    lookUpAnswer(askRunning(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
+    lookUpAnswer(runningQuery(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
   if (isOwnRegistry) return []
   return [
     {
@@ -115,7 +115,7 @@ function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostNam
 }
 
 function reportUidOfLoginAccount({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
-  const account = lookUpAnswer(askAccount(host, uid), facts)
+  const account = lookUpAnswer(accountQuery(host, uid), facts)
   if (uid === 0 || !account?.hasShell) return []
   return [
     {
@@ -139,7 +139,8 @@ function findImagesLeftBehind(
   if (moving?.oldStorage === undefined) return []
   const { host, oldStorage } = moving
   const target = findDirectStorage(topology.storage)
-  const isCopied = target !== undefined && checkHolds(seesMarkersCheck(topology, target, host, [host]), facts)
+  const isCopied =
+    target !== undefined && checkHolds(buildSeesMarkersCheck(topology, target, host, [host]), facts)
   if (isCopied) return []
   const newStorage = describeNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
   return [
@@ -175,13 +176,13 @@ function describeInterruptions(
   const incompatible = serving.filter(member => hasIncompatibleSettings(spec, member))
   const oldScheme = incompatible
     .map(member => member.oldEndpoint?.scheme)
-    .find(scheme => scheme && scheme !== schemeOf(spec))
+    .find(scheme => scheme && scheme !== getUrlScheme(spec))
   const when = `when ${first} is back, after about ${RESTART_SECONDS} s`
   const { users } = spec
   const messages: string[] = []
   if (oldScheme)
     messages.push(
-      `clients must change from ${oldScheme} to ${schemeOf(spec)} ${when}: from then on every push and pull by ${oldScheme} fails`,
+      `clients must change from ${oldScheme} to ${getUrlScheme(spec)} ${when}: from then on every push and pull by ${oldScheme} fails`,
     )
   if (incompatible.some(member => member.hasOldSecret))
     messages.push(

@@ -1,15 +1,15 @@
-import { lookUpAnswer, factQuery, type Fact, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { objectOrEmpty, textArg, getProperty } from '../os/text.ts'
-import { askMarkers } from '../storage/facts.ts'
+import { objectOrEmpty, requireStringArg, getProperty } from '../os/text.ts'
+import { storageMarkersQuery } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import { lockableHosts } from '../usedHosts.ts'
 import { belongsScript } from './scripts.ts'
 
-export const formerPages: readonly RulePage[] = [
+export const formerMemberPages: readonly RulePage[] = [
   {
     code: 'RB1052',
     severity: 'error',
@@ -32,7 +32,7 @@ export const formerPages: readonly RulePage[] = [
 export function listStorageMarkerQueries(topology: Topology): readonly FactRef[] {
   const target = findDirectStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []
-  return target === undefined || host === undefined ? [] : [askMarkers(topology, target, host)]
+  return target === undefined || host === undefined ? [] : [storageMarkersQuery(topology, target, host)]
 }
 
 /** Returns the hosts that left a marker file in the registry's shared storage but are no longer in `registry.hosts`. */
@@ -48,7 +48,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
   const findings = findFormerMembersByMarker(topology, facts).map(host =>
     reportFormerMember(topology, host, 'RB1052', 'error'),
   )
-  return applyAcceptances(topology, formerPages, findings)
+  return applyAcceptances(topology, formerMemberPages, findings)
 }
 
 /** Warns of hosts removed from `registry.hosts` whose registry this run does not stop. */
@@ -56,7 +56,7 @@ export function reportUnprunedFormerMembers(topology: Topology, facts: Facts): r
   const findings = findFormerMembersByMarker(topology, facts)
     .filter(host => !listHostsToPrune(topology).includes(host))
     .map(host => reportFormerMember(topology, host, 'RB1054', 'warning'))
-  return applyAcceptances(topology, formerPages, findings)
+  return applyAcceptances(topology, formerMemberPages, findings)
 }
 
 function reportFormerMember(
@@ -86,10 +86,12 @@ export const belongsFact: Fact<boolean> = {
   name: 'registry.belongs',
   about: 'Whether a host has a registry that runbook has set up for the playbook args {name}: true or false.',
   scope: 'host',
-  probe: args => ({ argv: ['sh', '-c', belongsScript, 'runbook-registry-belongs', textArg(args, 'name')] }),
+  probe: args => ({
+    argv: ['sh', '-c', belongsScript, 'runbook-registry-belongs', requireStringArg(args, 'name')],
+  }),
   parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),
 }
 
-export function askBelongs({ name }: Topology, host: HostName): Question<boolean> {
+export function belongsQuery({ name }: Topology, host: HostName): TypedQuery<boolean> {
   return factQuery(belongsFact, host, { name })
 }

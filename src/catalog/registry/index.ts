@@ -1,23 +1,29 @@
-import { askListener } from '../os/listener.ts'
+import { listenerQuery } from '../os/listener.ts'
 import type { Product } from '../product.ts'
-import { accountFact, askAccount } from './account.ts'
+import { accountFact, accountQuery } from './account.ts'
 import { clientFact, listClientQueries } from './client.ts'
 import { listUnmanagedEngineQueries, enginePages, reportHostsWithoutEngine } from './containerRules.ts'
-import { askMember, registryFacts } from './facts.ts'
+import { registryMemberQuery, registryFacts } from './facts.ts'
 import { listRegistryFindings, registryFindingPages } from './findings.ts'
 import {
-  askBelongs,
+  belongsQuery,
   belongsFact,
-  formerPages,
+  formerMemberPages,
   listHostsToPrune,
   reportUnprunedFormerMembers,
 } from './formerMembers.ts'
 import { registryStepKinds } from './kinds.ts'
-import { askUpstream, mirrorModel, upstreamFact, listUpstreamFindings, upstreamPages } from './mirror.ts'
+import {
+  listUpstreamQueries,
+  mirrorModel,
+  upstreamFact,
+  listUpstreamFindings,
+  upstreamPages,
+} from './mirror.ts'
 import { registryModel } from './model.ts'
 import { convergeRegistry } from './plays/converge.ts'
 import { registryRulePages, checkRegistrySpec } from './rules.ts'
-import { askRunning, runningFact } from './running.ts'
+import { runningQuery, runningFact } from './running.ts'
 import { registryHealth, buildRegistryStatusRows } from './status.ts'
 
 /** The open registry (CNCF Distribution): identical members that share one storage. */
@@ -30,14 +36,14 @@ export const registry: Product = {
     if (!spec) return []
     return [
       ...spec.hosts.flatMap(host => [
-        askMember(spec, host),
-        askRunning(spec, host),
-        askListener(host, spec.port),
-        askAccount(host, spec.uid),
+        registryMemberQuery(spec, host),
+        runningQuery(spec, host),
+        listenerQuery(host, spec.port),
+        accountQuery(host, spec.uid),
       ]),
-      ...listHostsToPrune(topology).map(host => askBelongs(topology, host)),
+      ...listHostsToPrune(topology).map(host => belongsQuery(topology, host)),
       ...listUnmanagedEngineQueries(topology),
-      ...askUpstream(topology),
+      ...listUpstreamQueries(topology),
     ]
   },
   plays: { converge: convergeRegistry },
@@ -45,14 +51,14 @@ export const registry: Product = {
   alike({ registry: spec }) {
     const voters = spec?.hosts.map(host => ({
       name: host,
-      member: { ...askMember(spec, host), is: {} },
-      up: { ...askMember(spec, host), is: { serves: true } },
+      member: { ...registryMemberQuery(spec, host), is: {} },
+      up: { ...registryMemberQuery(spec, host), is: { serves: true } },
     }))
     return voters ? [{ name: 'registry members', voters }] : []
   },
   healthy: ({ registry: spec }) =>
     spec?.hosts.map(host => ({
-      ...askMember(spec, host),
+      ...registryMemberQuery(spec, host),
       is: { loaded: true, serves: true, readOnly: false },
     })) ?? [],
   status: buildRegistryStatusRows,
@@ -65,7 +71,13 @@ export const registry: Product = {
     ...reportHostsWithoutEngine(topology, facts),
     ...listUpstreamFindings(topology, facts),
   ],
-  pages: [...registryRulePages, ...registryFindingPages, ...formerPages, ...enginePages, ...upstreamPages],
+  pages: [
+    ...registryRulePages,
+    ...registryFindingPages,
+    ...formerMemberPages,
+    ...enginePages,
+    ...upstreamPages,
+  ],
   kinds: registryStepKinds,
   model: (...call) => mirrorModel(...call) ?? registryModel(...call),
 }

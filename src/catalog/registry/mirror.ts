@@ -5,12 +5,12 @@ import type { FactRef, HostName, Op } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { scriptOp } from '../../steps/kinds/scripts.ts'
-import type { CommandModel } from '../../twin/estate.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
 import { applyAcceptances } from '../accept.ts'
 import { exit } from '../os/model.ts'
-import { textArg } from '../os/text.ts'
-import { schemeOf, buildTestLoginCurlConfig } from './facts.ts'
-import { UNIT } from './paths.ts'
+import { requireStringArg } from '../os/text.ts'
+import { getUrlScheme, buildTestLoginCurlConfig } from './facts.ts'
+import { REGISTRY_UNIT } from './paths.ts'
 
 /**
  * Shell code that probes the upstream URL and sets `auth` to basic, bearer, none or unreachable. Uses the proxy settings of the registry's
@@ -18,7 +18,7 @@ import { UNIT } from './paths.ts'
  */
 const DETECT_UPSTREAM_AUTH = `set -uf
 command -v curl >/dev/null || exit 127
-for pair in $(systemctl show-environment 2>/dev/null; systemctl show -p Environment --value ${UNIT}.service 2>/dev/null); do
+for pair in $(systemctl show-environment 2>/dev/null; systemctl show -p Environment --value ${REGISTRY_UNIT}.service 2>/dev/null); do
   case \${pair%%=*} in http_proxy|HTTP_PROXY) export "http_proxy=\${pair#*=}" ;; https_proxy|HTTPS_PROXY|no_proxy|NO_PROXY) export "$pair" ;; esac
 done
 if said=$(curl -sS -k --max-time 10 -o /dev/null -D - "$1/v2/" 2>&1); then
@@ -48,18 +48,18 @@ docker=application/vnd.docker.distribution.manifest oci=application/vnd.oci.imag
 code=$(printf '%s\\n' "$login" | curl -sS -k --noproxy '*' --max-time 90 --config - -o /dev/null -w '%{http_code}' \\
   -H "Accept: $docker.list.v2+json, $docker.v2+json, $oci.index.v1+json, $oci.manifest.v1+json" "$origin/v2/$repository/manifests/$tag") || exit
 [ "$code" = 200 ] && exit
-echo "runbook: the mirror answers $code for $repository:$tag. Check mirrorOf.testImage and the login; journalctl -u ${UNIT} has the upstream's answer" >&2
+echo "runbook: the mirror answers $code for $repository:$tag. Check mirrorOf.testImage and the login; journalctl -u ${REGISTRY_UNIT} has the upstream's answer" >&2
 exit 22`
 
 export const upstreamFact: Fact<{ readonly auth: string }> = {
   name: 'registry.upstream',
-  subject: (args, host) => `${textArg(args, 'url')}, seen from ${host}`,
+  subject: (args, host) => `${requireStringArg(args, 'url')}, seen from ${host}`,
   about:
     "How the registry at args {url} answers a mirror's host: {auth: 'basic'|'bearer'|'none'|'unreachable'}. Changes by itself, so it is used only for findings.",
   scope: 'cluster',
   volatile: true,
   probe: args => ({
-    argv: ['sh', '-c', PRINT_UPSTREAM_AUTH, 'runbook-mirror-upstream', textArg(args, 'url')],
+    argv: ['sh', '-c', PRINT_UPSTREAM_AUTH, 'runbook-mirror-upstream', requireStringArg(args, 'url')],
   }),
   parse({ code, stdout }) {
     const auth = /^(basic|bearer|none|unreachable)\n/.exec(stdout)?.[1]
@@ -87,7 +87,7 @@ export const upstreamPages: readonly RulePage[] = [
 
 const createFinding = createFindingFactory(upstreamPages)
 
-export function askUpstream({ registry }: Topology): readonly FactRef[] {
+export function listUpstreamQueries({ registry }: Topology): readonly FactRef[] {
   const url = registry?.mirrorOf?.url
   return url === undefined ? [] : (registry?.hosts ?? []).map(host => factQuery(upstreamFact, host, { url }))
 }
@@ -125,7 +125,7 @@ export function buildMirrorTestPullOps(spec: RegistrySpec): readonly Op[] {
   if (mirrorOf?.testImage === undefined) return []
   const [repository = '', tag = 'latest'] = mirrorOf.testImage.split(':')
   const args = [
-    ...[`${schemeOf(spec)}://127.0.0.1:${port}`, repository, tag],
+    ...[`${getUrlScheme(spec)}://127.0.0.1:${port}`, repository, tag],
     ...(tokenServer === undefined ? [] : [tokenServer.realm, tokenServer.service]),
   ]
   const stdin = buildTestLoginCurlConfig(spec)

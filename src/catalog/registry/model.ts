@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
 import { coversVersion } from '../../plan/version.ts'
 import { parseScriptCall } from '../../steps/kinds/scripts.ts'
-import { isEngineUp, getEngineVersion } from '../docker/estate.ts'
-import type { Estate, CommandModel } from '../../twin/estate.ts'
+import { isEngineUp, getEngineVersion } from '../docker/simulatedState.ts'
+import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { setStore, getStore } from '../storage/state.ts'
 import { digestOf } from './image.ts'
 import { simulateClient } from './modelClient.ts'
 import { hasAccount, simulateHostScript } from './modelHost.ts'
-import { ownFiles, registryPaths, UNIT } from './paths.ts'
+import { managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
 import {
   simulateHttpStatus,
   readCurrentFiles,
@@ -25,7 +25,7 @@ import {
 /** Exit code with which the registry's query scripts report that the thing queried does not exist. */
 const NOT_FOUND = 3
 
-export const registryModel: CommandModel = (line, host, estate) => {
+export const registryModel: CommandModel = (line, host, simulation) => {
   const { name, args = [] } = parseScriptCall(line) ?? {}
   if (!name?.startsWith('runbook-registry-')) return undefined
   const verb = name.slice('runbook-registry-'.length)
@@ -37,50 +37,50 @@ export const registryModel: CommandModel = (line, host, estate) => {
   if (verb === 'collect') return { tookMs: 90_000, finish: later => simulateGarbageCollection(later, host) }
   if (verb === 'remove')
     return { tookMs: 2_000, finish: later => simulateRegistryRemoval(later, host, firstArg) }
-  if (verb === 'pulled') return simulateImageVersionQuery(estate, host, firstArg)
-  if (verb === 'member') return simulateRegistryStatusScript(estate, host, Number(firstArg))
-  if (verb === 'settings') return simulateSettingsProbe(estate, host)
-  if (verb === 'running') return simulateLoadedSettingsScript(estate, host, line.stdin ?? '')
-  if (verb === 'client') return simulateClient(estate, host, args)
-  if (verb === 'start') return simulateRegistryServiceStart(estate, host)
+  if (verb === 'pulled') return simulateImageVersionQuery(simulation, host, firstArg)
+  if (verb === 'member') return simulateRegistryStatusScript(simulation, host, Number(firstArg))
+  if (verb === 'settings') return simulateSettingsProbe(simulation, host)
+  if (verb === 'running') return simulateLoadedSettingsScript(simulation, host, line.stdin ?? '')
+  if (verb === 'client') return simulateClient(simulation, host, args)
+  if (verb === 'start') return simulateRegistryServiceStart(simulation, host)
   if (verb === 'users' || verb === 'set-users')
-    return simulateUsersScript(estate, host, verb, args, line.stdin ?? '')
-  if (verb === 'image') return simulateTestImagePull(estate, host, args)
-  if (verb === 'push') return simulateTestImagePush(estate, host, args)
-  return simulateHostScript(verb, args, host, estate)
+    return simulateUsersScript(simulation, host, verb, args, line.stdin ?? '')
+  if (verb === 'image') return simulateTestImagePull(simulation, host, args)
+  if (verb === 'push') return simulateTestImagePush(simulation, host, args)
+  return simulateHostScript(verb, args, host, simulation)
 }
 
-function simulateRegistryPackageInstall(estate: Estate, host: string, version: string): Exit {
-  const os = getOsState(estate, host)
-  const availableVersion = os.archive[UNIT]?.version ?? `${padVersion(version)}+ds1-1`
+function simulateRegistryPackageInstall(simulation: Simulation, host: string, version: string): Exit {
+  const os = getOsState(simulation, host)
+  const availableVersion = os.archive[REGISTRY_UNIT]?.version ?? `${padVersion(version)}+ds1-1`
   if (!coversVersion(version, availableVersion.replace(/\+.*/, ''))) {
-    const stderr = `runbook: the package sources of this host have no ${UNIT} ${version}, but: ${availableVersion}\n`
+    const stderr = `runbook: the package sources of this host have no ${REGISTRY_UNIT} ${version}, but: ${availableVersion}\n`
     return exit(3, '', stderr)
   }
-  const isVersionChange = os.packages[UNIT] !== availableVersion
-  os.packages[UNIT] = availableVersion
+  const isVersionChange = os.packages[REGISTRY_UNIT] !== availableVersion
+  os.packages[REGISTRY_UNIT] = availableVersion
   os.packages['curl'] ??= '7.88.1-10'
   os.curl = true
-  os.services[UNIT] ??= { active: false, enabled: true }
-  if (isVersionChange && os.services[UNIT].active) loadUnitFiles(estate, host)
-  return exit(0, `Setting up ${UNIT} (${availableVersion}) ...\n`)
+  os.services[REGISTRY_UNIT] ??= { active: false, enabled: true }
+  if (isVersionChange && os.services[REGISTRY_UNIT].active) loadUnitFiles(simulation, host)
+  return exit(0, `Setting up ${REGISTRY_UNIT} (${availableVersion}) ...\n`)
 }
 
 function simulateRegistryImagePull(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   [image = '', version = '']: readonly string[],
 ): Exit {
-  const files = estate.hosts[host]?.files
-  if (!files || !isEngineUp(estate, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
+  const files = simulation.hosts[host]?.files
+  if (!files || !isEngineUp(simulation, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
   files[registryPaths.image] = { content: `${digestOf(image)} ${padVersion(version)}\n`, mode: '0644' }
   return exit(0)
 }
 
-function simulateImageVersionQuery(estate: Estate, host: string, image: string): Exit {
-  if (getEngineVersion(estate, host) === undefined) return exit(NOT_FOUND)
-  if (!isEngineUp(estate, host)) return exit(1)
-  const [id, version = ''] = estate.hosts[host]?.files[registryPaths.image]?.content.split(' ') ?? []
+function simulateImageVersionQuery(simulation: Simulation, host: string, image: string): Exit {
+  if (getEngineVersion(simulation, host) === undefined) return exit(NOT_FOUND)
+  if (!isEngineUp(simulation, host)) return exit(1)
+  const [id, version = ''] = simulation.hosts[host]?.files[registryPaths.image]?.content.split(' ') ?? []
   return id === digestOf(image) ? exit(0, version) : exit(NOT_FOUND)
 }
 
@@ -89,8 +89,8 @@ function padVersion(version: string): string {
 }
 
 /** The simulator has no unreferenced image layers, so its garbage collector never finds anything to delete. */
-function simulateGarbageCollection(estate: Estate, host: string): Exit {
-  const config = getLoadedFiles(estate, host)?.[registryPaths.config]
+function simulateGarbageCollection(simulation: Simulation, host: string): Exit {
+  const config = getLoadedFiles(simulation, host)?.[registryPaths.config]
   if (config === undefined) {
     const stderr = 'configuration error: open /run/docker-registry/config.yml: no such file or directory\n'
     return exit(1, '', stderr)
@@ -98,52 +98,53 @@ function simulateGarbageCollection(estate: Estate, host: string): Exit {
   return exit(0, '9 blobs marked, 0 blobs and 0 manifests eligible for deletion\n')
 }
 
-function simulateRegistryServiceStart(estate: Estate, host: string): Exit {
-  const { services } = getOsState(estate, host)
-  if (estate.hosts[host]?.files[registryPaths.unit]) services[UNIT] ??= { active: false, enabled: false }
-  const unit = services[UNIT]
-  if (!unit) return exit(1, '', `Failed to enable unit: Unit file ${UNIT}.service does not exist.\n`)
-  const uid = /^User=(\d+)$/m.exec(estate.hosts[host]?.files[registryPaths.unit]?.content ?? '')?.[1]
-  if (uid !== undefined && !hasAccount(estate, host, uid)) {
+function simulateRegistryServiceStart(simulation: Simulation, host: string): Exit {
+  const { services } = getOsState(simulation, host)
+  if (simulation.hosts[host]?.files[registryPaths.unit])
+    services[REGISTRY_UNIT] ??= { active: false, enabled: false }
+  const unit = services[REGISTRY_UNIT]
+  if (!unit) return exit(1, '', `Failed to enable unit: Unit file ${REGISTRY_UNIT}.service does not exist.\n`)
+  const uid = /^User=(\d+)$/m.exec(simulation.hosts[host]?.files[registryPaths.unit]?.content ?? '')?.[1]
+  if (uid !== undefined && !hasAccount(simulation, host, uid)) {
     unit.active = false
-    return exit(1, '', `${UNIT}.service: Control process exited, code=exited, status=217/USER\n`)
+    return exit(1, '', `${REGISTRY_UNIT}.service: Control process exited, code=exited, status=217/USER\n`)
   }
   unit.active = true
   unit.enabled = true
-  loadUnitFiles(estate, host)
+  loadUnitFiles(simulation, host)
   return exit(0)
 }
 
-function simulateRegistryRemoval(estate: Estate, host: string, clusterName: string): Exit {
-  const simulatedHost = estate.hosts[host]
+function simulateRegistryRemoval(simulation: Simulation, host: string, clusterName: string): Exit {
+  const simulatedHost = simulation.hosts[host]
   const unit = simulatedHost?.files[registryPaths.unit]?.content
   if (!simulatedHost || unit === undefined) return exit(0)
   if (!unit.startsWith(`# Written by runbook for ${clusterName}. `)) {
     const stderr = `runbook: the registry on this host is not that of ${clusterName}, and stays as it is\n`
     return exit(3, '', stderr)
   }
-  getOsState(estate, host).services[UNIT] = { active: false, enabled: false }
-  for (const path of ownFiles) Reflect.deleteProperty(simulatedHost.files, path)
+  getOsState(simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: false }
+  for (const path of managedFiles) Reflect.deleteProperty(simulatedHost.files, path)
   return exit(0)
 }
 
-function simulateRegistryStatusScript(estate: Estate, host: string, port: number): Exit {
-  const loadedFiles = getLoadedFiles(estate, host)
-  const currentFiles = readCurrentFiles(estate, host)
-  const packageVersion = getOsState(estate, host).packages[UNIT]
+function simulateRegistryStatusScript(simulation: Simulation, host: string, port: number): Exit {
+  const loadedFiles = getLoadedFiles(simulation, host)
+  const currentFiles = readCurrentFiles(simulation, host)
+  const packageVersion = getOsState(simulation, host).packages[REGISTRY_UNIT]
   const version = readImageVersion(loadedFiles) ?? packageVersion ?? readImageVersion(currentFiles)
   if (version === undefined) return exit(NOT_FOUND)
   const isLoaded =
     loadedFiles !== undefined &&
     Object.entries(loadedFiles).every(([path, content]) => currentFiles[path] === content)
   const isReadOnly = loadedFiles?.[registryPaths.config]?.includes('readonly: { enabled: true }') === true
-  const stdout = `version=${version.replace(/-\d+$/, '')}\nloaded=${isLoaded ? 'yes' : 'no'}\nreadonly=${isReadOnly ? 'yes' : 'no'}\ncode=${simulateHttpStatus(estate, host, port)}\n`
+  const stdout = `version=${version.replace(/-\d+$/, '')}\nloaded=${isLoaded ? 'yes' : 'no'}\nreadonly=${isReadOnly ? 'yes' : 'no'}\ncode=${simulateHttpStatus(simulation, host, port)}\n`
   return exit(0, stdout)
 }
 
-function simulateLoadedSettingsScript(estate: Estate, host: string, secretLines: string): Exit {
+function simulateLoadedSettingsScript(simulation: Simulation, host: string, secretLines: string): Exit {
   const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
-    getLoadedFiles(estate, host) ?? {}
+    getLoadedFiles(simulation, host) ?? {}
   if (config === undefined) return exit(NOT_FOUND)
   const expectedSecretLines = secretLines.split('\n').filter(line => line !== '')
   const hasExpectedSecret = `${config}${secrets}`.split('\n').some(line => expectedSecretLines.includes(line))
@@ -155,14 +156,14 @@ function readImageVersion(files: LoadedFiles | undefined): string | undefined {
   return files?.[registryPaths.image]?.trim().split(' ')[1]
 }
 
-function simulateSettingsProbe(estate: Estate, host: string): Exit {
-  const files = estate.hosts[host]?.files ?? {}
+function simulateSettingsProbe(simulation: Simulation, host: string): Exit {
+  const files = simulation.hosts[host]?.files ?? {}
   const unit = files[registryPaths.unit]?.content ?? ''
   const [, user, image] = / --user (\d+):.* (\S+) serve /.exec(unit) ?? []
   const version =
     image === undefined
-      ? getOsState(estate, host).packages[UNIT]
-      : readImageVersion(readCurrentFiles(estate, host))
+      ? getOsState(simulation, host).packages[REGISTRY_UNIT]
+      : readImageVersion(readCurrentFiles(simulation, host))
   const config = files[registryPaths.config]?.content
   if (version === undefined || config === undefined) return exit(NOT_FOUND)
   const uid = user ?? /^User=(.*)$/m.exec(unit)?.[1] ?? '0'
@@ -174,7 +175,7 @@ function simulateSettingsProbe(estate: Estate, host: string): Exit {
 
 /** Simulates writing or checking the htpasswd file. One digest of all names and passwords stands in for the bcrypt hashes. */
 function simulateUsersScript(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   verb: string,
   [path = '', ...names]: readonly string[],
@@ -184,7 +185,7 @@ function simulateUsersScript(
     .update(`${names.join(' ')}\n${stdin}`)
     .digest('hex')
   const list = names.map(name => `${name}:${digest}\n`).join('')
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   if (verb === 'set-users') {
     files[path] = { content: list, mode: '0600' }
     return exit(0)
@@ -193,27 +194,27 @@ function simulateUsersScript(
   return exit(0, existing === undefined ? 'none\n' : existing.content === list ? 'same\n' : 'other\n')
 }
 
-function getConfigIfServing(estate: Estate, host: string, port: number): string | undefined {
-  const isServing = [200, 401].includes(simulateHttpStatus(estate, host, port))
-  return isServing ? getLoadedFiles(estate, host)?.[registryPaths.config] : undefined
+function getConfigIfServing(simulation: Simulation, host: string, port: number): string | undefined {
+  const isServing = [200, 401].includes(simulateHttpStatus(simulation, host, port))
+  return isServing ? getLoadedFiles(simulation, host)?.[registryPaths.config] : undefined
 }
 
-function simulateTestImagePull(estate: Estate, host: string, args: readonly string[]): Exit {
+function simulateTestImagePull(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const [port, _scheme, manifestDigest = ''] = args
-  const config = getConfigIfServing(estate, host, Number(port))
+  const config = getConfigIfServing(simulation, host, Number(port))
   if (config === undefined) return exit(0, 'down\n')
-  const store = getStore(estate, resolveStoreName(estate, host, config))
+  const store = getStore(simulation, resolveStoreName(simulation, host, config))
   return exit(0, store.files[manifestDigest] === undefined ? 'absent\n' : 'whole\n')
 }
 
-function simulateTestImagePush(estate: Estate, host: string, args: readonly string[]): Exit {
+function simulateTestImagePush(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const [port, _scheme, _tag, _imageConfig, _configDigest, manifest = ''] = args
-  const config = getConfigIfServing(estate, host, Number(port))
+  const config = getConfigIfServing(simulation, host, Number(port))
   if (config === undefined) return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
-  const storeName = resolveStoreName(estate, host, config)
-  const store = getStore(estate, storeName)
+  const storeName = resolveStoreName(simulation, host, config)
+  const store = getStore(simulation, storeName)
   if (config.includes('readonly: { enabled: true }')) return exit(22, '', 'Method not allowed\n405\n')
-  if (isStoreFull(estate, storeName)) return exit(22, '', `${NO_SPACE}\n500\n`)
-  setStore(estate, storeName, { ...store, files: { ...store.files, [digestOf(manifest)]: 'image' } })
+  if (isStoreFull(simulation, storeName)) return exit(22, '', `${NO_SPACE}\n500\n`)
+  setStore(simulation, storeName, { ...store, files: { ...store.files, [digestOf(manifest)]: 'image' } })
   return exit(0)
 }

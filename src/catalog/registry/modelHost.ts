@@ -1,10 +1,10 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { editStepState, readStepState } from '../../steps/kinds/simulatedState.ts'
 import { setStore, getStore } from '../storage/state.ts'
-import { registryPaths, UNIT } from './paths.ts'
+import { registryPaths, REGISTRY_UNIT } from './paths.ts'
 import { isStoreFull, resolveFolderStore } from './state.ts'
 
 /** Simulates the scripts that prepare a registry host: its user account, storage folder, NFS mount and marker files. */
@@ -12,14 +12,14 @@ export function simulateHostScript(
   verb: string,
   [arg = '']: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | undefined {
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   switch (verb) {
     case 'account':
-      if (!hasAccount(estate, host, arg)) {
+      if (!hasAccount(simulation, host, arg)) {
         const name = `registry-${arg}`
-        editStepState(estate, host).users[name] = {
+        editStepState(simulation, host).users[name] = {
           uid: Number(arg),
           group: name,
           groups: [],
@@ -29,13 +29,13 @@ export function simulateHostScript(
       }
       return exit(0)
     case 'user': {
-      const [name, user] = findUser(estate, host, arg) ?? []
+      const [name, user] = findUser(simulation, host, arg) ?? []
       return user ? exit(0, `${name}:x:${arg}:${arg}::${user.home}:${user.shell}\n`) : exit(2)
     }
     case 'folder':
       return exit(0)
     case 'can-store':
-      return isStoreFull(estate, resolveFolderStore(estate, host, arg))
+      return isStoreFull(simulation, resolveFolderStore(simulation, host, arg))
         ? exit(1, '', "dd: error writing '.runbook-write-test': No space left on device\n")
         : exit(0)
     case 'begin':
@@ -45,9 +45,9 @@ export function simulateHostScript(
       Reflect.deleteProperty(files, registryPaths.unfinished)
       return exit(0)
     case 'unmount': {
-      const unit = getOsState(estate, host).services[UNIT]
+      const unit = getOsState(simulation, host).services[REGISTRY_UNIT]
       if (unit) unit.active = false
-      Reflect.deleteProperty(editStepState(estate, host).mounts, registryPaths.shared)
+      Reflect.deleteProperty(editStepState(simulation, host).mounts, registryPaths.shared)
       return exit(0)
     }
     case 'belongs':
@@ -57,9 +57,9 @@ export function simulateHostScript(
       return exit(0, stdout)
     case 'unmark': {
       const slash = arg.lastIndexOf('/')
-      const name = resolveFolderStore(estate, host, arg.slice(0, slash))
-      const { [arg.slice(slash + 1)]: _marker, ...others } = getStore(estate, name).files
-      setStore(estate, name, { ...getStore(estate, name), files: others })
+      const name = resolveFolderStore(simulation, host, arg.slice(0, slash))
+      const { [arg.slice(slash + 1)]: _marker, ...others } = getStore(simulation, name).files
+      setStore(simulation, name, { ...getStore(simulation, name), files: others })
       return exit(0)
     }
     default:
@@ -67,10 +67,10 @@ export function simulateHostScript(
   }
 }
 
-export function hasAccount(estate: Estate, host: string, uid: string): boolean {
-  return uid === '0' || findUser(estate, host, uid) !== undefined
+export function hasAccount(simulation: Simulation, host: string, uid: string): boolean {
+  return uid === '0' || findUser(simulation, host, uid) !== undefined
 }
 
-function findUser(estate: Estate, host: string, uid: string) {
-  return Object.entries(readStepState(estate, host).users).find(([, user]) => user.uid === Number(uid))
+function findUser(simulation: Simulation, host: string, uid: string) {
+  return Object.entries(readStepState(simulation, host).users).find(([, user]) => user.uid === Number(uid))
 }

@@ -23,7 +23,7 @@ export const registryPaths = {
 } as const
 
 /** The registry's files, in the order of deletion. The systemd unit is last, so that an interrupted removal can be detected. */
-export const ownFiles = [
+export const managedFiles = [
   registryPaths.config,
   registryPaths.secrets,
   registryPaths.users,
@@ -36,7 +36,7 @@ export const ownFiles = [
   registryPaths.unit,
 ] as const
 
-export const UNIT = 'docker-registry'
+export const REGISTRY_UNIT = 'docker-registry'
 
 /** The running registry reads copies of its configuration files, made at its start. Returns the path of a file's copy. */
 export function loadedCopyPath(path: string): string {

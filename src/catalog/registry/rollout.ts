@@ -6,10 +6,10 @@ import { buildInServiceChecks } from '../loadBalancer/drain.ts'
 import { readRuntimeStates } from '../loadBalancer/facts.ts'
 import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../loadBalancer/rolling.ts'
 import { renderRegistryConfig } from './config.ts'
-import { askMember, schemeOf } from './facts.ts'
+import { registryMemberQuery, getUrlScheme } from './facts.ts'
 import { type Endpoint, registryPools } from './pool.ts'
 import { describeNfsMount, findOutdatedNfsExport } from './mount.ts'
-import { askRunning, parseStorageLocation } from './running.ts'
+import { runningQuery, parseStorageLocation } from './running.ts'
 import { buildRestartFinishedCheck, buildRegistryHostChecks } from './desiredState.ts'
 
 /**
@@ -42,16 +42,16 @@ export function listMembersInRolloutOrder(
 }
 
 function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
-  const member = lookUpAnswer(askMember(spec, host), facts)
+  const member = lookUpAnswer(registryMemberQuery(spec, host), facts)
   if (member === undefined) {
     const port =
       readRuntimeStates(topology.loadBalancer, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ??
       spec.port
-    const oldEndpoint = { port, scheme: schemeOf(spec) }
+    const oldEndpoint = { port, scheme: getUrlScheme(spec) }
     return { host, state: 'unknown', hasOldSecret: false, ...(port !== spec.port && { oldEndpoint }) }
   }
-  const running = lookUpAnswer(askRunning(spec, host), facts)
-  const hasOldEndpoint = !!running && (running.port !== spec.port || running.scheme !== schemeOf(spec))
+  const running = lookUpAnswer(runningQuery(spec, host), facts)
+  const hasOldEndpoint = !!running && (running.port !== spec.port || running.scheme !== getUrlScheme(spec))
   const oldExport = findOutdatedNfsExport(topology, facts, host)
   const isSameExport = oldExport === describeNfsMount(topology, host)?.source
   const hasOldLocation = !!running && running.storage !== getDesiredStorageLocation(topology, spec)
@@ -80,7 +80,7 @@ export function getDesiredStorageLocation(topology: Topology, spec: RegistrySpec
 /** True if a registry host cannot serve clients next to an updated host, because its secret, storage or URL scheme differs. */
 export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState): boolean {
   const { hasOldSecret, oldStorage, oldEndpoint } = member
-  const hasOldScheme = oldEndpoint !== undefined && oldEndpoint.scheme !== schemeOf(spec)
+  const hasOldScheme = oldEndpoint !== undefined && oldEndpoint.scheme !== getUrlScheme(spec)
   return hasOldSecret || oldStorage !== undefined || hasOldScheme
 }
 
@@ -110,7 +110,8 @@ export function balancerOpsFor(
     state => state?.servers['registry'] ?? {},
   )
   const isNew = ({ host: name }: MemberState): boolean =>
-    !lookUpAnswer(askMember(spec, name), facts) && balancerViews.every(servers => servers[name] === undefined)
+    !lookUpAnswer(registryMemberQuery(spec, name), facts) &&
+    balancerViews.every(servers => servers[name] === undefined)
   const isOff = ({ host: name, state }: MemberState): boolean =>
     state === 'unknown' &&
     balancerViews.some(servers => servers[name] === 'down') &&
@@ -157,7 +158,7 @@ export function buildOtherMemberServingChecks(
   if (other === undefined) return []
   const isAtOldPort = previous === undefined && other.oldEndpoint !== undefined
   return [
-    ...(isAtOldPort ? [] : [{ ...askMember(spec, other.host), is: { serves: true } }]),
+    ...(isAtOldPort ? [] : [{ ...registryMemberQuery(spec, other.host), is: { serves: true } }]),
     ...buildInServiceChecks(topology, facts, other.host, ['registry']),
   ]
 }

@@ -1,4 +1,4 @@
-import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName, Value } from '../../plan/step.ts'
 import type { RegistrySpec } from '../../playbook/topology.ts'
 import { getProperty } from '../os/text.ts'
@@ -68,6 +68,6 @@ export function parseStorageLocation(config: string): string {
   return [...config.matchAll(locationLine)].map(([, key = '', value = '']) => `${key} "${value}"`).join(', ')
 }
 
-export function askRunning({ secret }: RegistrySpec, host: HostName): Question<RunningSettings> {
+export function runningQuery({ secret }: RegistrySpec, host: HostName): TypedQuery<RunningSettings> {
   return factQuery(runningFact, host, { secret: { ...secret } })
 }

@@ -2,7 +2,7 @@ import { dirname } from 'node:path'
 import type { Op, Value } from '../../plan/step.ts'
 import { APT } from '../os/apt.ts'
 import { HAS_APT } from '../os/rpm.ts'
-import { loadedCopyPath, ownFiles, registryPaths, UNIT } from './paths.ts'
+import { loadedCopyPath, managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
 const folder = dirname(registryPaths.config)
 
@@ -26,21 +26,21 @@ version=$1
 export DEBIAN_FRONTEND=noninteractive
 ${APT}
 ${HAS_APT} || { echo 'runbook: only Debian and Ubuntu have the package docker-registry; set registry.image' >&2; exit 3; }
-offered() { apt-cache madison ${UNIT} | awk -F'|' '{ gsub(/ /, "", $2); print $2 }'; }
+offered() { apt-cache madison ${REGISTRY_UNIT} | awk -F'|' '{ gsub(/ /, "", $2); print $2 }'; }
 fitting() { offered | while read -r one; do case $one in "$version"|"$version"[!0-9]*) echo "$one"; break ;; esac; done; }
 install() {
   found=$(fitting)
   [ -n "$found" ] || return 3
-  apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "${UNIT}=$found" curl
+  apt -q -y -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install "${REGISTRY_UNIT}=$found" curl
 }
-if [ "$(dpkg-query -W -f '\${db:Status-Status}' ${UNIT} 2>/dev/null)" != installed ]; then
-  systemctl mask --runtime --quiet ${UNIT}.service
-  trap 'systemctl unmask --runtime --quiet ${UNIT}.service' EXIT
+if [ "$(dpkg-query -W -f '\${db:Status-Status}' ${REGISTRY_UNIT} 2>/dev/null)" != installed ]; then
+  systemctl mask --runtime --quiet ${REGISTRY_UNIT}.service
+  trap 'systemctl unmask --runtime --quiet ${REGISTRY_UNIT}.service' EXIT
 fi
 install && exit
 apt -q update && install && exit
 code=$?
-[ "$code" != 3 ] || echo "runbook: the package sources of this host have no ${UNIT} $version, but: $(offered | sort -u | tr '\\n' ' ')" >&2
+[ "$code" != 3 ] || echo "runbook: the package sources of this host have no ${REGISTRY_UNIT} $version, but: $(offered | sort -u | tr '\\n' ' ')" >&2
 exit "$code"`
 
 /**
@@ -90,7 +90,7 @@ if [ -e ${loadedCopyPath(registryPaths.config)} ]; then
   loaded=yes
   for copy in "$run"/*; do
     [ -r "$copy" ] || exit 1
-    case \${copy##*/} in ${UNIT}.service) file=${registryPaths.unit} ;; *) file=${folder}/\${copy##*/} ;; esac
+    case \${copy##*/} in ${REGISTRY_UNIT}.service) file=${registryPaths.unit} ;; *) file=${folder}/\${copy##*/} ;; esac
     cmp -s "$copy" "$file" || loaded=no
   done
 fi
@@ -129,19 +129,19 @@ export const beginRestartScript = `mkdir -p ${folder} && : >${registryPaths.unfi
  * Fails if the registry has crashed since its restart; otherwise clears the restart marker. Uses systemd's NRestarts (235 and later), since a
  * crashing unit looks active at times.
  */
-export const finishRestartScript = `restarts=$(systemctl show --property=NRestarts ${UNIT}.service | sed -n 's/^NRestarts=//p')
+export const finishRestartScript = `restarts=$(systemctl show --property=NRestarts ${REGISTRY_UNIT}.service | sed -n 's/^NRestarts=//p')
 if [ "\${restarts:-0}" != 0 ]; then
-  echo "runbook: the registry has crashed $restarts times since it was started; journalctl -u ${UNIT} says why" >&2
+  echo "runbook: the registry has crashed $restarts times since it was started; journalctl -u ${REGISTRY_UNIT} says why" >&2
   exit 1
 fi
 rm -f ${registryPaths.unfinished}`
 
 /** Stops the registry and unmounts its storage, since NFS options or exports change only with a new mount. */
-export const unmountScript = `if systemctl is-active --quiet ${UNIT}.service; then systemctl stop ${UNIT}.service || exit; fi
+export const unmountScript = `if systemctl is-active --quiet ${REGISTRY_UNIT}.service; then systemctl stop ${REGISTRY_UNIT}.service || exit; fi
 ! grep -q ' ${registryPaths.shared} ' /proc/self/mounts || umount ${registryPaths.shared}`
 
 /** Reloads systemd's unit files and restarts the registry. Running transfers get 60 seconds to finish (`draintimeout`). */
-export const startScript = `systemctl daemon-reload && systemctl enable --quiet ${UNIT}.service && systemctl restart ${UNIT}.service`
+export const startScript = `systemctl daemon-reload && systemctl enable --quiet ${REGISTRY_UNIT}.service && systemctl restart ${REGISTRY_UNIT}.service`
 
 /** Checks that the htpasswd FILE has exactly these users and passwords. Arguments: FILE NAME…; standard input: one password per line. */
 export const usersScript = `exec perl -e '
@@ -288,4 +288,4 @@ case $first in
   "# Written by runbook for $1. "*) ;;
   *) echo "runbook: the registry on this host is not that of $1, and stays as it is: see ${registryPaths.unit}" >&2; exit 3 ;;
 esac
-systemctl stop ${UNIT} && systemctl disable ${UNIT} && rm -f ${ownFiles.join(' ')} && systemctl daemon-reload`
+systemctl stop ${REGISTRY_UNIT} && systemctl disable ${REGISTRY_UNIT} && rm -f ${managedFiles.join(' ')} && systemctl daemon-reload`

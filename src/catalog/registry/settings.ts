@@ -1,9 +1,9 @@
 import type Yaml from 'yaml'
-import { factQuery, type Fact, type Question } from '../../plan/fact.ts'
+import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import { isSecretName } from '../../plan/secretNames.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { parseKeyValueLines, getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
-import { registryPaths, UNIT } from './paths.ts'
+import { registryPaths, REGISTRY_UNIT } from './paths.ts'
 
 /** The settings of an existing registry, without secrets. */
 export type RegistrySettings = {
@@ -45,7 +45,7 @@ if [ -n "$run" ]; then
 else
   command -v docker-registry >/dev/null || exit 3
   version=$(docker-registry --version) || exit 1
-  user=$(systemctl show -p User --value ${UNIT}.service) || exit 1
+  user=$(systemctl show -p User --value ${REGISTRY_UNIT}.service) || exit 1
   echo "uid=$(id -u "\${user:-root}")"
 fi
 echo "version=\${version##* }"
@@ -132,6 +132,6 @@ function valueAt(config: Json | undefined, dottedPath: string): Json | undefined
 const objectAt = (config: Json | undefined, path: string) => objectOrEmpty(valueAt(config, path))
 const stringAt = (config: Json | undefined, path: string) => stringOrEmpty(valueAt(config, path))
 
-export function askSettings(host: HostName): Question<RegistrySettings> {
+export function dtrSettingsQuery(host: HostName): TypedQuery<RegistrySettings> {
   return factQuery(settingsFact, host)
 }

@@ -5,8 +5,8 @@ import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import type { ProductHealth, StatusRow } from '../product.ts'
 import { buildPushPullStatusRows, isStorageFull } from './client.ts'
-import { askMember, schemeOf } from './facts.ts'
-import { askRunning } from './running.ts'
+import { registryMemberQuery, getUrlScheme } from './facts.ts'
+import { runningQuery } from './running.ts'
 import { buildRestartFinishedCheck } from './desiredState.ts'
 
 export function buildRegistryStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -20,7 +20,7 @@ export function buildRegistryStatusRows(topology: Topology, facts: Facts): reado
 
 function buildMemberRow(spec: RegistrySpec, facts: Facts, host: HostName): StatusRow {
   const row = { item: 'registry', host }
-  const member = lookUpAnswer(askMember(spec, host), facts)
+  const member = lookUpAnswer(registryMemberQuery(spec, host), facts)
   if (member === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
   if (member === null) return { ...row, state: 'absent', detail: 'not installed' }
   const { version, serves, code, readOnly, loaded } = member
@@ -29,10 +29,10 @@ function buildMemberRow(spec: RegistrySpec, facts: Facts, host: HostName): Statu
     state: 'degraded',
     detail: `${version}: ${reason}`,
   })
-  const running = lookUpAnswer(askRunning(spec, host), facts)
-  if (running && (running.port !== spec.port || running.scheme !== schemeOf(spec)))
+  const running = lookUpAnswer(runningQuery(spec, host), facts)
+  if (running && (running.port !== spec.port || running.scheme !== getUrlScheme(spec)))
     return degraded(
-      `${running.scheme} on port ${running.port}; the playbook says ${schemeOf(spec)} on ${spec.port}`,
+      `${running.scheme} on port ${running.port}; the playbook says ${getUrlScheme(spec)} on ${spec.port}`,
     )
   if (!serves) return degraded(code === 0 ? 'does not answer' : `answers ${code}`)
   if (readOnly) return degraded('read-only, refuses pushes')
@@ -47,7 +47,7 @@ function buildMemberRow(spec: RegistrySpec, facts: Facts, host: HostName): Statu
 export function registryHealth(topology: Topology, facts: Facts): ProductHealth {
   const { registry } = topology
   if (!registry) throw new Error('the playbook wants no registry')
-  const members = registry.hosts.map(host => lookUpAnswer(askMember(registry, host), facts))
+  const members = registry.hosts.map(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
   const versions = [...new Set(members.flatMap(member => (member ? [member.version] : [])))].sort(
     compareVersions,
   )

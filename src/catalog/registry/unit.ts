@@ -2,7 +2,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import { getStorageFolder } from './config.ts'
-import { loadedCopyPath, registryPaths, UNIT } from './paths.ts'
+import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
 /** Lists the files that the registry reads when it starts. */
 function listStartupFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
@@ -32,7 +32,7 @@ export function renderUnit(topology: Topology, spec: RegistrySpec, host: HostNam
   const program = `User=${uid}
 Group=${uid}
 EnvironmentFile=${registryPaths.secrets}
-RuntimeDirectory=${UNIT}
+RuntimeDirectory=${REGISTRY_UNIT}
 RuntimeDirectoryMode=0700
 ExecStartPre=+${copies}
 ${markerCheck}ExecStart=/usr/bin/docker-registry serve ${loadedCopyPath(registryPaths.config)}
@@ -41,11 +41,11 @@ RestartSec=5
 LimitNOFILE=16384
 `
   // The docker client forwards systemd's signals to the container, and the container's output to the journal.
-  const container = `RuntimeDirectory=${UNIT}
+  const container = `RuntimeDirectory=${REGISTRY_UNIT}
 RuntimeDirectoryMode=0711
 ExecStartPre=${copies}
-${markerCheck}ExecStartPre=-/bin/sh -c 'exec docker rm --force ${UNIT} >/dev/null 2>&1'
-ExecStart=/usr/bin/docker ${buildDockerRunArgs(topology, spec, ['--name', UNIT]).join(' ')} serve ${loadedCopyPath(registryPaths.config)}
+${markerCheck}ExecStartPre=-/bin/sh -c 'exec docker rm --force ${REGISTRY_UNIT} >/dev/null 2>&1'
+ExecStart=/usr/bin/docker ${buildDockerRunArgs(topology, spec, ['--name', REGISTRY_UNIT]).join(' ')} serve ${loadedCopyPath(registryPaths.config)}
 Restart=always
 RestartSec=5
 `

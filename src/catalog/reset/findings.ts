@@ -7,19 +7,19 @@ import { checkForeignSwarms } from '../swarm/foreign.ts'
 import { checkDuplicateNodeNames } from '../swarm/identity.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpFindingPages } from '../ucp/pages.ts'
-import { askUcpNode, askUcpPing } from '../ucp/facts.ts'
+import { ucpNodeQuery, ucpPingQuery } from '../ucp/facts.ts'
 import { listSwarmHosts, pickActiveManager, listManagersInUnknownState } from './plays.ts'
-import { askNodes, askSwarm, swarmServicesFact } from '../docker/swarmFacts.ts'
+import { swarmNodesQuery, swarmQuery, swarmServicesFact } from '../docker/swarmFacts.ts'
 
 /** Lists the queries that tell a reset how to uninstall UCP, and whether the hosts belong to this cluster. */
 export function listResetQueries(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   return [
-    ...listSwarmHosts(topology).map(askSwarm),
+    ...listSwarmHosts(topology).map(swarmQuery),
     ...(getClusterSpec(topology)?.managers ?? []).flatMap(host => [
       factQuery(swarmServicesFact, host),
-      askNodes(host),
-      ...(ucp ? [askUcpNode(host), askUcpPing(ucp, host)] : []),
+      swarmNodesQuery(host),
+      ...(ucp ? [ucpNodeQuery(host), ucpPingQuery(ucp, host)] : []),
     ]),
   ]
 }

@@ -1,14 +1,14 @@
 import type { Topology } from '../../playbook/topology.ts'
 import { disableProduct } from '../idle.ts'
 import { products } from '../index.ts'
-import type { Play, Product } from '../product.ts'
+import type { StepPlanner, Product } from '../product.ts'
 import { removeMembers } from '../registry/plays/remove.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { checkReset, listResetQueries } from './findings.ts'
 import { listAddressQueries, removeSharedAddress, removeDtr, dissolveSwarm, uninstallUcp } from './plays.ts'
 
 /** The order in which a reset removes products. Registries go first, because DTR needs UCP. */
-const removalPlays: readonly (readonly [string, Play])[] = [
+const removalPlays: readonly (readonly [string, StepPlanner])[] = [
   ['registry', removeMembers],
   ['dtr', removeDtr],
   ['ucp', uninstallUcp],
@@ -25,7 +25,7 @@ export const resetProducts: readonly Product[] = [
   ...products.filter(product => !removalPlays.some(([name]) => name === product.name)).map(disableProduct),
 ]
 
-function adaptProductForReset(product: Product, planRemoval: Play): Product {
+function adaptProductForReset(product: Product, planRemoval: StepPlanner): Product {
   const adapted = { ...disableProduct(product), wanted: canReset, plays: { converge: planRemoval } }
   if (product.name === 'docker') return { ...adapted, asks: listResetQueries, findings: checkReset }
   return product.name === 'loadBalancer' ? { ...adapted, asks: listAddressQueries } : adapted

@@ -2,27 +2,27 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
-import { askHelper, askReplica } from '../dtr/questions.ts'
+import { dtrHelperContainerQuery, dtrReplicaQuery } from '../dtr/queries.ts'
 import { sweepScript } from '../dtr/scripts.ts'
 import { getSwarmField } from '../docker/preflight.ts'
-import { askKeepalived } from '../loadBalancer/address/facts.ts'
+import { keepalivedQuery } from '../loadBalancer/address/facts.ts'
 import {
   listKeepalivedHostsHolderLast,
   hasSharedAddress,
   buildRemoveAddressSteps,
 } from '../loadBalancer/address/plan.ts'
 import { stepDefaults } from '../os/steps.ts'
-import type { Context, Play } from '../product.ts'
+import type { Context, StepPlanner } from '../product.ts'
 import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { runInstallerOp, buildUninstallCommand } from '../ucp/commands.ts'
 import { CLEANUP_SCRIPT } from '../ucp/scripts.ts'
-import { askUcpNode } from '../ucp/facts.ts'
+import { ucpNodeQuery } from '../ucp/facts.ts'
 
 const irreversibleStep = { ...stepDefaults, risk: 'irreversible' } as const
 
 /** Removes DTR's containers and volumes from every host. Images on shared storage are kept. */
-export const removeDtr: Play = ({ topology, after }) =>
+export const removeDtr: StepPlanner = ({ topology, after }) =>
   (topology.ucp ? listSwarmHosts(topology) : []).map((host): Step => ({
     ...irreversibleStep,
     id: `dtr.sweep@${host}`,
@@ -31,18 +31,18 @@ export const removeDtr: Play = ({ topology, after }) =>
     section: 'Registry goes',
     host,
     needs: after,
-    requires: [{ ...askHelper({ host }), is: { running: false } }],
+    requires: [{ ...dtrHelperContainerQuery({ host }), is: { running: false } }],
     run: [{ exec: { argv: ['sh', '-c', sweepScript, 'runbook-dtr-sweep'] }, timeoutSeconds: 600 }],
     goal: [
-      { ...askReplica({ host }), is: null },
-      { ...askHelper({ host }), is: { running: false, left: false } },
+      { ...dtrReplicaQuery({ host }), is: null },
+      { ...dtrHelperContainerQuery({ host }), is: { running: false, left: false } },
     ],
     withinSeconds: 60,
     takes: { p50Seconds: 20, p90Seconds: 120 },
   }))
 
 /** Runs UCP's uninstaller on one manager, if any manager can still run it. The uninstaller cleans all nodes. */
-export const uninstallUcp: Play = ({ topology, facts, after }) => {
+export const uninstallUcp: StepPlanner = ({ topology, facts, after }) => {
   const { ucp } = topology
   const manager = ucp && findManagerToUninstallUcp(ucp, facts)
   if (!ucp || !manager) return []
@@ -57,7 +57,7 @@ export const uninstallUcp: Play = ({ topology, facts, after }) => {
       needs: after,
       requires: [
         { fact: 'docker.swarm', host: manager.host, is: { state: 'active', manager: true, quorum: true } },
-        ...listSwarmHosts(topology).map(host => ({ ...askReplica({ host }), is: null })),
+        ...listSwarmHosts(topology).map(host => ({ ...dtrReplicaQuery({ host }), is: null })),
       ],
       run: [runInstallerOp(buildUninstallCommand(manager.image, manager.host))],
       goal: listSwarmHosts(topology).map((host): Check => ({ fact: 'ucp.node', host, is: null })),
@@ -68,23 +68,24 @@ export const uninstallUcp: Play = ({ topology, facts, after }) => {
 }
 
 export function listAddressQueries({ loadBalancer: spec }: Topology): readonly FactRef[] {
-  return hasSharedAddress(spec) ? spec.hosts.map(askKeepalived) : []
+  return hasSharedAddress(spec) ? spec.hosts.map(keepalivedQuery) : []
 }
 
 /** Removes the load balancers' virtual IP address and leaves the load balancers themselves installed. */
-export const removeSharedAddress: Play = ({ topology: { loadBalancer: spec }, facts, after }) =>
+export const removeSharedAddress: StepPlanner = ({ topology: { loadBalancer: spec }, facts, after }) =>
   hasSharedAddress(spec)
     ? buildRemoveAddressSteps(listKeepalivedHostsHolderLast(spec.hosts, facts), after)
     : []
 
 /** Makes the workers, then each manager, leave the swarm, and removes UCP's leftovers from each host. */
-export const dissolveSwarm: Play = ({ topology, facts, after }: Context) => {
+export const dissolveSwarm: StepPlanner = ({ topology, facts, after }: Context) => {
   const { ucp } = topology
   const spec = getClusterSpec(topology)
   if (!spec) return []
   const lastManager = pickActiveManager(spec, facts)
   const managers = [...spec.managers.filter(host => host !== lastManager), lastManager]
-  const requires = (host: HostName): readonly Check[] => (ucp ? [{ ...askReplica({ host }), is: null }] : [])
+  const requires = (host: HostName): readonly Check[] =>
+    ucp ? [{ ...dtrReplicaQuery({ host }), is: null }] : []
   const workers = spec.workers.map(host => buildLeaveSwarmStep(host, requires(host), after))
   const managerSteps = chainSteps(
     workers.length > 0 ? workers.map(step => step.id) : after,
@@ -148,7 +149,7 @@ function findManagerToUninstallUcp(
   facts: Facts,
 ): { readonly host: HostName; readonly version: string; readonly image: string } | undefined {
   const host = pickActiveManager(ucp, facts)
-  const node = lookUpAnswer(askUcpNode(host), facts)
+  const node = lookUpAnswer(ucpNodeQuery(host), facts)
   if (!getSwarmField(facts, host, 'quorum') || !node) return undefined
   const { version, image } = node
   const repository = image.split('/').slice(0, -1).join('/')
@@ -160,7 +161,7 @@ export function listManagersInUnknownState(ucp: UcpSpec, facts: Facts): readonly
   if (findManagerToUninstallUcp(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {
     const hasQuorum = getSwarmField(facts, host, 'quorum')
-    return hasQuorum === undefined || (hasQuorum && lookUpAnswer(askUcpNode(host), facts) === undefined)
+    return hasQuorum === undefined || (hasQuorum && lookUpAnswer(ucpNodeQuery(host), facts) === undefined)
   })
 }
 

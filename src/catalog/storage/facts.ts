@@ -63,13 +63,13 @@ echo "nfs=$nfs curl=$(curl --version 2>/dev/null | sed -n '1s/^curl \\([0-9.]*\\
 
 export const storageFacts: readonly Fact[] = [markersFact, storageToolsFact]
 
-export function askMarkers(topology: Topology, target: DirectStorage, host: HostName) {
+export function storageMarkersQuery(topology: Topology, target: DirectStorage, host: HostName) {
   const args = { cluster: topology.name, hosts: replicaHosts(topology), target: { ...target } }
   return factQuery(markersFact, host, args)
 }
 
 /** Builds a check that `host` sees the marker files that all `writers` have written to the shared storage. */
-export function seesMarkersCheck(
+export function buildSeesMarkersCheck(
   topology: Topology,
   target: DirectStorage,
   host: HostName,
@@ -78,15 +78,15 @@ export function seesMarkersCheck(
   const expectedMarkers = Object.fromEntries(
     writers.map(writer => [writer, markerText(topology.name, writer)]),
   )
-  return { ...askMarkers(topology, target, host), is: { marks: expectedMarkers } }
+  return { ...storageMarkersQuery(topology, target, host), is: { marks: expectedMarkers } }
 }
 
-export function askStorageTools(host: HostName) {
+export function storageToolsQuery(host: HostName) {
   return factQuery(storageToolsFact, host)
 }
 
 /** Returns checks that the storage is really shared: every replica host sees the marker file of every other host. */
 export function buildSharedStorageChecks(topology: Topology, target: DirectStorage): readonly Check[] {
   const hosts = replicaHosts(topology)
-  return hosts.map(host => seesMarkersCheck(topology, target, host, hosts))
+  return hosts.map(host => buildSeesMarkersCheck(topology, target, host, hosts))
 }

@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { applyAcceptances } from '../accept.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askMarkers, askStorageTools } from './facts.ts'
+import { storageMarkersQuery, storageToolsQuery } from './facts.ts'
 import { findDirectStorage, replicaHosts } from './target.ts'
 import { canTestStorage } from './plays/converge.ts'
 
@@ -18,7 +18,7 @@ function findOtherClusters(topology: Topology, facts: Facts): readonly Finding[]
   const target = findDirectStorage(topology.storage)
   if (!target) return []
   const others = replicaHosts(topology).flatMap(
-    host => lookUpAnswer(askMarkers(topology, target, host), facts)?.others ?? [],
+    host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts)?.others ?? [],
   )
   if (others.length === 0) return []
   const names = [...new Set(others)].join(', ')
@@ -38,9 +38,9 @@ function findUnreadableStorage(topology: Topology, facts: Facts): readonly Findi
     return [{ code: 'RB0870', severity: 'note', path: ['storage'], message, help }]
   }
   return hosts.flatMap(host => {
-    const listing = lookUpAnswer(askMarkers(topology, target, host), facts)
+    const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
     // A host without an NFS client cannot read the storage yet; the plan installs the client first.
-    if (target.kind === 'nfs' && lookUpAnswer(askStorageTools(host), facts)?.nfs === false) return []
+    if (target.kind === 'nfs' && lookUpAnswer(storageToolsQuery(host), facts)?.nfs === false) return []
     if (listing?.unreadable === undefined) return []
     const message = `${host} could not read the shared storage: ${listing.unreadable}`
     const help =

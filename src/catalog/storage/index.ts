@@ -1,5 +1,5 @@
 import type { Product } from '../product.ts'
-import { storageFacts, buildSharedStorageChecks, askStorageTools } from './facts.ts'
+import { storageFacts, buildSharedStorageChecks, storageToolsQuery } from './facts.ts'
 import { checkSharedStorage, storageFindingPages } from './findings.ts'
 import { storageStepKinds } from './kinds.ts'
 import { storageModel } from './model.ts'
@@ -16,7 +16,7 @@ export const storage: Product = {
   wanted: topology => replicaHosts(topology).length > 0,
   facts: storageFacts,
   asks: topology =>
-    ['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(askStorageTools) : [],
+    ['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(storageToolsQuery) : [],
   plays: { converge: convergeStorage },
   healthy: topology => {
     const target = findDirectStorage(topology.storage)

@@ -1,5 +1,5 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, CommandModel } from '../../twin/estate.ts'
+import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { updateStorageHost, setStore, getStorageHost, type SimulatedStore, getStore } from './state.ts'
 
@@ -8,50 +8,50 @@ const NO_NFS_CLIENT =
   'mount: /mnt: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.'
 
 /** Simulates the storage scripts and the installation of the NFS client. */
-export const storageModel: CommandModel = (line, host, estate) => {
+export const storageModel: CommandModel = (line, host, simulation) => {
   const [, , , scriptName, ...args] = line.argv
   if (scriptName === 'runbook-storage-tools') {
-    const { nfs, curl } = getStorageHost(estate, host)
+    const { nfs, curl } = getStorageHost(simulation, host)
     return exit(0, `nfs=${nfs ? 'yes' : 'no'} curl=${curl}\n`)
   }
   if (scriptName === 'runbook-install' && args.includes('nfs-common')) {
     return {
       tookMs: 12_000,
-      finish: laterEstate => {
-        updateStorageHost(laterEstate, host, { nfs: true })
+      finish: laterSimulation => {
+        updateStorageHost(laterSimulation, host, { nfs: true })
         return exit(0, 'Setting up nfs-common (1:1.3.4-6) ...\n')
       },
     }
   }
-  if (scriptName === 'runbook-storage-path') return simulatePathMarkerScript(args, host, estate)
-  if (scriptName === 'runbook-storage-nfs') return simulateNfsMarkerScript(args, host, estate)
-  if (scriptName === 'runbook-storage-s3') return simulateS3Script(args, line.stdin ?? '', host, estate)
+  if (scriptName === 'runbook-storage-path') return simulatePathMarkerScript(args, host, simulation)
+  if (scriptName === 'runbook-storage-nfs') return simulateNfsMarkerScript(args, host, simulation)
+  if (scriptName === 'runbook-storage-s3') return simulateS3Script(args, line.stdin ?? '', host, simulation)
   return undefined
 }
 
 function simulatePathMarkerScript(
   [mode, path = '', cluster = '', writerHost = '', content = '']: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit {
-  const { ownDisk: isUnshared } = getStorageHost(estate, host)
+  const { ownDisk: isUnshared } = getStorageHost(simulation, host)
   const store = `path:${path}${isUnshared ? `@${host}` : ''}`
-  if (mode === 'write') return simulateWriteMarker(estate, store, cluster, writerHost, content)
-  return simulateListMarkers(getStore(estate, store), cluster)
+  if (mode === 'write') return simulateWriteMarker(simulation, store, cluster, writerHost, content)
+  return simulateListMarkers(getStore(simulation, store), cluster)
 }
 
 function simulateNfsMarkerScript(
   [mode, server = '', path = '', , cluster = '', writerHost = '', content = '']: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit {
-  const { nfs, cutOff, ownDisk: isUnshared } = getStorageHost(estate, host)
+  const { nfs, cutOff, ownDisk: isUnshared } = getStorageHost(simulation, host)
   const storeName = `nfs://${server}${path}${isUnshared ? `@${host}` : ''}`
   if (!nfs) return failed(MOUNT_FAILED, NO_NFS_CLIENT)
-  if (cutOff || getStore(estate, storeName).down === true)
+  if (cutOff || getStore(simulation, storeName).down === true)
     return failed(MOUNT_FAILED, 'mount.nfs: Connection refused')
-  if (mode !== 'write') return simulateListMarkers(getStore(estate, storeName), cluster)
-  const result = simulateWriteMarker(estate, storeName, cluster, writerHost, content)
+  if (mode !== 'write') return simulateListMarkers(getStore(simulation, storeName), cluster)
+  const result = simulateWriteMarker(simulation, storeName, cluster, writerHost, content)
   return { ...result, stdout: `Export list for ${server}:\n${path} *\n` }
 }
 
@@ -59,11 +59,11 @@ function simulateS3Script(
   [mode, url = '', , , cluster = '', ...rest]: readonly string[],
   stdin: string,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit {
-  const store = getStore(estate, url)
+  const store = getStore(simulation, url)
   const [key, secret] = stdin.split('\n')
-  const { cutOff, ownDisk: isUnshared } = getStorageHost(estate, host)
+  const { cutOff, ownDisk: isUnshared } = getStorageHost(simulation, host)
   if (cutOff || store.down === true) {
     const server = url.replace(/^https?:\/\/([^/:]+).*/, '$1')
     return failed(7, `curl: (7) Failed to connect to ${server} port 443: Connection refused`)
@@ -74,22 +74,22 @@ function simulateS3Script(
     return failed(22, `${error}\n403`)
   }
   const name = isUnshared ? `${url}@${host}` : url
-  if (mode === 'write') return simulateWriteMarker(estate, name, cluster, rest[0] ?? '', rest[1] ?? '')
-  const requestedFiles = Object.entries(getStore(estate, name).files).filter(([file]) =>
+  if (mode === 'write') return simulateWriteMarker(simulation, name, cluster, rest[0] ?? '', rest[1] ?? '')
+  const requestedFiles = Object.entries(getStore(simulation, name).files).filter(([file]) =>
     rest.some(writerHost => file.endsWith(`.${writerHost}`)),
   )
   return simulateListMarkers({ files: Object.fromEntries(requestedFiles) }, cluster)
 }
 
 function simulateWriteMarker(
-  estate: Estate,
+  simulation: Simulation,
   storeName: string,
   cluster: string,
   writerHost: string,
   content: string,
 ): Exit {
-  const store = getStore(estate, storeName)
-  setStore(estate, storeName, {
+  const store = getStore(simulation, storeName)
+  setStore(simulation, storeName, {
     ...store,
     files: { ...store.files, [`.runbook-${cluster}.${writerHost}`]: content },
   })

@@ -1,4 +1,4 @@
-import type { Estate, MutableJson } from '../../twin/estate.ts'
+import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 
 /** A simulated NFS export, shared folder or S3 bucket. `down` refuses all access. An S3 bucket may require `key` and `secret`. */
 export interface SimulatedStore {
@@ -15,24 +15,27 @@ export interface StorageHost {
   ownDisk: boolean
 }
 
-export function getStore(estate: Estate, name: string): SimulatedStore {
-  const stores = asObject(estate.shared.storage)
+export function getStore(simulation: Simulation, name: string): SimulatedStore {
+  const stores = asObject(simulation.shared.storage)
   const stored = asObject(stores[name])
   return { files: {}, ...(stored as unknown as Partial<SimulatedStore>) }
 }
 
-export function setStore(estate: Estate, name: string, store: SimulatedStore): void {
-  estate.shared.storage = { ...asObject(estate.shared.storage), [name]: store as unknown as MutableJson }
+export function setStore(simulation: Simulation, name: string, store: SimulatedStore): void {
+  simulation.shared.storage = {
+    ...asObject(simulation.shared.storage),
+    [name]: store as unknown as MutableJson,
+  }
 }
 
-export function getStorageHost(estate: Estate, host: string): StorageHost {
-  const stored = asObject(estate.hosts[host]?.state.storage)
+export function getStorageHost(simulation: Simulation, host: string): StorageHost {
+  const stored = asObject(simulation.hosts[host]?.state.storage)
   const defaults = { nfs: false, curl: '7.88.1', cutOff: false, ownDisk: false }
   return { ...defaults, ...(stored as unknown as Partial<StorageHost>) }
 }
 
-export function updateStorageHost(estate: Estate, host: string, change: Partial<StorageHost>): void {
-  const simulatedHost = estate.hosts[host]
+export function updateStorageHost(simulation: Simulation, host: string, change: Partial<StorageHost>): void {
+  const simulatedHost = simulation.hosts[host]
   if (simulatedHost) simulatedHost.state.storage = { ...asObject(simulatedHost.state.storage), ...change }
 }
 

@@ -2,7 +2,7 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { StatusRow } from '../product.ts'
-import { askMarkers, seesMarkersCheck } from './facts.ts'
+import { storageMarkersQuery, buildSeesMarkersCheck } from './facts.ts'
 import { findDirectStorage, replicaHosts } from './target.ts'
 
 export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -14,11 +14,11 @@ export function storageStatus(topology: Topology, facts: Facts): readonly Status
   // Show no rows if hosts cannot access the storage directly. Each replica's health check covers the storage then.
   if (!target) return []
   return hosts.map(host => {
-    const listing = lookUpAnswer(askMarkers(topology, target, host), facts)
+    const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
     const row = { item: 'storage', host }
     if (listing === undefined) return { ...row, state: 'unknown', detail: `${storage.kind}: could not tell` }
     const okDetail = `${storage.kind}: sees the markers of all ${hosts.length} replica hosts`
-    if (checkHolds(seesMarkersCheck(topology, target, host, hosts), facts))
+    if (checkHolds(buildSeesMarkersCheck(topology, target, host, hosts), facts))
       return { ...row, state: 'ok', detail: okDetail }
     if (listing?.unreadable !== undefined)
       return { ...row, state: 'degraded', detail: `${storage.kind}: ${listing.unreadable}` }

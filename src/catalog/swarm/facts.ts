@@ -40,6 +40,6 @@ export const swarmSettingsFact: Fact<{
   },
 }
 
-export function askSwarmSettings(host: HostName) {
+export function swarmSettingsQuery(host: HostName) {
   return factQuery(swarmSettingsFact, host)
 }

@@ -3,11 +3,11 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { SwarmSpec, Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { askNodes, askSwarm, swarmMembersFact } from '../docker/swarmFacts.ts'
+import { swarmNodesQuery, swarmQuery, swarmMembersFact } from '../docker/swarmFacts.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
-import { findHostsToRemove } from '../ucp/leavers.ts'
+import { findHostsToRemove } from '../ucp/nodesToRemove.ts'
 import { ucpFindingPages } from '../ucp/pages.ts'
-import { askSwarmSettings } from './facts.ts'
+import { swarmSettingsQuery } from './facts.ts'
 import { checkForeignSwarms } from './foreign.ts'
 import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from './identity.ts'
 import { checkJoinKeepsQuorum } from './joinQuorum.ts'
@@ -29,11 +29,11 @@ export function listSwarmPreflightQueries(topology: Topology): readonly FactRef[
   const { swarm } = topology
   if (!swarm) return []
   return [
-    ...findHostsToRemove(topology, swarm).map(askSwarm),
+    ...findHostsToRemove(topology, swarm).map(swarmQuery),
     ...swarm.managers.flatMap(host => [
-      askNodes(host),
+      swarmNodesQuery(host),
       factQuery(swarmMembersFact, host),
-      askSwarmSettings(host),
+      swarmSettingsQuery(host),
     ]),
   ]
 }
@@ -61,7 +61,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
 
 function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {
   const primary = pickPrimaryManager(swarm, facts)
-  const actual = lookUpAnswer(askSwarmSettings(primary), facts)
+  const actual = lookUpAnswer(swarmSettingsQuery(primary), facts)
   if (!actual) return []
   const formatRanges = (ranges: readonly string[]): string => `[${[...ranges].sort().join(', ')}]`
   const { defaultAddrPool: pools, defaultAddrPoolMaskLength: length, dataPathPort: port } = swarm

@@ -3,10 +3,10 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmOutage, findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
-import { isLinuxNode, isInKeepNodes, findNodesToRemove } from '../ucp/leavers.ts'
+import { isLinuxNode, isInKeepNodes, findNodesToRemove } from '../ucp/nodesToRemove.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
-import { askNodes } from '../docker/swarmFacts.ts'
+import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 import type { Node } from '../docker/nodeState.ts'
 
 /** Reports hosts that belong to another swarm than `primaryManager`, and swarm nodes that the playbook does not name. */
@@ -19,7 +19,7 @@ export function checkForeignSwarms(
   const leaving = findNodesToRemove(topology, facts).map(({ name }) => name)
   const playbookHosts = [...spec.managers, ...spec.workers]
   const ownClusterId = getSwarmField(facts, primaryManager, 'clusterId')
-  const nodes = lookUpAnswer(askNodes(primaryManager), facts) ?? undefined
+  const nodes = lookUpAnswer(swarmNodesQuery(primaryManager), facts) ?? undefined
   // While the playbook's managers are locked or failed, runbook cannot tell which swarm is the right one, so report nothing.
   const isOwnSwarmUnknown =
     getSwarmField(facts, primaryManager, 'state') === 'inactive' &&

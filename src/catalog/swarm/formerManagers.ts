@@ -3,9 +3,9 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
-import { askEngine, getSwarmField, getSwarmOutage } from '../docker/preflight.ts'
-import { askStoppedEngine } from '../docker/stoppedEngine.ts'
-import { askSwarm } from '../docker/swarmFacts.ts'
+import { engineQuery, getSwarmField, getSwarmOutage } from '../docker/preflight.ts'
+import { stoppedEngineQuery } from '../docker/stoppedEngine.ts'
+import { swarmQuery } from '../docker/swarmFacts.ts'
 import { listSpareHosts } from '../usedHosts.ts'
 import { getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 
@@ -20,9 +20,9 @@ export const formerManagersPage: RulePage = {
 
 export function listFormerManagerQueries(topology: Topology): readonly FactRef[] {
   return listSpareHosts(topology).flatMap(host => [
-    askEngine(topology, host),
-    askSwarm(host),
-    askStoppedEngine(host),
+    engineQuery(topology, host),
+    swarmQuery(host),
+    stoppedEngineQuery(host),
   ])
 }
 
@@ -31,8 +31,8 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   const managers = getClusterSpec(topology)?.managers ?? []
   if (!managers.every(host => getSwarmField(facts, host, 'state') === 'inactive')) return []
   const former = listSpareHosts(topology).filter(host =>
-    lookUpAnswer(askEngine(topology, host), facts)?.running === false
-      ? lookUpAnswer(askStoppedEngine(host), facts)?.manager
+    lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+      ? lookUpAnswer(stoppedEngineQuery(host), facts)?.manager
       : getSwarmField(facts, host, 'manager') === true || getSwarmOutage(facts, host) === 'locked',
   )
   if (former.length === 0) return []

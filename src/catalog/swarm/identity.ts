@@ -4,9 +4,9 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../docker/nodeState.ts'
 import { getSwarmField } from '../docker/preflight.ts'
-import { askMachine } from '../os/facts.ts'
+import { machineQuery } from '../os/facts.ts'
 import { isIpAddress, normalizeIpAddress } from '../ucp/address.ts'
-import { listSwarmNodes } from '../ucp/leavers.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName } from './clusterSpec.ts'
 
 /** Reports hosts that the swarm lists under another name. A plan would join such a host a second time. */
@@ -18,7 +18,7 @@ export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Fin
     if (node === undefined || node.hostname === host) return []
     const listedName = node.hostname
     // If the machine itself still has the old hostname, finding RB0803 reports the mismatch instead.
-    if (lookUpAnswer(askMachine(host), facts)?.hostname === listedName) return []
+    if (lookUpAnswer(machineQuery(host), facts)?.hostname === listedName) return []
     const message = `the swarm knows ${host} as ${listedName}`
     const help = `restore the old hostname with 'hostnamectl set-hostname ${listedName}', and use that name in the playbook too. Or keep the new name and restart Docker on the host, which briefly stops its containers`
     return [{ code: 'RB0837', severity: 'error', message, path: ['hosts', host], host, help }]

@@ -3,8 +3,8 @@ import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../docker/nodeState.ts'
-import { askEngine, getSwarmOutage, describeSwarmRecovery } from '../docker/preflight.ts'
-import { findNodesToRemove, listSwarmNodes } from '../ucp/leavers.ts'
+import { engineQuery, getSwarmOutage, describeSwarmRecovery } from '../docker/preflight.ts'
+import { findNodesToRemove, listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName } from './clusterSpec.ts'
 
 /**
@@ -29,7 +29,7 @@ export function checkJoinKeepsQuorum(
   // reachable, its swarm to be unlocked, and its name to come before the joining host in the playbook.
   const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
-    lookUpAnswer(askEngine(topology, name), facts) !== undefined &&
+    lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&
     getSwarmOutage(facts, name) === undefined
   const managersInState = (state: ReturnType<typeof classifyNodeState>): readonly HostName[] =>
     voters

@@ -1,9 +1,9 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askEngine, getSwarmField } from '../docker/preflight.ts'
+import { engineQuery, getSwarmField } from '../docker/preflight.ts'
 import { swarmNodeFact } from '../docker/swarmFacts.ts'
-import { askUcpNode } from '../ucp/facts.ts'
+import { ucpNodeQuery } from '../ucp/facts.ts'
 import { isJoinStep } from './plays/join.ts'
 import type { ClusterSpec } from './clusterSpec.ts'
 
@@ -23,10 +23,10 @@ export function markIfAlreadyMember(
 ): Step {
   if (!isJoinStep(step) && ![...FOUNDING_STEP_KINDS, ...SETTINGS_STEP_KINDS].includes(step.kind)) return step
   const { host } = step
-  const ucpNode = lookUpAnswer(askUcpNode(host), facts)
+  const ucpNode = lookUpAnswer(ucpNodeQuery(host), facts)
   const hasWantedUcp = ucpNode === undefined || !('version' in spec) || ucpNode?.version === spec.version
   const state = getSwarmField(facts, host, 'state')
-  const isEngineStopped = lookUpAnswer(askEngine(topology, host), facts)?.running === false
+  const isEngineStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
   const listed = lookUpAnswer(factQuery(swarmNodeFact, primaryManager, { name: host }), facts)
   // A restarted node stays pending until the swarm has a leader.
   const isReconnecting = state === 'pending' && getSwarmField(facts, host, 'nodeId')

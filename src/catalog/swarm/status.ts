@@ -1,9 +1,9 @@
-import { lookUpAnswer, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { NodeSpec, Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../docker/nodeState.ts'
 import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
-import { askNodes } from '../docker/swarmFacts.ts'
+import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 import type { StatusRow } from '../product.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 
@@ -35,7 +35,7 @@ export const swarmOutageLabels = {
 
 /** Returns a host's answer to a query, or undefined while its swarm is locked, failed or pending, which makes answers unreliable. */
 export function lookUpUnlessSwarmDown<Answer extends Json>(
-  query: Question<Answer>,
+  query: TypedQuery<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
   return getSwarmOutage(facts, query.host) ? undefined : lookUpAnswer(query, facts)
@@ -50,7 +50,7 @@ export function buildNodeStatusRow(
 ): StatusRow {
   const outage = getSwarmOutage(facts, host)
   if (outage) return { item, host, state: 'degraded', detail: swarmOutageLabels[outage] }
-  const nodes = lookUpUnlessSwarmDown(askNodes(primaryManager), facts)
+  const nodes = lookUpUnlessSwarmDown(swarmNodesQuery(primaryManager), facts)
   const matching = nodes?.filter(node => node.hostname === host) ?? []
   const listedNode = matching.find(node => classifyNodeState(node) === 'up') ?? matching[0]
   if (nodes === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }

@@ -2,12 +2,12 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
-import { askContainers } from '../docker/facts.ts'
+import { containersQuery } from '../docker/facts.ts'
 import { findManagersWithQuorum } from '../docker/preflight.ts'
 import { swarmConfigFact } from '../docker/swarmFacts.ts'
 import type { ClusterSpec } from '../swarm/clusterSpec.ts'
-import { askUcpConfig, askLicense, askUcpPing, getUcpVersion } from './facts.ts'
-import { parseLicenseExpiryMs } from './licenseEnd.ts'
+import { ucpConfigQuery, licenseQuery, ucpPingQuery, getUcpVersion } from './facts.ts'
+import { parseLicenseExpiryMs } from './license.ts'
 
 /** Picks the swarm manager that runs cluster-wide commands, preferring one with quorum and a healthy UCP. */
 export function pickPrimaryManager(spec: ClusterSpec, facts: Facts): HostName {
@@ -16,7 +16,7 @@ export function pickPrimaryManager(spec: ClusterSpec, facts: Facts): HostName {
   const hasUcp = 'version' in spec
   if (!hasUcp) return withQuorum[0] ?? first
   const withUcp = withQuorum.filter(host => getUcpVersion(host, facts) !== undefined)
-  const healthy = withUcp.find(host => lookUpAnswer(askUcpPing(spec, host), facts)?.healthy === true)
+  const healthy = withUcp.find(host => lookUpAnswer(ucpPingQuery(spec, host), facts)?.healthy === true)
   return healthy ?? withUcp[0] ?? withQuorum[0] ?? first
 }
 
@@ -32,7 +32,7 @@ export function findManagerWithCertificate(
 }
 
 export function buildUcpHealthyCheck(ucp: UcpSpec, host: HostName): Check {
-  return { ...askUcpPing(ucp, host), is: { status: 200, healthy: true } }
+  return { ...ucpPingQuery(ucp, host), is: { status: 200, healthy: true } }
 }
 
 /** Returns a check that the swarm's node list, read on `manager`, has the given values for the named node. */
@@ -50,12 +50,15 @@ export function buildManagerReachableCheck(viaManager: HostName, host: HostName)
 
 /** Checks that UCP's etcd and auth store containers are running on the host. */
 export function buildDatabasesRunningCheck(host: HostName): Check {
-  return { ...askContainers(host, 'ucp-'), is: { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } } }
+  return { ...containersQuery(host, 'ucp-'), is: { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } } }
 }
 
 /** Describes the expected outage of UCP's two databases on a manager while that manager is stopped. */
 export function buildDatabasesDownCheck(host: HostName): Check {
-  return { ...askContainers(host, 'ucp-'), is: { 'ucp-kv': { up: false }, 'ucp-auth-store': { up: false } } }
+  return {
+    ...containersQuery(host, 'ucp-'),
+    is: { 'ucp-kv': { up: false }, 'ucp-auth-store': { up: false } },
+  }
 }
 
 export function buildUcpVersionCheck(ucp: UcpSpec, host: HostName): Check {
@@ -100,10 +103,10 @@ export function buildUcpWorkerChecks(
 
 /** Checks that a licence is stored in the swarm's configs. Does not check that the licence is valid. */
 export function buildLicenseStoredCheck(primaryManager: HostName): Check {
-  return { ...askStoredLicense(primaryManager), is: { name: LICENSE_CONFIG_NAME } }
+  return { ...storedLicenseQuery(primaryManager), is: { name: LICENSE_CONFIG_NAME } }
 }
 
-export function askStoredLicense(host: HostName) {
+export function storedLicenseQuery(host: HostName) {
   return factQuery(swarmConfigFact, host, { name: LICENSE_CONFIG_NAME })
 }
 
@@ -112,7 +115,7 @@ const LICENSE_CONFIG_NAME = 'com.docker.license'
 /** Checks that administrators may run containers on managers and DTR nodes, which DTR's installer needs. */
 export function buildAdminSchedulingCheck(ucp: UcpSpec, primaryManager: HostName): Check {
   return {
-    ...askUcpConfig(ucp, primaryManager, 'scheduling_configuration'),
+    ...ucpConfigQuery(ucp, primaryManager, 'scheduling_configuration'),
     is: { login: 'ok', settings: { enable_admin_ucp_scheduling: true } },
   }
 }
@@ -124,7 +127,7 @@ export function getRenewedLicenseExpiry(
   host: HostName,
 ): string | undefined {
   const newExpiryMs = parseLicenseExpiryMs(license?.signed ?? '')
-  const installed = lookUpAnswer(askLicense(host), facts)
+  const installed = lookUpAnswer(licenseQuery(host), facts)
   if (newExpiryMs === undefined || !installed || newExpiryMs <= Date.parse(installed.expires))
     return undefined
   return new Date(newExpiryMs).toISOString()

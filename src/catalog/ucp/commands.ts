@@ -8,7 +8,7 @@ import { buildNodeIdRef } from '../docker/swarmFacts.ts'
 import { CERTIFICATE_PUT, CONFIG_GET, CONFIG_SET, LICENSE_PUT, RELEASE_WORKER_SCRIPT } from './scripts.ts'
 
 /** Vendor commands used for UCP, with sources and versions. A test compares the command builders with this list. */
-export const COMMANDS = [
+export const ucpVendorCommands = [
   {
     name: 'install',
     form: 'docker container run --rm --name ucp --security-opt label=disable -v /var/run/docker.sock:/var/run/docker.sock IMAGE install …',
@@ -75,7 +75,7 @@ export const COMMANDS = [
 /** Container name that UCP requires for its installer. The fixed name prevents concurrent runs. */
 const BOOTSTRAPPER = 'ucp'
 
-export function askBootstrapper(host: HostName) {
+export function bootstrapperQuery(host: HostName) {
   return factQuery(containerFact, host, { name: BOOTSTRAPPER })
 }
 
@@ -182,7 +182,7 @@ export function buildLoginBody(credentials: { readonly username: string; readonl
   return { join: [`{"username":${JSON.stringify(username)},"password":`, { json: password }, '}'] }
 }
 
-export function getConfigCommand(
+export function buildGetConfigCommand(
   port: number,
   section: string,
   credentials: { readonly username: string; readonly password: Value },

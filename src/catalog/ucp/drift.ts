@@ -3,11 +3,11 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { askContainers } from '../docker/facts.ts'
+import { containersQuery } from '../docker/facts.ts'
 import { networksFact } from '../docker/swarmFacts.ts'
 import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from '../swarm/identity.ts'
-import { askUcpConfig, askUcpPing } from './facts.ts'
-import { isNodeIdStaleForHost, findNodesToRemove, listSwarmNodes } from './leavers.ts'
+import { ucpConfigQuery, ucpPingQuery } from './facts.ts'
+import { isNodeIdStaleForHost, findNodesToRemove, listSwarmNodes } from './nodesToRemove.ts'
 
 /** Reports differences between the running cluster and the playbook that no step can fix. */
 export function checkUcpDrift(
@@ -27,17 +27,17 @@ export function checkUcpDrift(
   ]
 }
 
-export function askDtrContainers(host: HostName) {
-  return askContainers(host, 'dtr-')
+export function dtrContainersQuery(host: HostName) {
+  return containersQuery(host, 'dtr-')
 }
 
 /** Reports that UCP listens on another port than the playbook says, which would make it look uninstalled. */
 function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const running = ucp.managers.filter(host =>
-    checkHolds({ ...askContainers(host, 'ucp-'), is: { 'ucp-controller': { up: true } } }, facts),
+    checkHolds({ ...containersQuery(host, 'ucp-'), is: { 'ucp-controller': { up: true } } }, facts),
   )
   const [host] = running
-  if (host === undefined || running.some(manager => lookUpAnswer(askUcpPing(ucp, manager), facts) !== null))
+  if (host === undefined || running.some(manager => lookUpAnswer(ucpPingQuery(ucp, manager), facts) !== null))
     return []
   return [
     {
@@ -54,7 +54,7 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
 /** Queries UCP's configuration for the Kubernetes pod address range, unless another query already returns it. */
 export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
-  return ucp && first !== undefined && !dtr && !ucp.config ? [askUcpConfig(ucp, first, POD_SECTION)] : []
+  return ucp && first !== undefined && !dtr && !ucp.config ? [ucpConfigQuery(ucp, first, POD_SECTION)] : []
 }
 
 const POD_SECTION = 'cluster_config'
@@ -64,7 +64,9 @@ export const DEFAULT_POD_CIDR = '192.168.0.0/16'
 function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const sections = ['scheduling_configuration', POD_SECTION, ...Object.keys(ucp.config ?? {})]
   const installedCidr = ucp.managers
-    .flatMap(host => sections.map(section => lookUpAnswer(askUcpConfig(ucp, host, section), facts)?.podCidr))
+    .flatMap(host =>
+      sections.map(section => lookUpAnswer(ucpConfigQuery(ucp, host, section), facts)?.podCidr),
+    )
     .find(range => range !== undefined)
   if (installedCidr === undefined || installedCidr === ucp.podCidr) return []
   return [
@@ -80,13 +82,13 @@ function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
 }
 
 /** Queries DTR's overlay network `dtr-ol`, which shows that DTR was installed somewhere in the swarm. */
-export function askDtrNetwork(host: HostName) {
+export function dtrNetworkQuery(host: HostName) {
   return factQuery(networksFact, host, { prefix: 'dtr-ol' })
 }
 
 /** True if DTR's overlay network exists, or if no manager could be queried. */
 export function mayHaveDtrNetwork({ managers }: UcpSpec, facts: Facts): boolean {
-  const networkLists = managers.map(host => lookUpAnswer(askDtrNetwork(host), facts))
+  const networkLists = managers.map(host => lookUpAnswer(dtrNetworkQuery(host), facts))
   const noManagerAnswered = networkLists.every(networks => networks === undefined)
   return noManagerAnswered || networkLists.some(networks => networks?.names.includes('dtr-ol'))
 }
@@ -96,7 +98,7 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
   if (topology.dtr) return []
   const removals = findNodesToRemove(topology, facts)
   const dtrHosts = removals.flatMap(({ host }) => {
-    const dtrContainers = host === undefined ? undefined : lookUpAnswer(askDtrContainers(host), facts)
+    const dtrContainers = host === undefined ? undefined : lookUpAnswer(dtrContainersQuery(host), facts)
     return host !== undefined && Object.keys(dtrContainers ?? {}).length > 0 ? [host] : []
   })
   // Nodes that are down are ignored, because a DTR replica on them is already out of service.

@@ -11,11 +11,11 @@ import {
   isNotSwarmManager,
   getProperty,
   parseJson,
-  secretArg,
-  textArg,
+  requirePasswordSecretArg,
+  requireStringArg,
 } from '../os/text.ts'
-import { getConfigCommand } from './commands.ts'
-import { parseLicenseExpiryMs } from './licenseEnd.ts'
+import { buildGetConfigCommand } from './commands.ts'
+import { parseLicenseExpiryMs } from './license.ts'
 import { ownCertificateFact } from './ownCertificate.ts'
 import {
   AWAIT_PING_SCRIPT,
@@ -63,7 +63,7 @@ export const ucpMinVersionFact: Fact<{ readonly reached: boolean }> = {
   probe: () => ucpNodeFact.probe(undefined),
   parse(exit, args) {
     const installed = ucpNodeFact.parse(exit, undefined)
-    return installed && { reached: isVersionAtLeast(installed.version, textArg(args, 'least')) }
+    return installed && { reached: isVersionAtLeast(installed.version, requireStringArg(args, 'least')) }
   },
 }
 
@@ -77,9 +77,9 @@ export const ucpPingFact: Fact<{ readonly status: number; readonly healthy: bool
     argv: [
       ...['curl', '--silent', '--show-error', '--insecure', '--max-time', '10'],
       ...['--user-agent', 'runbook-ucp', '--output', '/dev/null', '--write-out', '%{http_code}'],
-      `https://127.0.0.1:${textArg(args, 'port')}/_ping`,
+      `https://127.0.0.1:${requireStringArg(args, 'port')}/_ping`,
     ],
-    wake: wakeOnPing(textArg(args, 'port')),
+    wake: wakeOnPing(requireStringArg(args, 'port')),
   }),
   parse(exit) {
     if (exit.code === 7) return null
@@ -107,11 +107,11 @@ export const ucpConfigFact: Fact<Config> = {
     "One section of UCP's configuration, args {port, username, password, section}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. podCidr: the address range of the pods, whatever the section.",
   scope: 'cluster',
   probe: args => ({
-    ...getConfigCommand(Number(textArg(args, 'port')), textArg(args, 'section'), {
-      username: textArg(args, 'username'),
-      password: secretArg(args),
+    ...buildGetConfigCommand(Number(requireStringArg(args, 'port')), requireStringArg(args, 'section'), {
+      username: requireStringArg(args, 'username'),
+      password: requirePasswordSecretArg(args),
     }),
-    shortcut: configSectionShortcut(textArg(args, 'port'), textArg(args, 'section')),
+    shortcut: configSectionShortcut(requireStringArg(args, 'port'), requireStringArg(args, 'section')),
   }),
   parse(exit) {
     if (exit.code === 7) return null
@@ -142,7 +142,7 @@ export const ucpCaFact: Fact<{ readonly pem: string }> = {
   probe: args => ({
     argv: [
       ...['curl', '--silent', '--show-error', '--insecure', '--fail', '--max-time', '10'],
-      ...['--user-agent', 'runbook-ucp', `https://127.0.0.1:${textArg(args, 'port')}/ca`],
+      ...['--user-agent', 'runbook-ucp', `https://127.0.0.1:${requireStringArg(args, 'port')}/ca`],
     ],
   }),
   parse: parseCaResponse,
@@ -178,7 +178,7 @@ export const webCertificateFact: Fact<{ readonly expires: string; readonly missi
     'The web certificate that a manager serves, args {port, wanted: names}: null if it serves none, else {expires, missing}.',
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-ucp-webcertificate', textArg(args, 'port')],
+    argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-ucp-webcertificate', requireStringArg(args, 'port')],
   }),
   parse(exit, args) {
     const certificate = parseWebCertificate(exit)
@@ -313,24 +313,24 @@ export const ucpFacts: readonly Fact[] = [
   ucpDeployingFact,
 ]
 
-export function askUcpNode(host: HostName) {
+export function ucpNodeQuery(host: HostName) {
   return factQuery(ucpNodeFact, host)
 }
 
 /** Returns the UCP version on a host; undefined if UCP is missing or the host could not be queried. */
 export function getUcpVersion(host: HostName, facts: Facts): string | undefined {
-  return lookUpAnswer(askUcpNode(host), facts)?.version
+  return lookUpAnswer(ucpNodeQuery(host), facts)?.version
 }
 
-export function askLicense(host: HostName) {
+export function licenseQuery(host: HostName) {
   return factQuery(ucpLicenseFact, host)
 }
 
-export function askUcpPing({ controllerPort }: UcpSpec, host: HostName) {
+export function ucpPingQuery({ controllerPort }: UcpSpec, host: HostName) {
   return factQuery(ucpPingFact, host, { port: controllerPort })
 }
 
-export function askUcpConfig(ucp: UcpSpec, host: HostName, section: string) {
+export function ucpConfigQuery(ucp: UcpSpec, host: HostName, section: string) {
   const { adminPassword, adminUsername, controllerPort } = ucp
   const password = { ...adminPassword }
   return factQuery(ucpConfigFact, host, { port: controllerPort, username: adminUsername, password, section })
@@ -342,6 +342,6 @@ export function buildUcpCaRef(ucp: UcpSpec, manager: HostName): Value {
 }
 
 /** Queries a manager's web certificate and the names from `ucp.sans` that the certificate lacks. */
-export function askWebCertificate({ controllerPort, sans }: UcpSpec, host: HostName) {
+export function ucpWebCertificateQuery({ controllerPort, sans }: UcpSpec, host: HostName) {
   return factQuery(webCertificateFact, host, { port: controllerPort, wanted: [...sans] })
 }

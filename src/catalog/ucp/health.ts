@@ -4,17 +4,17 @@ import { isMajorityLost, countQuorum } from '../../plan/quorum.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findManagersWithQuorum, describeSwarmRecovery } from '../docker/preflight.ts'
-import { askContainers } from '../docker/facts.ts'
+import { containersQuery } from '../docker/facts.ts'
 import type { ProductHealth } from '../product.ts'
 import { pickPrimaryManager } from './cluster.ts'
-import { askLicense, askUcpNode, askUcpPing } from './facts.ts'
+import { licenseQuery, ucpNodeQuery, ucpPingQuery } from './facts.ts'
 import { getUcpQuorums } from './quorums.ts'
 
 /** Assesses UCP's health from the quorum of its two databases and the health check of each manager. */
 export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth {
   const { ucp } = topology
   if (!ucp) throw new Error('the playbook wants no UCP')
-  const nodes = [...ucp.managers, ...ucp.workers].map(host => lookUpAnswer(askUcpNode(host), facts))
+  const nodes = [...ucp.managers, ...ucp.workers].map(host => lookUpAnswer(ucpNodeQuery(host), facts))
   const versions = [...new Set(nodes.flatMap(node => node?.version ?? []))].sort(compareVersions)
   const common = { product: 'UCP', versions, wanted: ucp.version }
   const withUcp = ucp.managers.filter((_, i) => nodes[i])
@@ -51,7 +51,7 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
   }
   const degraded = { ...common, state: 'degraded', verdict: ['degraded'] } as const
   if (recoveryAdvice.length > 0) return { ...degraded, recipe: `a manager is not well: ${allAdvice}` }
-  const pings = withUcp.map(host => lookUpAnswer(askUcpPing(ucp, host), facts))
+  const pings = withUcp.map(host => lookUpAnswer(ucpPingQuery(ucp, host), facts))
   if (pings.some(ping => ping === null || ping?.healthy === false) || withUcp.length < ucp.managers.length) {
     const recipe = `a manager is not well: ${allAdvice || 'see its row'}; a controller that was started a while ago and does not get well is replaced by a new manager`
     return { ...degraded, recipe }
@@ -66,7 +66,7 @@ const SWARM_TASK = /^[^.]+\.[^.]+\.[^.]+$/
 
 /** Suggests the command that starts a manager's stopped UCP containers, except `ucp-reconcile`, which always exits. */
 function suggestStartingStoppedContainers(host: HostName, facts: Facts): readonly string[] {
-  const containers = lookUpAnswer(askContainers(host, 'ucp-'), facts)
+  const containers = lookUpAnswer(containersQuery(host, 'ucp-'), facts)
   const stoppedNames = Object.entries(containers ?? {})
     .filter(([name, { up }]) => !up && name !== 'ucp-reconcile' && !SWARM_TASK.test(name))
     .map(([name]) => name)
@@ -74,5 +74,5 @@ function suggestStartingStoppedContainers(host: HostName, facts: Facts): readonl
 }
 
 export function listUcpStatusQueries({ ucp }: Topology, facts: Facts): readonly FactRef[] {
-  return ucp?.license ? [askLicense(pickPrimaryManager(ucp, facts))] : []
+  return ucp?.license ? [licenseQuery(pickPrimaryManager(ucp, facts))] : []
 }

@@ -2,9 +2,9 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
-import { askMachine } from '../os/facts.ts'
+import { machineQuery } from '../os/facts.ts'
 import { freeDataMb } from '../os/preflight.ts'
-import { askReplica } from '../dtr/questions.ts'
+import { dtrReplicaQuery } from '../dtr/queries.ts'
 import { getUcpVersion } from './facts.ts'
 
 type Role = 'manager' | 'worker'
@@ -34,7 +34,7 @@ export function checkHostResources({ dtr }: Topology, ucp: UcpSpec, facts: Facts
       ? checkRoleRequirements(role, host, facts, ignoresMinimums)
       : checkFreeDiskSpace(role, host, facts)
   const dtrMemoryFindings = (dtr?.replicas ?? [])
-    .filter(replica => !lookUpAnswer(askReplica(replica), facts))
+    .filter(replica => !lookUpAnswer(dtrReplicaQuery(replica), facts))
     .flatMap(({ host }) => checkDtrMemory(host, facts))
   return [
     ...ucp.managers.flatMap(checkRole('manager')),
@@ -45,7 +45,7 @@ export function checkHostResources({ dtr }: Topology, ucp: UcpSpec, facts: Facts
 
 /** Warns about a DTR host with too little memory. DTR's installer does not check memory. */
 function checkDtrMemory(host: HostName, facts: Facts): readonly Finding[] {
-  const memoryMb = lookUpAnswer(askMachine(host), facts)?.memoryMb
+  const memoryMb = lookUpAnswer(machineQuery(host), facts)?.memoryMb
   if (memoryMb === undefined || memoryMb >= DTR_MIN_MEMORY_GB * 1024 * USABLE_MEMORY_RATIO) return []
   const message = `${host} has ${memoryMb} MB of memory, a replica of the registry needs ${DTR_MIN_MEMORY_GB} GB`
   const help = 'add memory: 16 GB for production and for upgrades, 32 GB where images are scanned'
@@ -74,7 +74,7 @@ function checkRoleRequirements(
   ignoresMinimums: boolean,
 ): readonly Finding[] {
   const required = ROLE_REQUIREMENTS[role]
-  const { cpus, memoryMb } = lookUpAnswer(askMachine(host), facts) ?? {}
+  const { cpus, memoryMb } = lookUpAnswer(machineQuery(host), facts) ?? {}
   const freeMb = freeDataMb(facts, host)
   const findings: Finding[] = []
   const report = (severity: Finding['severity'], message: string, help: string): void => {

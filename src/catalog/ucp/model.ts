@@ -1,14 +1,14 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, CommandModel } from '../../twin/estate.ts'
+import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import {
   listContainersOnHost,
   isEngineUp,
   ensureEngineState,
   getEngineVersion,
   findNodeOfHost,
-  peekEngine,
+  readEngineState,
   findSwarmOfHost,
-} from '../docker/estate.ts'
+} from '../docker/simulatedState.ts'
 import { commandNotFound } from '../docker/model.ts'
 import { simulateBootstrapper, UPGRADE_HOLD_LABEL, sha256 } from './modelBootstrapper.ts'
 import { ownCertificateModel, formatCertificateDigests } from './ownCertificateModel.ts'
@@ -26,74 +26,74 @@ import {
   readTomlSetting,
   getSimulatedUcp,
   withTomlSetting,
-} from './estate.ts'
-import { extractSignedLicense } from './licenseEnd.ts'
+} from './simulatedState.ts'
+import { extractSignedLicense } from './license.ts'
 
 /** Simulates UCP's installer, its HTTP API and the `runbook-ucp-*` scripts. */
-export const ucpModel: CommandModel = (line, host, estate) => {
+export const ucpModel: CommandModel = (line, host, simulation) => {
   const [program, ...args] = line.argv
   const imageIndex = args.findIndex(word => /(^|\/)ucp:\d/.test(word))
   if (program === 'docker' && imageIndex > 0 && args[imageIndex + 1] === 'uninstall-ucp')
-    return simulateUninstall(args.slice(imageIndex + 2), host, estate)
+    return simulateUninstall(args.slice(imageIndex + 2), host, simulation)
   if (program === 'docker' && imageIndex > 0 && args.includes('run'))
-    return simulateBootstrapper(line, imageIndex + 1, host, estate)
+    return simulateBootstrapper(line, imageIndex + 1, host, simulation)
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  const certificate = ownCertificateModel(line, host, estate)
+  const certificate = ownCertificateModel(line, host, simulation)
   if (certificate !== undefined) return certificate
-  if (scriptName === 'runbook-ucp-etcd-health') return simulateEtcdHealth(host, estate)
-  if (scriptName === 'runbook-ucp-certificates') return simulateCertificateListing(estate, host)
+  if (scriptName === 'runbook-ucp-etcd-health') return simulateEtcdHealth(host, simulation)
+  if (scriptName === 'runbook-ucp-certificates') return simulateCertificateListing(simulation, host)
   if (scriptName === 'runbook-ucp-remains') {
-    if (!isEngineUp(estate, host)) return commandNotFound('docker')
-    const { containers, volumes } = listUcpLeftovers(estate, host)
+    if (!isEngineUp(simulation, host)) return commandNotFound('docker')
+    const { containers, volumes } = listUcpLeftovers(simulation, host)
     return exit(0, `containers=${containers.length}\nvolumes=${volumes.length}\nend=1\n`)
   }
   if (scriptName === 'runbook-ucp-deploying') {
-    if (!isEngineUp(estate, host)) return commandNotFound('docker')
-    const running = Object.entries(listContainersOnHost(estate, host)).filter(
+    if (!isEngineUp(simulation, host)) return commandNotFound('docker')
+    const running = Object.entries(listContainersOnHost(simulation, host)).filter(
       ([name, { exitCode }]) => exitCode === null && /^ucp(-|$)/.test(name),
     )
     return exit(0, `running=${running.length}\nend=1\n`)
   }
-  if (scriptName === 'runbook-ucp-sweep') return simulateUcpCleanup(estate, host)
-  const repaired = simulateRepairScript(scriptName, host, estate, simulateUcpCleanup)
+  if (scriptName === 'runbook-ucp-sweep') return simulateUcpCleanup(simulation, host)
+  const repaired = simulateRepairScript(scriptName, host, simulation, simulateUcpCleanup)
   if (repaired) return repaired
-  if (scriptName === 'runbook-ucp-release') return simulateRemoveUpgradeHold(args[3] ?? '', host, estate)
+  if (scriptName === 'runbook-ucp-release') return simulateRemoveUpgradeHold(args[3] ?? '', host, simulation)
   if (scriptName === 'runbook-ucp-certificate-put') {
-    const volumes = ensureEngineState(estate, host).volumes
+    const volumes = ensureEngineState(simulation, host).volumes
     const volume = (volumes[CERTIFICATE_VOLUME] ??= { driver: 'local', options: {}, files: {} })
     volume.files[args[3] ?? ''] = line.stdin ?? ''
     return exit(0)
   }
   if (scriptName === 'runbook-ucp-webcertificate') {
-    const controller = findControllerOnHost(estate, host)
+    const controller = findControllerOnHost(simulation, host)
     if (!controller || String(controller.ucp.controllerPort) !== args[3])
       return exit(4, '', 'nothing answers with a certificate\n')
-    const label = findNodeOfHost(estate, host)?.node.labels['com.docker.ucp.SANs'] ?? ''
+    const label = findNodeOfHost(simulation, host)?.node.labels['com.docker.ucp.SANs'] ?? ''
     const names = [...controller.ucp.sans, ...label.split(',').filter(name => name !== '')]
     const text = names.map(name => `${/^[\d.]+$/.test(name) ? 'IP Address' : 'DNS'}:${name}`).join(', ')
     const expiry = controller.ucp.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
     return exit(0, `notAfter=${expiry}\nnames=${text}\nend=1\n`)
   }
   if (scriptName === 'runbook-ucp-front') {
-    if (!isEngineUp(estate, host)) return commandNotFound('docker')
-    const controller = listContainersOnHost(estate, host)['ucp-controller']
+    if (!isEngineUp(simulation, host)) return commandNotFound('docker')
+    const controller = listContainersOnHost(simulation, host)['ucp-controller']
     const port =
       controller?.exitCode === null
-        ? `0.0.0.0:${getSimulatedUcp(estate)?.controllerPort ?? 443}->8443/tcp`
+        ? `0.0.0.0:${getSimulatedUcp(simulation)?.controllerPort ?? 443}->8443/tcp`
         : ''
     return exit(0, `${controller ? `ucp-controller|${port}\n` : ''}end\n`)
   }
-  if (scriptName === 'runbook-ucp-license') return simulateLicenseRead(estate, host)
+  if (scriptName === 'runbook-ucp-license') return simulateLicenseRead(simulation, host)
   if (scriptName.startsWith('runbook-ucp-'))
-    return simulateAdminScript(scriptName, args.slice(3), line.stdin ?? '', host, estate)
-  if (program === 'curl' && args.includes('runbook-ucp')) return simulateCurlToUcp(args, host, estate)
+    return simulateAdminScript(scriptName, args.slice(3), line.stdin ?? '', host, simulation)
+  if (program === 'curl' && args.includes('runbook-ucp')) return simulateCurlToUcp(args, host, simulation)
   return undefined
 }
 
-function simulateCurlToUcp(args: readonly string[], host: string, estate: Estate): Exit {
-  if (!getOsState(estate, host).curl) return commandNotFound('curl')
+function simulateCurlToUcp(args: readonly string[], host: string, simulation: Simulation): Exit {
+  if (!getOsState(simulation, host).curl) return commandNotFound('curl')
   const url = new URL(args.at(-1) ?? '')
-  const controller = findControllerOnHost(estate, host)
+  const controller = findControllerOnHost(simulation, host)
   if (!controller || String(controller.ucp.controllerPort) !== (url.port || '443'))
     return connectionRefused(url.port)
   const isHeadRequest = args.includes('--head') || args.includes('-I')
@@ -111,10 +111,10 @@ function simulateAdminScript(
   parameters: readonly string[],
   stdin: string,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | undefined {
   const [port = '', section = '', key = '', value = ''] = parameters
-  const controller = findControllerOnHost(estate, host)
+  const controller = findControllerOnHost(simulation, host)
   if (!controller || String(controller.ucp.controllerPort) !== port) return connectionRefused(port)
   const [login = '', ...licenseLines] = stdin.split('\n')
   const { username, password } = JSON.parse(login) as { username: string; password: string }
@@ -135,53 +135,53 @@ function simulateAdminScript(
     return exit(0)
   }
   if (scriptName === 'runbook-ucp-license-put') {
-    const swarm = findSwarmOfHost(estate, host)?.swarm
+    const swarm = findSwarmOfHost(simulation, host)?.swarm
     if (swarm) storeLicense(swarm, licenseLines.join('\n'))
     return exit(0)
   }
   return undefined
 }
 
-function simulateCertificateListing(estate: Estate, host: string): Exit {
-  if (getEngineVersion(estate, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(estate, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
-  const volume = peekEngine(estate, host).volumes[CERTIFICATE_VOLUME]
+function simulateCertificateListing(simulation: Simulation, host: string): Exit {
+  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
+  if (!isEngineUp(simulation, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
+  const volume = readEngineState(simulation, host).volumes[CERTIFICATE_VOLUME]
   if (!volume) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
   return exit(0, [...formatCertificateDigests(volume.files), 'end=1\n'].join('\n'))
 }
 
-function simulateLicenseRead(estate: Estate, host: string): Exit {
-  if (!isEngineUp(estate, host)) return commandNotFound('docker')
-  if (findNodeOfHost(estate, host)?.node.role !== 'manager')
+function simulateLicenseRead(simulation: Simulation, host: string): Exit {
+  if (!isEngineUp(simulation, host)) return commandNotFound('docker')
+  if (findNodeOfHost(simulation, host)?.node.role !== 'manager')
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
-  const license = getStoredLicense(findSwarmOfHost(estate, host)?.swarm)
+  const license = getStoredLicense(findSwarmOfHost(simulation, host)?.swarm)
   if (license === undefined) return exit(0, 'none=1\nend=1\n')
   const signed = extractSignedLicense(license)
   return exit(0, `${signed === undefined ? '' : `signed=${signed}\n`}end=1\n`)
 }
 
-function simulateRemoveUpgradeHold(nodeId: string, host: string, estate: Estate): Exit {
-  if (!isEngineUp(estate, host)) return commandNotFound('docker')
-  if (findNodeOfHost(estate, host)?.node.role !== 'manager')
+function simulateRemoveUpgradeHold(nodeId: string, host: string, simulation: Simulation): Exit {
+  if (!isEngineUp(simulation, host)) return commandNotFound('docker')
+  if (findNodeOfHost(simulation, host)?.node.role !== 'manager')
     return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
-  const node = findSwarmOfHost(estate, host)?.swarm.nodes[nodeId]
+  const node = findSwarmOfHost(simulation, host)?.swarm.nodes[nodeId]
   if (!node) return exit(1, '', `Error: No such node: ${nodeId}\n`)
   Reflect.deleteProperty(node.labels, UPGRADE_HOLD_LABEL)
   return exit(0)
 }
 
-function listUcpLeftovers(estate: Estate, host: string) {
+function listUcpLeftovers(simulation: Simulation, host: string) {
   return {
-    containers: Object.keys(listContainersOnHost(estate, host)).filter(name => /^(ucp-|k8s_)/.test(name)),
-    volumes: Object.keys(peekEngine(estate, host).volumes).filter(name => name.startsWith('ucp-')),
+    containers: Object.keys(listContainersOnHost(simulation, host)).filter(name => /^(ucp-|k8s_)/.test(name)),
+    volumes: Object.keys(readEngineState(simulation, host).volumes).filter(name => name.startsWith('ucp-')),
   }
 }
 
-function simulateUcpCleanup(estate: Estate, host: string): Exit {
-  if (!isEngineUp(estate, host)) return commandNotFound('docker')
-  if (findSwarmOfHost(estate, host)) return exit(1, '', 'this host is still in a swarm (active)\n')
-  const { containers, volumes } = listUcpLeftovers(estate, host)
-  const state = ensureEngineState(estate, host)
+function simulateUcpCleanup(simulation: Simulation, host: string): Exit {
+  if (!isEngineUp(simulation, host)) return commandNotFound('docker')
+  if (findSwarmOfHost(simulation, host)) return exit(1, '', 'this host is still in a swarm (active)\n')
+  const { containers, volumes } = listUcpLeftovers(simulation, host)
+  const state = ensureEngineState(simulation, host)
   for (const name of containers) Reflect.deleteProperty(state.containers, name)
   for (const name of volumes) Reflect.deleteProperty(state.volumes, name)
   return exit(0)

@@ -1,21 +1,27 @@
 import { createHash } from 'node:crypto'
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import type { CommandLine } from '../../hosts/session.ts'
 import {
   ensureEngineState,
   getEngineVersion,
   findNodeOfHost,
-  peekEngine,
+  readEngineState,
   startSwarm,
   findSwarmOfHost,
-  type TwinAgent,
-  type TwinSwarm,
-} from '../docker/estate.ts'
+  type SimulatedGlobalService,
+  type SimulatedSwarm,
+} from '../docker/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { CERTIFICATE_VOLUME, LICENSE_PATH } from './commands.ts'
-import { splitImageTag, storeLicense, readTomlSetting, getSimulatedUcp, type TwinUcp } from './estate.ts'
+import {
+  splitImageTag,
+  storeLicense,
+  readTomlSetting,
+  getSimulatedUcp,
+  type SimulatedUcp,
+} from './simulatedState.ts'
 import { nameConflictMessage, formatInstallLog, formatLogLine } from './logText.ts'
 import { findUpgradeBlocker } from './modelReleases.ts'
 
@@ -31,47 +37,58 @@ export function simulateBootstrapper(
   line: CommandLine,
   commandIndex: number,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand | undefined {
   const args = line.argv.slice(1)
   const image = args[commandIndex - 1] ?? ''
   const command = args[commandIndex]
-  if (command === 'upgrade') return simulateUpgrade(line, commandIndex, host, estate)
+  if (command === 'upgrade') return simulateUpgrade(line, commandIndex, host, simulation)
   if (command !== 'install') return undefined
   if (!args.includes('/var/run/docker.sock:/var/run/docker.sock')) {
     return fatalExit('unable to connect to the Docker engine: is /var/run/docker.sock mounted?')
   }
-  const engine = ensureEngineState(estate, host)
+  const engine = ensureEngineState(simulation, host)
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
   if (args.includes('--tty') || args.includes('-t') || args.includes('-it'))
     return exit(1, '', 'the input device is not a TTY\n')
   const flags = parseFlags(args.slice(commandIndex + 1))
   const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
   if (password.length < 8) return fatalExit('Your admin password must be at least 8 characters long')
-  if (getSimulatedUcp(estate)) return fatalExit('UCP is already installed on this cluster')
+  if (getSimulatedUcp(simulation)) return fatalExit('UCP is already installed on this cluster')
   if (
     flags.has('--external-server-cert') &&
-    !peekEngine(estate, host).volumes[CERTIFICATE_VOLUME]?.files['key.pem']
+    !readEngineState(simulation, host).volumes[CERTIFICATE_VOLUME]?.files['key.pem']
   ) {
     return fatalExit(`unable to find the external server certificate in volume ${CERTIFICATE_VOLUME}`)
   }
-  if (findNodeOfHost(estate, host)?.node.role === 'worker')
+  if (findNodeOfHost(simulation, host)?.node.role === 'worker')
     return fatalExit('this node is a worker of a swarm: UCP is installed on a manager')
-  if (isImageMissingWithPullDisabled(flags, image, host, estate))
+  if (isImageMissingWithPullDisabled(flags, image, host, simulation))
     return fatalExit(`images of ${image} are missing on this node`)
-  engine.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
+  engine.containers['ucp'] = {
+    image,
+    startsMs: simulation.clockMs,
+    healthyMs: null,
+    exitCode: null,
+    labels: {},
+  }
   // A test can make the simulated installer exit with an error before UCP is fully deployed.
-  const failsEarly = estate.shared['ucpTrouble'] === 'leaves'
+  const failsEarly = simulation.shared['ucpTrouble'] === 'leaves'
   const finish = failsEarly ? failInstallEarly : finishInstall
   return {
     tookMs: failsEarly ? 5_000 : INSTALL_TAKES_MS,
     goesOn: true,
-    finish: laterEstate => finish(laterEstate, host, image, flags, line),
+    finish: laterSimulation => finish(laterSimulation, host, image, flags, line),
   }
 }
 
-function isImageMissingWithPullDisabled(flags: Flags, image: string, host: string, estate: Estate): boolean {
-  return flags.get('--pull')?.[0] === 'never' && !peekEngine(estate, host).images?.[image]
+function isImageMissingWithPullDisabled(
+  flags: Flags,
+  image: string,
+  host: string,
+  simulation: Simulation,
+): boolean {
+  return flags.get('--pull')?.[0] === 'never' && !readEngineState(simulation, host).images?.[image]
 }
 
 export function fatalExit(message: string): Exit {
@@ -92,19 +109,19 @@ function parseFlags(args: readonly string[]): Flags {
 
 /** Simulates that UCP's installer fails early while UCP's agents continue the deployment. */
 function failInstallEarly(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   image: string,
   flags: Flags,
   line: CommandLine,
 ): Exit {
-  Reflect.deleteProperty(estate.shared, 'ucpTrouble')
-  finishInstall(estate, host, image, flags, line)
-  for (const agent of findSwarmOfHost(estate, host)?.swarm.agents ?? [])
-    agent.sinceMs = estate.clockMs + 60_000
-  ensureEngineState(estate, host).containers['ucp-manager-agent.1'] = {
+  Reflect.deleteProperty(simulation.shared, 'ucpTrouble')
+  finishInstall(simulation, host, image, flags, line)
+  for (const agent of findSwarmOfHost(simulation, host)?.swarm.agents ?? [])
+    agent.sinceMs = simulation.clockMs + 60_000
+  ensureEngineState(simulation, host).containers['ucp-manager-agent.1'] = {
     image: image.replace(/ucp:/, 'ucp-agent:'),
-    startsMs: estate.clockMs,
+    startsMs: simulation.clockMs,
     healthyMs: null,
     exitCode: null,
     labels: {},
@@ -112,17 +129,23 @@ function failInstallEarly(
   return fatalExit('lost contact with the engine')
 }
 
-function finishInstall(estate: Estate, host: string, image: string, flags: Flags, line: CommandLine): Exit {
-  Reflect.deleteProperty(ensureEngineState(estate, host).containers, 'ucp')
-  const address = flags.get('--host-address')?.[0] ?? getOsState(estate, host).address
-  const isNewSwarm = findSwarmOfHost(estate, host) === undefined
-  const swarmId = findSwarmOfHost(estate, host)?.id ?? startSwarm(estate, host, address)
-  const swarm = findSwarmOfHost(estate, host)?.swarm
+function finishInstall(
+  simulation: Simulation,
+  host: string,
+  image: string,
+  flags: Flags,
+  line: CommandLine,
+): Exit {
+  Reflect.deleteProperty(ensureEngineState(simulation, host).containers, 'ucp')
+  const address = flags.get('--host-address')?.[0] ?? getOsState(simulation, host).address
+  const isNewSwarm = findSwarmOfHost(simulation, host) === undefined
+  const swarmId = findSwarmOfHost(simulation, host)?.id ?? startSwarm(simulation, host, address)
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
   if (!swarm) return fatalExit('the swarm is gone')
   const [repository, version] = splitImageTag(image)
   const port = Number(flags.get('--controller-port')?.[0] ?? '443')
   const podCidr = flags.get('--pod-cidr')?.[0] ?? '192.168.0.0/16'
-  const ucp: TwinUcp = {
+  const ucp: SimulatedUcp = {
     swarm: swarmId,
     version,
     repository,
@@ -134,19 +157,21 @@ function finishInstall(estate: Estate, host: string, image: string, flags: Flags
     toml: `[auth]\n  default_new_user_role = "restrictedcontrol"\n\n[scheduling_configuration]\n  default_node_orchestrator = "swarm"\n\n[cluster_config]\n  controller_port = ${port}\n  pod_cidr = "${podCidr}"\n`,
     ca: `-----BEGIN CERTIFICATE-----\n${Buffer.from(`UCP of ${swarmId}`).toString('base64')}\n-----END CERTIFICATE-----\n`,
   }
-  const external = ensureEngineState(estate, host).volumes[CERTIFICATE_VOLUME]?.files
+  const external = ensureEngineState(simulation, host).volumes[CERTIFICATE_VOLUME]?.files
   if (flags.has('--external-server-cert') && external) ucp.external = { ...external }
-  estate.shared['ucp'] = ucp as unknown as NonNullable<Estate['shared'][string]>
-  swarm.agents.push(...listUcpAgents(repository.replace(/\/ucp$/, ''), version, estate.clockMs))
+  simulation.shared['ucp'] = ucp as unknown as NonNullable<Simulation['shared'][string]>
+  swarm.agents.push(
+    ...listSimulatedUcpContainers(repository.replace(/\/ucp$/, ''), version, simulation.clockMs),
+  )
   swarm.configs['com.docker.ucp.config-1'] = ucp.toml
   const license = line.argv.some(word => word.endsWith(':/config/docker_subscription.lic'))
-    ? estate.hosts[host]?.files[LICENSE_PATH]?.content
+    ? simulation.hosts[host]?.files[LICENSE_PATH]?.content
     : undefined
   if (license !== undefined) storeLicense(swarm, license)
   // Backdate the simulated nodes' join times, so that their UCP containers are already up when the install ends.
   for (const node of Object.values(swarm.nodes))
-    node.joinedMs = Math.min(node.joinedMs, estate.clockMs - INSTALL_TAKES_MS)
-  for (const agent of swarm.agents) agent.sinceMs = estate.clockMs - INSTALL_TAKES_MS
+    node.joinedMs = Math.min(node.joinedMs, simulation.clockMs - INSTALL_TAKES_MS)
+  for (const agent of swarm.agents) agent.sinceMs = simulation.clockMs - INSTALL_TAKES_MS
   const nodes = Object.entries(swarm.nodes).map(([id, node]) => ({ id, hostname: node.hostname }))
   const log = formatInstallLog({
     version,
@@ -162,13 +187,17 @@ function finishInstall(estate: Estate, host: string, image: string, flags: Flags
 }
 
 /** Lists the containers that the simulated UCP runs on managers and workers, with their start-up delays. */
-export function listUcpAgents(repository: string, version: string, sinceMs: number): readonly TwinAgent[] {
+export function listSimulatedUcpContainers(
+  repository: string,
+  version: string,
+  sinceMs: number,
+): readonly SimulatedGlobalService[] {
   const container = (
     role: 'manager' | 'worker',
     name: string,
     afterMs: number,
     healthyAfterMs: number | null,
-  ): TwinAgent => {
+  ): SimulatedGlobalService => {
     const image = `${repository}/${getImageForContainer(name)}:${version}`
     return { role, name, image, afterMs, healthyAfterMs, sinceMs }
   }
@@ -203,15 +232,15 @@ function simulateUpgrade(
   line: CommandLine,
   commandIndex: number,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
   const args = line.argv.slice(1)
   const image = args[commandIndex - 1] ?? ''
-  const engine = ensureEngineState(estate, host)
+  const engine = ensureEngineState(simulation, host)
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
-  const ucp = getSimulatedUcp(estate)
+  const ucp = getSimulatedUcp(simulation)
   if (!ucp) return fatalExit('UCP is not installed on this cluster')
-  if (findNodeOfHost(estate, host)?.node.role !== 'manager')
+  if (findNodeOfHost(simulation, host)?.node.role !== 'manager')
     return fatalExit('this command must be run on a manager')
   const flags = parseFlags(args.slice(commandIndex + 1))
   if (flags.get('--id')?.[0] !== ucp.swarm)
@@ -225,7 +254,7 @@ function simulateUpgrade(
     return fatalExit(`unable to downgrade from ${ucp.version} to ${version}`)
   if (minor(version) > minor(ucp.version) + 1)
     return fatalExit(`unable to upgrade from ${ucp.version} to ${version}: minor versions cannot be skipped`)
-  const blocker = findUpgradeBlocker(ucp.version, version, getEngineVersion(estate, host))
+  const blocker = findUpgradeBlocker(ucp.version, version, getEngineVersion(simulation, host))
   if (blocker !== undefined) return fatalExit(blocker)
   if (readTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust') === 'true')
     return fatalExit('image or trust data does not exist for the upgrade images: content trust is enforced')
@@ -234,35 +263,41 @@ function simulateUpgrade(
     ...(minor(version) < 2 ? ['--manual-worker-upgrade'] : []),
   ].find(name => flags.has(name))
   if (unknownFlag !== undefined) return fatalExit(`flag provided but not defined: ${unknownFlag.slice(1)}`)
-  if (isImageMissingWithPullDisabled(flags, image, host, estate))
+  if (isImageMissingWithPullDisabled(flags, image, host, simulation))
     return fatalExit(`images of ${image} are missing on this node`)
   if (minor(version) >= 3 && !flags.has('--force-recent-backup') && ucp.backedUpMs === undefined)
     return fatalExit('no recent backup of this cluster was found')
-  engine.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
+  engine.containers['ucp'] = {
+    image,
+    startsMs: simulation.clockMs,
+    healthyMs: null,
+    exitCode: null,
+    labels: {},
+  }
   return {
     tookMs: UPGRADE_TAKES_MS,
     goesOn: true,
-    finish: laterEstate => {
-      Reflect.deleteProperty(ensureEngineState(laterEstate, host).containers, 'ucp')
-      return finishUpgrade(laterEstate, image, flags.has('--manual-worker-upgrade'))
+    finish: laterSimulation => {
+      Reflect.deleteProperty(ensureEngineState(laterSimulation, host).containers, 'ucp')
+      return finishUpgrade(laterSimulation, image, flags.has('--manual-worker-upgrade'))
     },
   }
 }
 
 /** Upgrades the simulated UCP on all nodes. With `holdsWorkers`, workers get the upgrade-hold label instead. */
-function finishUpgrade(estate: Estate, image: string, holdsWorkers: boolean): Exit {
-  const ucp = getSimulatedUcp(estate)
-  const swarm = (estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm })[ucp?.swarm ?? '']
+function finishUpgrade(simulation: Simulation, image: string, holdsWorkers: boolean): Exit {
+  const ucp = getSimulatedUcp(simulation)
+  const swarm = (simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm })[ucp?.swarm ?? '']
   if (!ucp || !swarm) return fatalExit('UCP is gone')
   const [repository, version] = splitImageTag(image)
   ucp.version = version
   ucp.repository = repository
-  const upgradedAgents = listUcpAgents(
+  const upgradedAgents = listSimulatedUcpContainers(
     repository.replace(/\/ucp$/, ''),
     version,
-    estate.clockMs - INSTALL_TAKES_MS,
+    simulation.clockMs - INSTALL_TAKES_MS,
   )
-  const labelled = (agent: TwinAgent, is: boolean): TwinAgent => ({
+  const labelled = (agent: SimulatedGlobalService, is: boolean): SimulatedGlobalService => ({
     ...agent,
     labelled: { name: UPGRADE_HOLD_LABEL, is },
   })

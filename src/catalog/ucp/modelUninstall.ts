@@ -1,9 +1,9 @@
 import type { Exit } from '../../plan/fact.ts'
-import type { Estate, PendingCommand } from '../../twin/estate.ts'
-import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../docker/estate.ts'
+import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
+import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../docker/simulatedState.ts'
 import { exit } from '../os/model.ts'
 import { CERTIFICATE_VOLUME } from './commands.ts'
-import { getSimulatedUcp, deleteKeysWhere } from './estate.ts'
+import { getSimulatedUcp, deleteKeysWhere } from './simulatedState.ts'
 import { nameConflictMessage, formatLogLine } from './logText.ts'
 import { fatalExit } from './modelBootstrapper.ts'
 
@@ -13,36 +13,42 @@ const TAKES_MS = 60_000
 export function simulateUninstall(
   args: readonly string[],
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): Exit | PendingCommand {
-  const engine = ensureEngineState(estate, host)
+  const engine = ensureEngineState(simulation, host)
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
-  const ucp = getSimulatedUcp(estate)
+  const ucp = getSimulatedUcp(simulation)
   if (!ucp) return fatalExit('UCP is not installed on this cluster')
-  if (findNodeOfHost(estate, host)?.node.role !== 'manager')
+  if (findNodeOfHost(simulation, host)?.node.role !== 'manager')
     return fatalExit('this command must be run on a manager')
   if (args[args.indexOf('--id') + 1] !== ucp.swarm)
     return fatalExit('the instance id does not match the one of this cluster')
   const image = `${ucp.repository}:${ucp.version}`
-  engine.containers['ucp'] = { image, startsMs: estate.clockMs, healthyMs: null, exitCode: null, labels: {} }
+  engine.containers['ucp'] = {
+    image,
+    startsMs: simulation.clockMs,
+    healthyMs: null,
+    exitCode: null,
+    labels: {},
+  }
   return {
     tookMs: TAKES_MS,
-    finish: laterEstate => finishUninstall(laterEstate, host, args.includes('--purge-config')),
+    finish: laterSimulation => finishUninstall(laterSimulation, host, args.includes('--purge-config')),
   }
 }
 
-function finishUninstall(estate: Estate, host: string, purge: boolean): Exit {
-  Reflect.deleteProperty(ensureEngineState(estate, host).containers, 'ucp')
-  const swarm = findSwarmOfHost(estate, host)?.swarm
+function finishUninstall(simulation: Simulation, host: string, purge: boolean): Exit {
+  Reflect.deleteProperty(ensureEngineState(simulation, host).containers, 'ucp')
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
   if (swarm) swarm.agents = []
   if (swarm && purge) deleteKeysWhere(swarm.configs, name => name.startsWith('com.docker.'))
-  for (const name of Object.keys(estate.hosts)) {
-    if (findSwarmOfHost(estate, name)?.swarm !== swarm) continue
-    const { containers, volumes } = ensureEngineState(estate, name)
+  for (const name of Object.keys(simulation.hosts)) {
+    if (findSwarmOfHost(simulation, name)?.swarm !== swarm) continue
+    const { containers, volumes } = ensureEngineState(simulation, name)
     deleteKeysWhere(containers, container => container.startsWith('ucp-'))
     // UCP's real uninstaller may leave the volume with the server certificate behind.
     deleteKeysWhere(volumes, volume => volume.startsWith('ucp-') && volume !== CERTIFICATE_VOLUME)
   }
-  Reflect.deleteProperty(estate.shared, 'ucp')
+  Reflect.deleteProperty(simulation.shared, 'ucp')
   return exit(0, '', `${formatLogLine('info', 'UCP has been removed from this cluster successfully.')}\n`)
 }

@@ -1,7 +1,7 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, Command, HostName } from '../../plan/step.ts'
 import type { CertificateSpec, UcpSpec } from '../../playbook/topology.ts'
-import { parseKeyValueLines, isProgramMissing, textArg } from '../os/text.ts'
+import { parseKeyValueLines, isProgramMissing, requireStringArg } from '../os/text.ts'
 import { REQUIRE_OPENSSL } from './scripts.ts'
 
 /** Prints the digests of UCP's certificate files, and whether the controller on port $1 serves that certificate. */
@@ -46,7 +46,7 @@ export const ownCertificateFact: Fact<{
     "UCP's certificate files on a manager, args {port}: null without their volume, else {ca, cert} as sha256 or null, {key} and {served}: whether the controller serves this certificate ('none': nothing answers).",
   scope: 'cluster',
   probe: args => ({
-    argv: ['sh', '-c', READ_CERTIFICATE_SCRIPT, 'runbook-ucp-owncertificate', textArg(args, 'port')],
+    argv: ['sh', '-c', READ_CERTIFICATE_SCRIPT, 'runbook-ucp-owncertificate', requireStringArg(args, 'port')],
   }),
   parse(exit) {
     if (exit.code !== 3 && (isProgramMissing(exit, 'docker') || /[Nn]o such volume/.test(exit.stderr)))
@@ -63,7 +63,7 @@ export const ownCertificateFact: Fact<{
   },
 }
 
-export function askOwnCertificate({ controllerPort }: UcpSpec, host: HostName) {
+export function ownCertificateQuery({ controllerPort }: UcpSpec, host: HostName) {
   return factQuery(ownCertificateFact, host, { port: controllerPort })
 }
 
@@ -73,7 +73,7 @@ export function buildCertificateServedCheck(
   host: HostName,
 ): Check {
   return {
-    ...askOwnCertificate(ucp, host),
+    ...ownCertificateQuery(ucp, host),
     is: { ca: ca.sha256, cert: cert.sha256, key: true, served: true },
   }
 }

@@ -5,20 +5,20 @@ import { compareVersions } from '../../plan/version.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { backupNamesFact } from '../backup/facts.ts'
-import { listBackupQueries, downgradeIfBackedUp } from '../backup/wanted.ts'
-import { askNodes, askOwnLabels, askSwarm, swarmMembersFact } from '../docker/swarmFacts.ts'
-import { listPodRangeQueries, askDtrContainers, askDtrNetwork, checkUcpDrift } from './drift.ts'
+import { listBackupQueries, downgradeIfBackedUp } from '../backup/backupRequired.ts'
+import { swarmNodesQuery, nodeLabelsQuery, swarmQuery, swarmMembersFact } from '../docker/swarmFacts.ts'
+import { listPodRangeQueries, dtrContainersQuery, dtrNetworkQuery, checkUcpDrift } from './drift.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'
 import { checkJoinKeepsQuorum } from '../swarm/joinQuorum.ts'
 import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from '../swarm/nodeFindings.ts'
-import { findHostsToRemove } from './leavers.ts'
+import { findHostsToRemove } from './nodesToRemove.ts'
 import { isIpAddress } from './address.ts'
-import { askStoredLicense, pickPrimaryManager } from './cluster.ts'
-import { askBootstrapper } from './commands.ts'
-import { askUcpConfig, askLicense, askUcpNode, askWebCertificate, getUcpVersion } from './facts.ts'
-import { parseLicenseExpiryMs } from './licenseEnd.ts'
+import { storedLicenseQuery, pickPrimaryManager } from './cluster.ts'
+import { bootstrapperQuery } from './commands.ts'
+import { ucpConfigQuery, licenseQuery, ucpNodeQuery, ucpWebCertificateQuery, getUcpVersion } from './facts.ts'
+import { parseLicenseExpiryMs } from './license.ts'
 import { checkHostResources } from './minimums.ts'
-import { askOwnCertificate } from './ownCertificate.ts'
+import { ownCertificateQuery } from './ownCertificate.ts'
 import { ucpFindingPages } from './pages.ts'
 import { getOldestUcpVersion, planUcpUpgradePath } from './plays/upgrade.ts'
 import { willEnforceContentTrust } from './trust.ts'
@@ -31,21 +31,21 @@ export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] 
   const leaving = findHostsToRemove(topology, ucp)
   return [
     ...(ucp.certificates
-      ? ucp.managers.flatMap(host => [{ fact: 'ucp.certificates', host }, askOwnCertificate(ucp, host)])
+      ? ucp.managers.flatMap(host => [{ fact: 'ucp.certificates', host }, ownCertificateQuery(ucp, host)])
       : []),
-    ...ucp.managers.flatMap(host => [askWebCertificate(ucp, host), askOwnLabels(host)]),
-    ...leaving.flatMap(host => [askSwarm(host), ...(topology.dtr ? [] : [askDtrContainers(host)])]),
-    ...ucp.managers.map(askDtrNetwork),
+    ...ucp.managers.flatMap(host => [ucpWebCertificateQuery(ucp, host), nodeLabelsQuery(host)]),
+    ...leaving.flatMap(host => [swarmQuery(host), ...(topology.dtr ? [] : [dtrContainersQuery(host)])]),
+    ...ucp.managers.map(dtrNetworkQuery),
     ...listBackupQueries(topology),
     ...(topology.backup ? ucp.managers.map(host => factQuery(backupNamesFact, host)) : []),
     ...listPodRangeQueries(topology),
     ...ucp.managers.flatMap(host => [
-      askNodes(host),
+      swarmNodesQuery(host),
       factQuery(swarmMembersFact, host),
-      askUcpNode(host),
-      ...(ucp.license ? [askStoredLicense(host)] : []),
-      ...(parseLicenseExpiryMs(ucp.license?.signed ?? '') === undefined ? [] : [askLicense(host)]),
-      askBootstrapper(host),
+      ucpNodeQuery(host),
+      ...(ucp.license ? [storedLicenseQuery(host)] : []),
+      ...(parseLicenseExpiryMs(ucp.license?.signed ?? '') === undefined ? [] : [licenseQuery(host)]),
+      bootstrapperQuery(host),
     ]),
   ]
 }
@@ -127,7 +127,7 @@ function checkContentTrust(ucp: UcpSpec, manager: HostName, facts: Facts): reado
 
 function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   return ucp.managers.flatMap((host): readonly Finding[] => {
-    const state = lookUpAnswer(askBootstrapper(host), facts)?.state
+    const state = lookUpAnswer(bootstrapperQuery(host), facts)?.state
     if (state === undefined) return []
     const running = state === 'running'
     return [
@@ -149,7 +149,8 @@ function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] 
 
 function checkAdminLogin(topology: Topology, ucp: UcpSpec, host: HostName, facts: Facts): readonly Finding[] {
   if (!topology.dtr) return []
-  if (lookUpAnswer(askUcpConfig(ucp, host, 'scheduling_configuration'), facts)?.login !== 'refused') return []
+  if (lookUpAnswer(ucpConfigQuery(ucp, host, 'scheduling_configuration'), facts)?.login !== 'refused')
+    return []
   return [
     {
       code: 'RB0845',

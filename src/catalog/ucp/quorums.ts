@@ -1,8 +1,8 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Quorum } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findUnlistedVoters } from './leavers.ts'
-import { askContainers } from '../docker/facts.ts'
+import { findUnlistedVoters } from './nodesToRemove.ts'
+import { containersQuery } from '../docker/facts.ts'
 
 /** Returns the quorums of UCP's etcd and auth store, including managers that the playbook does not name. */
 export function getUcpQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
@@ -11,7 +11,7 @@ export function getUcpQuorums(topology: Topology, facts: Facts): readonly Quorum
     name,
     voters: [
       ...(topology.ucp?.managers ?? []).map(host => {
-        const query = askContainers(host, 'ucp-')
+        const query = containersQuery(host, 'ucp-')
         return {
           name: host,
           member: { ...query, is: { [container]: {} } },

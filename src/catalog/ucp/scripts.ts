@@ -8,7 +8,7 @@ said=$(printf '%s' "$body" | curl -sSk --max-time 20 -H 'Content-Type: applicati
 token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')`
 
 /** Shell code that logs in to UCP and defines `as_admin`, which runs curl with the session token. */
-export const LOGIN = `${FETCH_TOKEN}
+export const UCP_LOGIN_SCRIPT = `${FETCH_TOKEN}
 [ -n "$token" ] || { echo '${LOGIN_REFUSED}' >&2; exit 22; }
 as_admin() { printf 'header = "Authorization: Bearer %s"\\n' "$token" | curl -sSk --fail --max-time 60 --config - "$@"; }`
 
@@ -32,7 +32,7 @@ all=$(as_admin -H 'Accept: application/toml' "$url/api/ucp/config-toml") || {
 
 /** Prints section $2 of UCP's configuration and the pod range. $1 is the port; stdin has the credentials. */
 export const CONFIG_GET = `body=$(cat)
-${LOGIN}
+${UCP_LOGIN_SCRIPT}
 ${READ_CONFIG}
 printf '%s\\n' "$all" | awk -v want="[$2]" '{ line = $0; gsub(/[ \\t\\r]/, "", line) } line ~ /^\\[/ { on = (line == want); next } line ~ /^pod_cidr=/ { pods = line } on { print } END { if (pods) print "# " pods; print "# end" }'`
 
@@ -42,7 +42,7 @@ printf '%s\\n' "$all" | awk -v want="[$2]" '{ line = $0; gsub(/[ \\t\\r]/, "", l
  */
 export const CONFIG_SET = `set -u; umask 077
 body=$(cat)
-${LOGIN}
+${UCP_LOGIN_SCRIPT}
 new=$(mktemp) || exit
 trap 'rm -f "$new"' EXIT
 ${READ_CONFIG}
@@ -68,7 +68,7 @@ IFS= read -r body
 new=$(mktemp) || exit
 trap 'rm -f "$new"' EXIT
 { printf '{"auto_refresh":true,"license_config":'; cat; printf '}'; } > "$new"
-${LOGIN}
+${UCP_LOGIN_SCRIPT}
 as_admin -X POST -H 'Content-Type: application/json' --data-binary "@$new" "$url/api/config/license"`
 
 /** Writes stdin to the file $1 in UCP's certificate volume, creating the volume if needed. */

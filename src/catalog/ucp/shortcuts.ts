@@ -1,51 +1,63 @@
 import type { Shortcut } from '../../plan/shortcut.ts'
 import {
   containersPath,
-  formatNames,
+  formatContainerNames,
   formatPorts,
   listVolumeNames,
   volumesPath,
 } from '../docker/containerListing.ts'
-import { engineShortcut, filterParameter, itemsOf, textAt } from '../docker/engineApi.ts'
+import {
+  createEngineApiShortcut,
+  filterParameter,
+  requireJsonArray,
+  requireStringField,
+} from '../docker/engineApi.ts'
 import { configsPath } from '../docker/shortcuts.ts'
 import { CURL_AS_ADMIN_SCRIPT, LOGIN_REFUSED } from './scripts.ts'
-import { extractSignedLicense } from './licenseEnd.ts'
+import { extractSignedLicense } from './license.ts'
 
 /** Faster HTTP replacements for UCP's query scripts. Each prints the same output as the script that it replaces. */
 
-export const proxyImageShortcut = engineShortcut(['/containers/ucp-proxy/json'], proxy => [
-  textAt(proxy, 'Config.Image'),
+export const proxyImageShortcut = createEngineApiShortcut(['/containers/ucp-proxy/json'], proxy => [
+  requireStringField(proxy, 'Config.Image'),
 ])
 
-export const controllerPortsShortcut = engineShortcut([containersPath('ucp-controller')], containers => [
-  ...itemsOf(containers).map(container => `${formatNames(container)}|${formatPorts(container)}`),
-  'end',
-])
-
-export const countRunningShortcut = engineShortcut(
-  [`/containers/json?${filterParameter({ name: ['^/?ucp(-|$)'] })}`],
-  containers => [`running=${itemsOf(containers).length}`, 'end=1'],
+export const controllerPortsShortcut = createEngineApiShortcut(
+  [containersPath('ucp-controller')],
+  containers => [
+    ...requireJsonArray(containers).map(
+      container => `${formatContainerNames(container)}|${formatPorts(container)}`,
+    ),
+    'end',
+  ],
 )
 
-export const countLeftoversShortcut = engineShortcut(
+export const countRunningShortcut = createEngineApiShortcut(
+  [`/containers/json?${filterParameter({ name: ['^/?ucp(-|$)'] })}`],
+  containers => [`running=${requireJsonArray(containers).length}`, 'end=1'],
+)
+
+export const countLeftoversShortcut = createEngineApiShortcut(
   [containersPath('^/?(ucp-|k8s_)'), volumesPath('ucp-')],
   (containers, volumes) => [
-    `containers=${itemsOf(containers).length}`,
+    `containers=${requireJsonArray(containers).length}`,
     `volumes=${listVolumeNames(volumes).filter(name => name.startsWith('ucp-')).length}`,
     'end=1',
   ],
 )
 
-export const licenseShortcut = engineShortcut([configsPath('com.docker.license')], configs => {
-  const newest = itemsOf(configs)
+export const licenseShortcut = createEngineApiShortcut([configsPath('com.docker.license')], configs => {
+  const newest = requireJsonArray(configs)
     .flatMap(config => {
-      const match = /^com\.docker\.license(?:-(\d+))?$/.exec(textAt(config, 'Spec.Name'))
+      const match = /^com\.docker\.license(?:-(\d+))?$/.exec(requireStringField(config, 'Spec.Name'))
       return match ? [{ config, version: Number(match[1] ?? -1) }] : []
     })
     .sort((a, b) => a.version - b.version)
     .at(-1)
   if (newest === undefined) return ['none=1', 'end=1']
-  const text = Buffer.from(textAt(newest.config, 'Spec.Data'), 'base64').toString().replaceAll('\n', '')
+  const text = Buffer.from(requireStringField(newest.config, 'Spec.Data'), 'base64')
+    .toString()
+    .replaceAll('\n', '')
   const signed = extractSignedLicense(text)
   return [...(signed === undefined ? [] : [`signed=${signed}`]), 'end=1']
 })

@@ -5,7 +5,7 @@ import { getSwarmOutage } from '../docker/preflight.ts'
 import type { StatusRow } from '../product.ts'
 import { swarmOutageLabels, lookUpUnlessSwarmDown, buildNodeStatusRow } from '../swarm/status.ts'
 import { pickPrimaryManager, buildLicenseStoredCheck } from './cluster.ts'
-import { askLicense, askUcpNode, askUcpPing, askWebCertificate } from './facts.ts'
+import { licenseQuery, ucpNodeQuery, ucpPingQuery, ucpWebCertificateQuery } from './facts.ts'
 
 export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { ucp } = topology
@@ -21,8 +21,8 @@ export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly S
 
 function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): StatusRow {
   const item = 'UCP manager'
-  const node = lookUpAnswer(askUcpNode(host), facts)
-  const ping = lookUpAnswer(askUcpPing(ucp, host), facts)
+  const node = lookUpAnswer(ucpNodeQuery(host), facts)
+  const ping = lookUpAnswer(ucpPingQuery(ucp, host), facts)
   if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }
   const swarmOutage = getSwarmOutage(facts, host)
   if (swarmOutage) return { item, host, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
@@ -47,7 +47,7 @@ function buildWorkerStatusRow(
 ): StatusRow {
   const row = buildNodeStatusRow('UCP worker', host, primaryManager, facts)
   if (!row.detail.startsWith('ready')) return row
-  const node = lookUpAnswer(askUcpNode(host), facts)
+  const node = lookUpAnswer(ucpNodeQuery(host), facts)
   if (node === undefined)
     return { ...row, state: 'unknown', detail: 'ready; whether UCP runs could not be told' }
   if (node === null) return { ...row, state: 'degraded', detail: 'ready, without UCP' }
@@ -64,14 +64,14 @@ function buildLicenseStatusRow(primaryManager: HostName, facts: Facts): StatusRo
   const stored = lookUpUnlessSwarmDown(buildLicenseStoredCheck(primaryManager), facts)
   if (stored === undefined) return { item, state: 'unknown', detail: 'could not be told' }
   if (stored === null) return { item, state: 'absent', detail: 'none is stored in the swarm' }
-  const endsAt = lookUpAnswer(askLicense(primaryManager), facts)?.expires
+  const endsAt = lookUpAnswer(licenseQuery(primaryManager), facts)?.expires
   return endsAt !== undefined
     ? { item, state: 'ok', detail: `ends ${endsAt.slice(0, 10)}`, endsAt }
     : { item, state: 'ok', detail: 'stored in the swarm; when it ends could not be told' }
 }
 
 function buildCertificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
-  const certificate = lookUpAnswer(askWebCertificate(ucp, host), facts)
+  const certificate = lookUpAnswer(ucpWebCertificateQuery(ucp, host), facts)
   if (!certificate) return []
   const { expires, missing } = certificate
   const lacksNames = missing.length > 0

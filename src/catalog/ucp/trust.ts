@@ -1,14 +1,16 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
-import { askUcpConfig } from './facts.ts'
+import { ucpConfigQuery } from './facts.ts'
 
 const TRUST_SECTION = 'trust_configuration'
 const REQUIRE_TRUST_KEY = 'require_content_trust'
 
 /** Returns UCP's `require_content_trust` setting; undefined if unknown or unset (the default is off). */
 export function getContentTrustSetting(ucp: UcpSpec, manager: HostName, facts: Facts): boolean | undefined {
-  const value = lookUpAnswer(askUcpConfig(ucp, manager, TRUST_SECTION), facts)?.settings?.[REQUIRE_TRUST_KEY]
+  const value = lookUpAnswer(ucpConfigQuery(ucp, manager, TRUST_SECTION), facts)?.settings?.[
+    REQUIRE_TRUST_KEY
+  ]
   return typeof value === 'boolean' ? value : undefined
 }
 
@@ -16,7 +18,7 @@ export function getContentTrustSetting(ucp: UcpSpec, manager: HostName, facts: F
 export function buildContentTrustOffCheck(ucp: UcpSpec, manager: HostName, facts: Facts): Check {
   const isSet = getContentTrustSetting(ucp, manager, facts) !== undefined
   return {
-    ...askUcpConfig(ucp, manager, TRUST_SECTION),
+    ...ucpConfigQuery(ucp, manager, TRUST_SECTION),
     is: isSet ? { login: 'ok', settings: { [REQUIRE_TRUST_KEY]: false } } : { login: 'ok' },
   }
 }

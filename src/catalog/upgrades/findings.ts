@@ -2,11 +2,11 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askEngine, getSwarmOutage } from '../docker/preflight.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
-import { askUcpPing, getUcpVersion } from '../ucp/facts.ts'
-import { planInterleavedUpgrade, findUpgradeOrder } from './climb.ts'
+import { engineQuery, getSwarmOutage } from '../docker/preflight.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
+import { ucpPingQuery, getUcpVersion } from '../ucp/facts.ts'
+import { planInterleavedUpgrade, findUpgradeOrder } from './interleaved.ts'
 import { formatCompatibilityRule } from './rules.ts'
 
 /** `runbook explain` pages for upgrades that alternate between Docker Engine, UCP and DTR. */
@@ -102,15 +102,15 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
   const installed = [...ucp.managers, ...ucp.workers].filter(host => getUcpVersion(host, facts) !== undefined)
   const stopped = [...ucp.managers, ...ucp.workers].filter(
     host =>
-      lookUpAnswer(askEngine(topology, host), facts)?.running === false ||
+      lookUpAnswer(engineQuery(topology, host), facts)?.running === false ||
       getSwarmOutage(facts, host) !== undefined,
   )
   const hasMixedUcpVersions = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
   const unhealthyManagers = ucp.managers.filter(
-    host => installed.includes(host) && lookUpAnswer(askUcpPing(ucp, host), facts)?.healthy === false,
+    host => installed.includes(host) && lookUpAnswer(ucpPingQuery(ucp, host), facts)?.healthy === false,
   )
   const dtrTopology = asDtrTopology(topology)
-  const dtrMembership = dtrTopology && observeMembership(dtrTopology, facts)
+  const dtrMembership = dtrTopology && readDtrMembership(dtrTopology, facts)
   return [
     ...stopped.map(host => `the engine of ${host} takes no part`),
     ...(hasMixedUcpVersions

@@ -10,13 +10,13 @@ import { findOutdatedEngineHosts, buildUpgradeEngineStep } from '../docker/upgra
 import { withDtrVersion } from '../dtr/upgradePath.ts'
 import { createDtrContext } from '../dtr/plays/converge.ts'
 import { planDtrUpgrade } from '../dtr/plays/upgrade.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
-import { ucpSpecAtVersion } from '../ucp/hops.ts'
+import { ucpSpecAtVersion } from '../ucp/upgradePath.ts'
 import { buildDisableContentTrustSteps } from '../ucp/plays/settings.ts'
 import { buildUpgradeUcpSteps } from '../ucp/plays/upgrade.ts'
 import type { SurroundingHops } from '../hops.ts'
-import { predictFactsAfter, type InterleavedUpgrade } from './climb.ts'
+import { predictFactsAfter, type InterleavedUpgrade } from './interleaved.ts'
 import type { ComponentUpgrade } from './order.ts'
 
 /** Builds the steps of an upgrade that alternates between Docker Engine, UCP and DTR. */

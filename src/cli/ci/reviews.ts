@@ -4,7 +4,7 @@ import { listPendingSteps } from '../../views/overview.ts'
 import {
   type ApprovalRules,
   findPeopleByAccount,
-  namesAccounts,
+  hasForgeAccounts,
   readApprovalRules,
   type ReviewingForge,
   RULES_FILE,
@@ -62,13 +62,13 @@ export async function requireReviewsOrSignatures(
       !(error instanceof Quit) ||
       error.exit !== 'unreachable' ||
       error instanceof Unanswered ||
-      namesAccounts(required.rules)
+      hasForgeAccounts(required.rules)
     )
       throw error
     return { noReviews: error.message }
   })
   if ('noReviews' in change) {
-    if (namesAccounts(required.rules))
+    if (hasForgeAccounts(required.rules))
       io.err(
         `pull request reviews cannot count as approvals here, so the plan needs signatures: ${change.noReviews}\n`,
       )
@@ -119,10 +119,10 @@ async function readReviewedChange(
   const pull = await forge.findPullRequest(commit, target)
   if (pull === undefined)
     return { noReviews: `commit ${commit.slice(0, 12)} comes from no pull request into ${target}` }
-  if (!namesAccounts(rules) && resolveCommit(folder, pull.base) === undefined)
+  if (!hasForgeAccounts(rules) && resolveCommit(folder, pull.base) === undefined)
     return { noReviews: 'the checkout is shallow' }
   const earlierRules = readEarlierRules(pull, commit, branch, playbook, io)
-  const comment = [rules, ...earlierRules.values()].some(namesAccounts)
+  const comment = [rules, ...earlierRules.values()].some(hasForgeAccounts)
     ? await forge.find(formatHiddenCommentMarker(forge, saved), pull.number)
     : undefined
   return {
@@ -195,7 +195,7 @@ function judgeReviews(
   rules: ApprovalRules,
 ): { readonly reviewers: readonly string[]; readonly ignored: readonly string[] } {
   const { forgeName, pull, commentProblem } = change
-  if (!namesAccounts(rules))
+  if (!hasForgeAccounts(rules))
     return { reviewers: [], ignored: ['the rules name no accounts, so only signatures count'] }
   if (commentProblem !== undefined) return { reviewers: [], ignored: [`no review counts: ${commentProblem}`] }
   const reviewers: string[] = []

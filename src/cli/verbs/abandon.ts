@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { quote } from '../../plan/quote.ts'
-import { scopeFlagsOf } from '../../workflow/reach/onlyFlag.ts'
+import { getScopeFlags } from '../../workflow/reach/onlyFlag.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { discardRun, markAbandoned, loadRun } from '../../workflow/runs/runFolder.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
@@ -28,7 +28,7 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
     `${runFolder.id} is given up; ${freedHosts === 1 ? '1 host it held is' : `${freedHosts} hosts it held are`} free\n`,
   )
   for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
-  const scopeFlags = origin.by === undefined ? formatScopeFlags(scopeFlagsOf(plan)) : ''
+  const scopeFlags = origin.by === undefined ? formatScopeFlags(getScopeFlags(plan)) : ''
   io.err(`next: runbook plan ${quote(origin.named)}${scopeFlags}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

@@ -4,7 +4,7 @@ import { quote } from '../../plan/quote.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { PlanReport } from '../../views/text.ts'
 import { planAndRun, type PlanRequest, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
-import { scopeFlagsOf } from '../../workflow/reach/onlyFlag.ts'
+import { getScopeFlags } from '../../workflow/reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { applyMayFail } from '../../workflow/reach/mayFail.ts'
 import { findRequiredApprovals } from '../../workflow/review/approvals.ts'
@@ -13,7 +13,7 @@ import { confirmPlan, requireAnswer } from '../../workflow/terminal/consent.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { wakeThenRun } from '../../workflow/wakeThenRun.ts'
+import { startClusterThenRun } from '../../workflow/startClusterThenRun.ts'
 import { formatScopeFlags, type PlanScopeFlags } from '../nextFlags.ts'
 
 export interface ApplyArgs extends RunArgs, PlanScopeFlags {
@@ -39,7 +39,7 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const { playbook, saved } = resolveApplyInput(args, io)
   const prune = args.prune === true || saved?.prune === true
-  const savedScope = saved && scopeFlagsOf(saved.plan)
+  const savedScope = saved && getScopeFlags(saved.plan)
   const [without, only] = [args.without ?? savedScope?.without, args.only ?? savedScope?.only]
   rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
   const loaded = await loadValidPlaybook(playbook, io, prune, without, only)
@@ -73,7 +73,7 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   }
   // A saved plan or an `--only` selection runs exactly as given, without first starting a stopped cluster.
   if (saved !== undefined || only !== undefined) return (await planAndRun(request, args, io)).code
-  return wakeThenRun(request, args, io)
+  return startClusterThenRun(request, args, io)
 }
 
 /** Asks the user to confirm a plan that differs from the saved one, even if `--yes` was given. */

@@ -99,8 +99,8 @@ async function loadCurrentFacts(
     return [surveyFromSnapshot(playbook.topology, playbook.digest, readSnapshot(snapshotFile, io)).facts]
   if (appliedPlaybook === undefined) return []
   const applied = withoutBundle(await loadValidPlaybook(appliedPlaybook, io))
-  const { estate } = await createSimulatedHosts(playbook, applied)
-  return [(await surveySimulated(playbook, estate)).facts]
+  const { simulation } = await createSimulatedHosts(playbook, applied)
+  return [(await surveySimulated(playbook, simulation)).facts]
 }
 
 /** Removes the playbook's `bundle` setting, so that an existing bundle does not influence what is downloaded. */

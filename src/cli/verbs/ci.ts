@@ -23,7 +23,7 @@ import { type Forge, isSameCommit, NotAllowed, Unanswered, type CheckResult } fr
 import { getPushedCommit, detectForge, isFromFork } from '../ci/pullRequest.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
-import { namesAccounts, parseApprovalRules, RULES_FILE } from '../../workflow/review/approvalRules.ts'
+import { hasForgeAccounts, parseApprovalRules, RULES_FILE } from '../../workflow/review/approvalRules.ts'
 import { loadSavedPlan, getPlanReport } from '../../workflow/review/planFile.ts'
 import { formatAge } from '../../workflow/review/snapshot.ts'
 
@@ -129,7 +129,7 @@ function isApprovableByReviews(saved: SavedPlan, io: Io): boolean {
     !hasErrors(saved) &&
     listPendingSteps(getPlanReport(saved)).length > 0 &&
     existsSync(path) &&
-    namesAccounts(parseApprovalRules(decodeText(readFileSync(path)), file))
+    hasForgeAccounts(parseApprovalRules(decodeText(readFileSync(path)), file))
   )
 }
 

@@ -9,7 +9,7 @@ import { addPlaybookFindings } from '../../workflow/reach/playbookFindings.ts'
 import { excludeHosts } from '../../workflow/reach/excludeHosts.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
 import { applyMayFail } from '../../workflow/reach/mayFail.ts'
-import { guardQuorums } from '../../workflow/reach/quorumGuard.ts'
+import { addSafetyFindings } from '../../workflow/reach/quorumGuard.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
 import { surveyOffline, type Survey } from '../../workflow/reach/survey.ts'
 import { readRecentDurations } from '../../workflow/review/durations.ts'
@@ -21,7 +21,7 @@ import {
   saveDocument,
   buildSavedPlan,
 } from '../../workflow/review/planFile.ts'
-import { readCurrentFiles } from '../../workflow/review/presentFiles.ts'
+import { readCurrentFiles } from '../../workflow/review/currentFiles.ts'
 import { rehearsePlan, createSimulatedHosts, createProgressPrinter } from '../../workflow/review/rehearsal.ts'
 import { formatAge, readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
@@ -106,7 +106,7 @@ async function buildPlan(
       )
     const snapshot = readSnapshot(args.from, io)
     const survey = surveyFromSnapshot(playbook.topology, playbook.digest, snapshot)
-    const seen = addPlaybookFindings(guardQuorums(survey, playbook.without, playbook.topology), playbook)
+    const seen = addPlaybookFindings(addSafetyFindings(survey, playbook.without, playbook.topology), playbook)
     return { seen, saved: buildSavedPlan(playbook, seen, 'snapshot', { at: snapshot.seen.at }) }
   }
   if (args.offline && after !== undefined) {

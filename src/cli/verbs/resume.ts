@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve as resolvePath } from 'node:path'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
-import { scopeFlagsOf } from '../../workflow/reach/onlyFlag.ts'
+import { getScopeFlags } from '../../workflow/reach/onlyFlag.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
 import { hasUnresolvedSteps } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
@@ -164,7 +164,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     ...(args.despiteFreeze !== undefined && { despiteFreeze: args.despiteFreeze }),
     ...(args.onFailure !== undefined && { onFailure: args.onFailure }),
   }
-  const scopeFlags = scopeFlagsOf(plan)
+  const scopeFlags = getScopeFlags(plan)
   // The user already confirmed the cluster's name when the run started.
   const confirmation = yes && { yesName: plan.name }
   switch (by?.verb) {

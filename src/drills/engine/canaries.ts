@@ -1,4 +1,4 @@
-import type { Canaries, CanaryLine, CanarySeen, Drill, Service } from '../../plan/drill.ts'
+import type { Canaries, CanaryRequest, CanaryResult, Drill, Service } from '../../plan/drill.ts'
 import { Fenced } from '../../hosts/agent/lease.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { bindCommand } from '../../run/bind.ts'
@@ -29,10 +29,10 @@ export interface RunningCanaries {
  * @param job job name for a request that writes, so that a resumed drill does not repeat the write
  */
 export async function runCanaryOnce(
-  line: CanaryLine,
+  line: CanaryRequest,
   { world, sessions }: Pick<CanaryContext, 'world' | 'sessions'>,
   job?: string,
-): Promise<CanarySeen | undefined> {
+): Promise<CanaryResult | undefined> {
   try {
     const session = await sessions.to(line.host)
     const bound = await bindCommand(line.command, world, () => Promise.resolve(undefined))

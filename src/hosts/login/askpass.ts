@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isSea } from 'node:sea'
 import { quote } from '../../plan/quote.ts'
-import { exitBySignal, hasOtherSignalHandler } from '../signalEnds.ts'
+import { exitBySignal, hasOtherSignalHandler } from '../signals.ts'
 import { ASKPASS_FLAG, ASKPASS_SCRIPT } from './askpassScript.ts'
 import { homeFolder } from './home.ts'
 

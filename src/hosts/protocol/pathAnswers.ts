@@ -1,10 +1,10 @@
 import type { Exit } from '../../plan/fact.ts'
-import { parsePathProbe, type PathQuestion } from '../../plan/pathProbe.ts'
+import { parsePathProbe, type PathProbeType } from '../../plan/pathProbe.ts'
 import type { CommandLine } from '../session.ts'
 
 /** A query about one path that can be combined with other queries into one command. */
 export interface PathQuery {
-  readonly asks: PathQuestion
+  readonly asks: PathProbeType
   readonly path: string
 }
 

@@ -6,7 +6,7 @@ import { type AgentCall, fenceCalls, jobFolderName } from './calls.ts'
 import { createOutputBuffer, createLineSplitter } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { appendNote, ceilToSeconds, RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
-import { type Timestamp, hasRebootedSince, currentTimestamp } from './restarted.ts'
+import { type Timestamp, hasRebootedSince, currentTimestamp } from './rebootCheck.ts'
 import type { OutputSink } from './shell.ts'
 
 /** The first polls of a job come quickly, so that short commands finish with little delay. */

@@ -4,7 +4,7 @@ import { type BatchCall, buildBatchCalls, type BatchEventWord } from './batchCal
 import { createOutputBuffer } from './collect.ts'
 import { Fenced } from '../agent/lease.ts'
 import type { HostLink } from './link.ts'
-import { type Timestamp, hasRebootedSince, currentTimestamp } from './restarted.ts'
+import { type Timestamp, hasRebootedSince, currentTimestamp } from './rebootCheck.ts'
 import { NOT_STARTED_CODE, TIMED_OUT } from '../session.ts'
 import type { BatchReceiver } from './shell.ts'
 import { RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'

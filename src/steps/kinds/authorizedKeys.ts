@@ -1,7 +1,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
+import { requireStringArg } from '../../catalog/os/text.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { readStepState } from './simulatedState.ts'
 import {
@@ -57,7 +57,11 @@ export const keysFact: Fact<'same' | 'other'> = {
     "Whether the lines args {keys} stand in ~/.ssh/authorized_keys of the user args {name}: 'same' or 'other'; null if there is no such user.",
   scope: 'host',
   probe: args =>
-    scriptCommand(KEYS_SCRIPT, KEYS_SCRIPT_NAME, ['look', textArg(args, 'name'), textArg(args, 'keys')]),
+    scriptCommand(KEYS_SCRIPT, KEYS_SCRIPT_NAME, [
+      'look',
+      requireStringArg(args, 'name'),
+      requireStringArg(args, 'keys'),
+    ]),
   parse: parseComparison,
 }
 
@@ -82,13 +86,13 @@ export function draftAuthorizedKeys(
   }
 }
 
-export const simulateAuthorizedKeys: CommandSimulator = (line, host, estate) => {
+export const simulateAuthorizedKeys: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== KEYS_SCRIPT_NAME) return undefined
   const [operation, name = '', keys = ''] = script.args
-  const user = readStepState(estate, host).users[name]
+  const user = readStepState(simulation, host).users[name]
   if (user === undefined) return exit(0, 'none\n')
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const path = `${user.home}/.ssh/authorized_keys`
   const lines = (files[path]?.content ?? '').split('\n').filter(entry => entry !== '')
   const keyOf = (entry: string): string => /AAAA\S+/.exec(entry)?.[0] ?? ''

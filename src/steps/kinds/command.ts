@@ -1,7 +1,7 @@
 import { mapValues } from '../../plan/collections.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { clearNotesOp, noNotePendingCheck, clearNotesOnSuccess } from '../../plan/owed.ts'
+import { deleteMarkerFilesOp, markerAbsentCheck, deleteMarkersOnSuccess } from '../../plan/markers.ts'
 import { findAccessedPaths, runsUnknownCode } from '../../plan/commandPaths.ts'
 import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
 import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts'
@@ -77,12 +77,12 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
   const undo = spec.undo && buildCommand(spec.undo, env, context, [...keyPath, 'undo'], user)
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
   if (trigger !== undefined) {
-    const noTriggerPending = trigger.on.map(markerHost => noNotePendingCheck(markerHost, trigger.step))
+    const noTriggerPending = trigger.on.map(markerHost => markerAbsentCheck(markerHost, trigger.step))
     const runAndClearMarkers = (command: Command): readonly Op[] => [
-      { exec: clearNotesOnSuccess(command, trigger.step), timeoutSeconds },
+      { exec: deleteMarkersOnSuccess(command, trigger.step), timeoutSeconds },
       ...trigger.on
         .filter(markerHost => markerHost !== host)
-        .map(markerHost => clearNotesOp(markerHost, trigger.step)),
+        .map(markerHost => deleteMarkerFilesOp(markerHost, trigger.step)),
     ]
     return {
       goal: [...goal, ...noTriggerPending],

@@ -89,11 +89,11 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: Ke
 }
 
 /** Simulates a download that always succeeds with the expected digest. */
-const simulateDownload: CommandSimulator = (line, host, estate) => {
+const simulateDownload: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
-  if (script?.name !== FETCH_SCRIPT_NAME) return simulateExtraction(line, host, estate)
+  if (script?.name !== FETCH_SCRIPT_NAME) return simulateExtraction(line, host, simulation)
   const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.args
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   files[path || tempPath] = { content: sha256 === '' ? url : `sha256:${sha256}`, mode: mode || '0644' }
   return exit(0)
 }

@@ -3,14 +3,14 @@ import type { Exit, Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import type { EditSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { getProperty, textArg } from '../../catalog/os/text.ts'
+import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import type { StepDraft, HostContext } from '../stepKind.ts'
 import { editLines } from './editLines.ts'
 import { EDIT_LINES_SCRIPT, EDIT_OPTIONS, REPLACE_TEXT_SCRIPT, RESTORE_FILE_SCRIPT } from './editScript.ts'
 import { compileLinePattern } from './pattern.ts'
 import { permissionsFact, readPermissions, setSimulatedPermissions } from './permissions.ts'
 import { replaceText } from './replaceText.ts'
-import { buildUndo, nameUndoNote } from './undoNote.ts'
+import { buildUndo, nameUndoRecord } from './undoRecord.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 import type { KeyPath } from '../errors.ts'
 import { scriptOp, parseComparison, parseScriptCall, type CommandSimulator } from './scripts.ts'
@@ -56,7 +56,7 @@ function selectEditScript(args: Json | undefined): readonly [script: string, nam
 }
 
 function buildEditArguments(args: Json | undefined): readonly string[] {
-  const path = textArg(args, 'path')
+  const path = requireStringArg(args, 'path')
   const stringArg = (name: string, fallback = ''): string => {
     const value = getProperty(args, name)
     return typeof value === 'string' ? value : fallback
@@ -74,7 +74,7 @@ export function draftEditStep(spec: EditSpec, edit: Edit, context: HostContext, 
   const { host, slug } = context
   const { path, permissions } = readPermissions(spec, context, keyPath)
   const args = { path, ...edit }
-  const undoRecord = nameUndoNote(slug, path, { ...args, ...permissions })
+  const undoRecord = nameUndoRecord(slug, path, { ...args, ...permissions })
   const scriptArgs = buildEditArguments({ ...args, ...permissions, note: undoRecord })
   const [script, name] = selectEditScript(args)
   const validateArgv =
@@ -135,12 +135,12 @@ function parseEditOptions(scriptArgs: readonly string[]): {
   return Object.fromEntries(options.map(([name = '', ...valueParts]) => [name, valueParts.join('=')]))
 }
 
-export const simulateEdit: CommandSimulator = (line, host, estate) => {
+export const simulateEdit: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== LINES_SCRIPT_NAME && script?.name !== REPLACE_SCRIPT_NAME) return undefined
   const [operation, ...words] = script.args
   const [path = '', , state] = words
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const file = files[path]
   if (file === undefined && state === 'absent') return exit(0, operation === 'look' ? 'same\n' : '')
   // Simulated hosts lack the files that packages install, so a missing file counts as empty.
@@ -149,7 +149,7 @@ export const simulateEdit: CommandSimulator = (line, host, estate) => {
   if (operation === 'look') return exit(0, edited === before ? 'same\n' : 'other\n')
   if (operation === 'show') return exit(0, `${file?.mode ?? '0644'}\n${edited}`)
   const options = parseEditOptions(words)
-  setSimulatedPermissions(estate, host, path, options, options.note ?? '')
+  setSimulatedPermissions(simulation, host, path, options, options.note ?? '')
   files[path] = { mode: '0644', ...files[path], content: edited }
   return exit(0)
 }

@@ -1,4 +1,4 @@
-import { NOTE_FUNCTIONS } from './undoNote.ts'
+import { UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
 /** The options of an edit script, which follow its positional arguments as `--NAME=VALUE`. */
 export const EDIT_OPTIONS = [
@@ -30,7 +30,7 @@ shift 9
 text=$1 ${EDIT_OPTIONS.map(name => `${name}=''`).join(' ')}
 shift
 while case $1 in --*=*) ;; *) false ;; esac; do export "\${1#--}"; shift; done
-${NOTE_FUNCTIONS}
+${UNDO_RECORD_FUNCTIONS}
 file=$path
 if ! said=$(LC_ALL=C stat -L -c %F -- "$path" 2>&1); then
   case $said in *'No such file or directory'*) ;; *) echo "$said" >&2; exit 3 ;; esac

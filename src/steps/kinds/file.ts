@@ -166,6 +166,6 @@ export const fileKind: StepKind<FileSpec> = {
   draft: draftFileStep,
   touches: draft => listSideEffectsOfPruneStep(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
-  simulate: (line, host, estate) =>
-    simulateLinks(line, host, estate) ?? simulateExtraFiles(line, host, estate),
+  simulate: (line, host, simulation) =>
+    simulateLinks(line, host, simulation) ?? simulateExtraFiles(line, host, simulation),
 }

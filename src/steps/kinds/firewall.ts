@@ -9,7 +9,7 @@ import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
 import { CHECK_SCRIPT, RESTORE_SCRIPT, SET_SCRIPT } from './firewallScript.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
-import { buildUndo, nameUndoNote } from './undoNote.ts'
+import { buildUndo, nameUndoRecord } from './undoRecord.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-firewall'
@@ -64,7 +64,7 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
   if (enable) requireSafeEnable(spec, ranges, read.scope.host.port, [...keyPath, 'enable'])
   const ports = [...new Set(ranges.map(formatPortRange))]
   const scriptArgs = [backend ?? '', from ?? '', isOpening ? 'add' : 'remove', enable ? 'yes' : 'no']
-  const undoRecord = nameUndoNote(slug, 'firewall', [...scriptArgs, ...ports])
+  const undoRecord = nameUndoRecord(slug, 'firewall', [...scriptArgs, ...ports])
   return {
     goal: ports.map(port => ({
       fact: firewallFact.name,
@@ -157,11 +157,11 @@ export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts:
 }
 
 /** Every simulated host has a firewall, which is inactive until a step enables it. */
-const simulateFirewall: CommandSimulator = (line, host, estate) => {
+const simulateFirewall: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const [backend = '', from = '', ...rest] = script.args
-  const { firewall = {} } = readStepState(estate, host)
+  const { firewall = {} } = readStepState(simulation, host)
   if (script.name === CHECK_SCRIPT_NAME) {
     const answers = ['active', `${rest[0] ?? ''} ${from}`].map(key => (firewall[key] ? 'yes' : 'no'))
     return exit(0, `${backend || 'ufw'} ${answers.join(' ')}\n`)
@@ -171,7 +171,7 @@ const simulateFirewall: CommandSimulator = (line, host, estate) => {
     ...Object.fromEntries(ports.map(port => [`${port} ${from}`, change === 'add'])),
     ...(enable === 'yes' && { active: true }),
   }
-  const state = editStepState(estate, host)
+  const state = editStepState(simulation, host)
   const before = Object.fromEntries(Object.keys(changes).map(key => [key, firewall[key] ?? false]))
   state.undo = { [note]: { firewall: before }, ...state.undo }
   state.firewall = { ...firewall, ...changes }

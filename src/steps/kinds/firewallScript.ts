@@ -1,4 +1,4 @@
-import { NOTE_FUNCTIONS } from './undoNote.ts'
+import { UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
 /** Shell code that detects the host's firewall: `$backend` is the active one, else an installed one, else `none`. */
 const DETECT_BACKEND = `export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
@@ -99,7 +99,7 @@ if [ "$backend" != none ] && "\${backend}_rule" has "$3"; then echo "$backend $a
 
 /** Adds or removes firewall rules, records them for a rollback, and then enables the firewall if asked to. */
 export const SET_SCRIPT = `backend=$1 from=$2 change=$3 enable=$4 wanted=$1
-${NOTE_FUNCTIONS}
+${UNDO_RECORD_FUNCTIONS}
 ${FUNCTIONS}
 if [ "$backend" = none ]; then echo "\${wanted:-ufw or firewalld} is not on this host: install it in an earlier step" >&2; exit 1; fi
 begin_note "$5" && echo "$backend" >"$note/backend" || exit

@@ -4,7 +4,7 @@ import type { Finding } from '../../plan/finding.ts'
 import type { Check, FactRef } from '../../plan/step.ts'
 import type { GitSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
+import { requireStringArg } from '../../catalog/os/text.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
 import { stepFinding } from '../pages.ts'
@@ -189,7 +189,7 @@ function resolveBranchToCommit(
 
 /** Warns if the plan cannot show which commit will be checked out, because git is not installed on the host yet. */
 export function findUnpinnedBranch(check: Check, path: KeyPath): readonly Finding[] {
-  const version = check.fact === gitFact.name ? textArg(check.args, 'version') : ''
+  const version = check.fact === gitFact.name ? requireStringArg(check.args, 'version') : ''
   if (!version.startsWith(REMOTE_BRANCH)) return []
   const { host } = check
   const message = `git is not on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
@@ -198,14 +198,14 @@ export function findUnpinnedBranch(check: Check, path: KeyPath): readonly Findin
 }
 
 /** Simulates a checkout as a `.git/HEAD` file that holds the URL and the revision. */
-const simulateGit: CommandSimulator = (line, host, estate) => {
+const simulateGit: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === BRANCH_SCRIPT_NAME) {
     const fakeCommit = createHash('sha1').update(script.args.slice(0, 2).join(' ')).digest('hex')
     return exit(0, `${fakeCommit}\trefs/heads/x\n`)
   }
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== CHECKOUT_SCRIPT_NAME) return undefined
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const [path = '', url = '', version = ''] = script.args
   const head = `${path}/.git/HEAD`
   const content = `${url} ${version}\n`

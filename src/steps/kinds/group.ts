@@ -1,7 +1,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { GroupSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
+import { requireStringArg } from '../../catalog/os/text.ts'
 import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName } from './paths.ts'
@@ -19,7 +19,7 @@ export const groupFact: Fact<{ readonly gid: number }> = {
   name: 'step.group',
   about: 'A group on the host, args {name}: null, or {gid}.',
   scope: 'host',
-  probe: args => ({ argv: ['getent', 'group', textArg(args, 'name')] }),
+  probe: args => ({ argv: ['getent', 'group', requireStringArg(args, 'name')] }),
   parse({ code, stdout }) {
     // Exit code 2 means that the group was not found [man getent].
     if (code === 2) return null
@@ -53,8 +53,8 @@ function draftGroupStep(spec: GroupSpec, { host, read }: HostContext, keyPath: K
 }
 
 /** Simulates groups. Every simulated user also has a group of the same name. */
-const simulateGroups: CommandSimulator = (line, host, estate) => {
-  const { groups = {}, users } = readStepState(estate, host)
+const simulateGroups: CommandSimulator = (line, host, simulation) => {
+  const { groups = {}, users } = readStepState(simulation, host)
   const script = parseScriptCall(line)
   const [program, ...words] = line.argv
   if (program === 'getent' && words[0] === 'group') {
@@ -65,12 +65,12 @@ const simulateGroups: CommandSimulator = (line, host, estate) => {
   if (program === 'groupdel') {
     const name = words.at(-1) ?? ''
     if (groups[name] === undefined) return exit(6, '', `groupdel: group '${name}' does not exist\n`)
-    Reflect.deleteProperty(editStepState(estate, host).groups ?? {}, name)
+    Reflect.deleteProperty(editStepState(simulation, host).groups ?? {}, name)
     return exit(0)
   }
   if (script?.name !== 'runbook-step-group') return undefined
   const [name = '', gid = ''] = script.args
-  const simulated = editStepState(estate, host)
+  const simulated = editStepState(simulation, host)
   const nextGid = 1000 + Object.keys(groups).length
   simulated.groups = { ...groups, [name]: gid === '' ? (groups[name] ?? nextGid) : Number(gid) }
   return exit(0)

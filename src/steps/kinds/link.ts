@@ -44,9 +44,9 @@ export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, keyPa
 }
 
 /** Simulates a symlink as a file with the content `-> TARGET`. */
-export const simulateLinks: CommandSimulator = (line, host, estate) => {
+export const simulateLinks: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   if (script?.name === READ_LINK_SCRIPT_NAME) {
     const [path = ''] = script.args
     if (files[`${path}/`] !== undefined) return exit(0, 'directory\n')

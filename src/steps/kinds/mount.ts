@@ -3,7 +3,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
+import { requireStringArg } from '../../catalog/os/text.ts'
 import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseMountFlags, parseNfsSettings } from './mountOptions.ts'
@@ -25,7 +25,7 @@ export const mountFact: Fact = {
   probe: () => ({ argv: ['sh', '-c', LIST_MOUNTS_SCRIPT, 'runbook-step-mounts'] }),
   parse({ code, stdout }, args) {
     if (code !== 0 || !stdout.trimEnd().endsWith('# end')) return undefined
-    const path = textArg(args, 'path')
+    const path = requireStringArg(args, 'path')
     const [mounts = '', table = ''] = stdout.split('\n# fstab\n')
     const [now] = parseMountTable(mounts, path).slice(-1)
     const [boot] = parseMountTable(table, path).slice(-1)
@@ -134,12 +134,12 @@ function validateFstabField(text: string, keyPath: KeyPath): string {
   )
 }
 
-const simulateMounts: CommandSimulator = (line, host, estate) => {
+const simulateMounts: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const table = files['/etc/fstab']?.content ?? ''
   if (script?.name === 'runbook-step-mounts') {
-    const mounted = Object.entries(readStepState(estate, host).mounts).map(
+    const mounted = Object.entries(readStepState(simulation, host).mounts).map(
       ([path, entry]) => `${entry.source} ${path} ${entry.type} ${entry.options ?? 'rw'},relatime 0 0\n`,
     )
     return exit(0, `/dev/sda1 / ext4 rw,relatime 0 0\n${mounted.join('')}# fstab\n${table}# end\n`)
@@ -148,7 +148,7 @@ const simulateMounts: CommandSimulator = (line, host, estate) => {
   const [path = '', source = '', type = '', options = ''] = script.args
   const others = table.split('\n').filter(entry => entry !== '' && entry.split(/\s+/)[1] !== path)
   const lines = source === '' ? others : [...others, `${source} ${path} ${type} ${options} 0 0`]
-  const { mounts } = editStepState(estate, host)
+  const { mounts } = editStepState(simulation, host)
   const now = mounts[path]
   if (source === '') Reflect.deleteProperty(mounts, path)
   else if (now !== undefined && now.source !== source)

@@ -147,20 +147,20 @@ function listSideEffectsOfPackageStep(draft: StepDraft): Touches {
   }
 }
 
-const simulatePackages: CommandSimulator = (line, host, estate) => {
+const simulatePackages: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === 'runbook-step-replace') {
     const separatorIndex = script.args.indexOf('--')
     for (const name of script.args.slice(separatorIndex + 1)) {
-      Reflect.deleteProperty(getOsState(estate, host).packages, name)
-      Reflect.deleteProperty(getOsState(estate, host).services, name)
+      Reflect.deleteProperty(getOsState(simulation, host).packages, name)
+      Reflect.deleteProperty(getOsState(simulation, host).services, name)
     }
     const installArgv = ['sh', '-c', '', 'runbook-step-install', ...script.args.slice(0, separatorIndex)]
-    return simulatePackages({ ...line, argv: installArgv }, host, estate)
+    return simulatePackages({ ...line, argv: installArgv }, host, simulation)
   }
   if (script?.name !== 'runbook-step-install' && script?.name !== 'runbook-step-remove')
-    return simulateUpgrades(line, host, estate)
-  const os = getOsState(estate, host)
+    return simulateUpgrades(line, host, simulation)
+  const os = getOsState(simulation, host)
   for (const word of script.args) {
     const [name = '', version] = word.split('=')
     if (script.name === 'runbook-step-remove') {

@@ -122,6 +122,6 @@ export const packageSourceKind: StepKind<PackageSourceSpec> = {
     paths: ['/var/lib/apt/lists', '/var/cache/dnf', '/var/cache/yum'],
   }),
   deletesData: spec => spec.state === 'absent',
-  simulate: (line, host, estate) =>
-    simulateSourceRefresh(line, host, estate) ?? simulateKeyInstall(line, host, estate),
+  simulate: (line, host, simulation) =>
+    simulateSourceRefresh(line, host, simulation) ?? simulateKeyInstall(line, host, simulation),
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { getProperty, textArg } from '../../catalog/os/text.ts'
+import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { StepError, type KeyPath } from '../errors.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
 import { parseComparison, parseScriptCall, simulateComparison, type CommandSimulator } from './scripts.ts'
@@ -42,7 +42,7 @@ export const passwordFact: Fact<'same' | 'other'> = {
     "Whether the password of the user args {name} has the hash args {hash}: 'same' or 'other'; null if there is no such user.",
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, textArg(args, 'name')],
+    argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, requireStringArg(args, 'name')],
     stdin: (getProperty(args, 'hash') ?? '') as unknown as Value,
   }),
   parse: parseComparison,
@@ -70,17 +70,17 @@ export function draftPasswordHash(
 }
 
 /** Simulates passwords by storing a digest of each hash. */
-export const simulatePasswords: CommandSimulator = (line, host, estate) => {
+export const simulatePasswords: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const [name = ''] = script.args
-  const user = readStepState(estate, host).users[name]
+  const user = readStepState(simulation, host).users[name]
   const digest = createHash('sha256')
     .update(line.stdin ?? '')
     .digest('hex')
   if (script.name === CHECK_SCRIPT_NAME) return simulateComparison(user && (user.password ?? ''), digest)
   if (user === undefined) return exit(1, '', `chpasswd: (user ${name}) pam_chauthtok() failed\n`)
-  const users = editStepState(estate, host).users
+  const users = editStepState(simulation, host).users
   users[name] = { ...user, password: digest }
   return exit(0)
 }

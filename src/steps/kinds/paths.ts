@@ -4,7 +4,7 @@ import { buildPathProbe, parsePathProbe } from '../../plan/pathProbe.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { getProperty, textArg } from '../../catalog/os/text.ts'
+import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import type { HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { hasUser, editStepState, readStepState } from './simulatedState.ts'
@@ -22,7 +22,7 @@ export const existsFact: Fact = {
   name: 'step.there',
   about: 'Whether anything exists at args {path}: true or false.',
   scope: 'host',
-  probe: args => ({ argv: buildPathProbe('there', textArg(args, 'path')) }),
+  probe: args => ({ argv: buildPathProbe('there', requireStringArg(args, 'path')) }),
   parse({ code, stdout, stderr }) {
     if (code === 0) return stdout === 'there\n' ? true : undefined
     return isNotFoundError(stderr) ? false : undefined
@@ -35,7 +35,7 @@ export const pathFact: Fact = {
   name: 'step.path',
   about: "What is at args {path}: null, or {kind: 'file'|'directory'|'other', mode: '0755', owner, group}.",
   scope: 'host',
-  probe: args => ({ argv: buildPathProbe('path', textArg(args, 'path')) }),
+  probe: args => ({ argv: buildPathProbe('path', requireStringArg(args, 'path')) }),
   parse: result => parseStatOutput(result)?.status,
   shellCheck: (_, is) => pathShellCheck(is, true),
 }
@@ -46,7 +46,7 @@ export const fileFact: Fact = {
   about:
     'What is at args {path}: null, or {kind, mode, owner, group, sha256}; sha256 is empty unless it is a file.',
   scope: 'host',
-  probe: args => ({ argv: buildPathProbe('file', textArg(args, 'path')) }),
+  probe: args => ({ argv: buildPathProbe('file', requireStringArg(args, 'path')) }),
   parse(result) {
     const parsed = parseStatOutput(result)
     if (!parsed?.status) return parsed?.status
@@ -63,7 +63,7 @@ export const sameContentFact: Fact = {
     'Whether the file at args {path} has the content args {content}: null, or {kind, mode, owner, group, same}.',
   scope: 'host',
   probe: args => ({
-    argv: ['sh', '-c', COMPARE_SCRIPT, 'runbook-step-same', textArg(args, 'path')],
+    argv: ['sh', '-c', COMPARE_SCRIPT, 'runbook-step-same', requireStringArg(args, 'path')],
     stdin: (getProperty(args, 'content') ?? '') as unknown as Value,
   }),
   parse(result) {
@@ -205,9 +205,9 @@ export function buildFileContentCheck(target: FileTarget, content: Value, host: 
   }
 }
 
-export const simulateFileCommands: CommandSimulator = (line, host, estate) => {
-  const files = estate.hosts[host]?.files ?? {}
-  const ownerOf = (path: string) => (readStepState(estate, host).owners[path] ?? 'root:root').split(':')
+export const simulateFileCommands: CommandSimulator = (line, host, simulation) => {
+  const files = simulation.hosts[host]?.files ?? {}
+  const ownerOf = (path: string) => (readStepState(simulation, host).owners[path] ?? 'root:root').split(':')
   const statLine = (asked: string): string | undefined => {
     const path = asked.replace(/\/$/, '')
     const [user = 'root', group = 'root'] = ownerOf(path)
@@ -263,9 +263,11 @@ export const simulateFileCommands: CommandSimulator = (line, host, estate) => {
     const [user = 'root', group = 'root'] = ownerOf(path)
     const [newUser = '', newGroup = ''] = ownership.split(':')
     // Assume that installed packages create users named after them. `chown` to any other unknown user is not simulated.
-    const isOfPackage = Object.keys(getOsState(estate, host).packages).some(name => name.startsWith(newUser))
-    if (newUser !== '' && !isOfPackage && !hasUser(estate, host, newUser)) return undefined
-    const { owners } = editStepState(estate, host)
+    const isOfPackage = Object.keys(getOsState(simulation, host).packages).some(name =>
+      name.startsWith(newUser),
+    )
+    if (newUser !== '' && !isOfPackage && !hasUser(simulation, host, newUser)) return undefined
+    const { owners } = editStepState(simulation, host)
     owners[path] = `${newUser === '' ? user : newUser}:${newGroup === '' ? group : newGroup}`
     return exit(0)
   }

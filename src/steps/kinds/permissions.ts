@@ -1,14 +1,14 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { PermissionsSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { getProperty, textArg } from '../../catalog/os/text.ts'
-import type { Estate } from '../../twin/estate.ts'
+import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { type HostContext, listGoalArguments, type StepDraft, type StepKind } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
 import { holdsSystemFiles } from './systemFolders.ts'
-import { buildUndo, nameUndoNote, NOTE_FUNCTIONS } from './undoNote.ts'
+import { buildUndo, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 import { scriptCommand, scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** The mode, owner and group that a step sets. A missing member stays as it is on the host. */
@@ -24,7 +24,7 @@ tree=$(find -H "$1" ! -type l -printf '%y|%m|%u|%g\\n') && printf '%s\\n' "$tree
 
 /** Sets owner, group and mode where they differ. The owner comes first, because chown clears the setuid and setgid bits. */
 const SET_SCRIPT = `path=$1 mode=$2 folder_mode=$3 owner=$4 group=$5 recursive=$6 create=$7
-${NOTE_FUNCTIONS}
+${UNDO_RECORD_FUNCTIONS}
 each() { if [ "$recursive" = yes ]; then find -H "$path" ! -type l "$@"; else find -H "$path" -maxdepth 0 "$@"; fi; }
 if [ ! -e "$path" ] && [ "$create" = no ]; then echo "there is no $path; 'create: true' makes an empty file" >&2; exit 1; fi
 begin_note "$8" || exit
@@ -47,7 +47,10 @@ export const permissionsFact: Fact = {
   scope: 'host',
   probe(args) {
     const isRecursive = getProperty(args, 'tree') !== undefined
-    return scriptCommand(CHECK_SCRIPT, CHECK_SCRIPT_NAME, [textArg(args, 'path'), isRecursive ? 'yes' : 'no'])
+    return scriptCommand(CHECK_SCRIPT, CHECK_SCRIPT_NAME, [
+      requireStringArg(args, 'path'),
+      isRecursive ? 'yes' : 'no',
+    ])
   },
   parse({ code, stdout, stderr }, args) {
     if (code !== 0)
@@ -112,7 +115,7 @@ function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, keyPa
     ...[path, mode ?? '', directoryMode ?? '', ownership.owner ?? '', ownership.group ?? ''],
     ...[spec.recursive, spec.create].map(flag => (flag ? 'yes' : 'no')),
   ]
-  const undoRecord = nameUndoNote(slug, path, scriptArgs)
+  const undoRecord = nameUndoRecord(slug, path, scriptArgs)
   return {
     goal: [
       spec.recursive
@@ -128,14 +131,14 @@ function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, keyPa
 
 /** Sets the permissions of a simulated file or folder, and saves the previous ones for a rollback. */
 export function setSimulatedPermissions(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   entry: string,
   { mode = '', owner = '', group = '' }: Permissions,
   undoRecordName: string,
 ): void {
-  const state = editStepState(estate, host)
-  const files = estate.hosts[host]?.files ?? {}
+  const state = editStepState(simulation, host)
+  const files = simulation.hosts[host]?.files ?? {}
   const path = entry.replace(/\/$/, '')
   const before = state.owners[path] ?? 'root:root'
   const undoRecord = state.undo?.[undoRecordName]
@@ -151,10 +154,10 @@ export function setSimulatedPermissions(
   if (owner + group !== '') state.owners[path] = `${owner || oldOwner}:${group || oldGroup}`
 }
 
-const simulatePermissions: CommandSimulator = (line, host, estate) => {
+const simulatePermissions: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const [path = '', mode = '', folderMode = '', owner = '', group = '', , , undoRecord = ''] = script.args
   const isRecursive = script.args[script.name === CHECK_SCRIPT_NAME ? 1 : 5] === 'yes'
   const top = files[`${path}/`] === undefined ? path : `${path}/`
@@ -163,13 +166,13 @@ const simulatePermissions: CommandSimulator = (line, host, estate) => {
     // Simulated hosts lack the files that packages install, so a missing file is created.
     for (const entry of [top, ...below]) {
       const permissions = { mode: entry.endsWith('/') ? folderMode : mode, owner, group }
-      setSimulatedPermissions(estate, host, entry, permissions, undoRecord)
+      setSimulatedPermissions(simulation, host, entry, permissions, undoRecord)
     }
     return exit(0)
   }
   if (files[top] === undefined)
     return exit(1, '', `stat: cannot statx '${path}': No such file or directory\n`)
-  const { owners } = readStepState(estate, host)
+  const { owners } = readStepState(simulation, host)
   const lines = [top, ...(isRecursive ? [top, ...below] : [])].map(entry => {
     const ownership = (owners[entry.replace(/\/$/, '')] ?? 'root:root').replace(':', '|')
     return `${entry.endsWith('/') ? 'd' : 'f'}|${files[entry]?.mode ?? ''}|${ownership}\n`

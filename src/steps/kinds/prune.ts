@@ -3,7 +3,7 @@ import { lookUpAnswer, type Fact } from '../../plan/fact.ts'
 import type { Touches } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { getProperty, textArg } from '../../catalog/os/text.ts'
+import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import type { StepDraft, HostContext } from '../stepKind.ts'
 import { invalidValue, StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import { readPath } from './paths.ts'
@@ -39,7 +39,7 @@ export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
   probe(args) {
     const keep = getProperty(args, 'keep')
     return {
-      argv: ['sh', '-c', LIST_SCRIPT, LIST_SCRIPT_NAME, textArg(args, 'path')],
+      argv: ['sh', '-c', LIST_SCRIPT, LIST_SCRIPT_NAME, requireStringArg(args, 'path')],
       stdin: Array.isArray(keep) ? keep.join('\n') : '',
     }
   },
@@ -121,13 +121,13 @@ export function listSideEffectsOfPruneStep(draft: StepDraft): Touches | undefine
   return { paths: args.filter((arg): arg is string => typeof arg === 'string' && arg.startsWith('/')) }
 }
 
-export const simulateExtraFiles: CommandSimulator = (line, host, estate) => {
+export const simulateExtraFiles: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== LIST_SCRIPT_NAME) return undefined
   const [path = ''] = script.args
   const keep = new Set((line.stdin ?? '').split('\n'))
   const keptTrees = [...keep].filter(name => name.endsWith('/'))
-  const others = Object.keys(estate.hosts[host]?.files ?? {})
+  const others = Object.keys(simulation.hosts[host]?.files ?? {})
     .filter(file => file.startsWith(`${path}/`) && file !== `${path}/`)
     .map(file => file.slice(path.length + 1).replace(/\/$/, ''))
     .filter(name => !keep.has(name) && !keptTrees.some(tree => `${name}/`.startsWith(tree)))

@@ -1,17 +1,17 @@
 import type { Fact, Facts } from '../../plan/fact.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { REBOOT_NOTES_FOLDER, noNotePendingCheck } from '../../plan/owed.ts'
+import { REBOOT_MARKER_FOLDER, markerAbsentCheck } from '../../plan/markers.ts'
 import type { Check, Op, Quorum, Step } from '../../plan/step.ts'
 import type { RebootSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { CommandModel } from '../../twin/estate.ts'
-import { engineRestartOutageChecks } from '../../catalog/docker/upgrade.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
+import { listExpectedOutagesDuringRestart } from '../../catalog/docker/upgrade.ts'
 import { getClusterSpec } from '../../catalog/swarm/clusterSpec.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { mountFact } from './mount.ts'
-import { writeSimulatedNote } from '../placing/noteFacts.ts'
+import { writeSimulatedMarker } from '../placing/markerFacts.ts'
 import { editStepState } from './simulatedState.ts'
 import { sysctlFact } from './sysctl.ts'
 import { systemFact } from './system.ts'
@@ -72,14 +72,14 @@ export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }
 
 /** Writes a marker file under /run and reboots. A reboot clears /run, so the marker shows that it is still pending. */
 const REBOOT_SCRIPT = `umask 077
-mkdir -p "${REBOOT_NOTES_FOLDER}/$1" && echo "$2" >"${REBOOT_NOTES_FOLDER}/$1/itself" && exec systemctl reboot`
+mkdir -p "${REBOOT_MARKER_FOLDER}/$1" && echo "$2" >"${REBOOT_MARKER_FOLDER}/$1/itself" && exec systemctl reboot`
 const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
 
 function draftRebootStep({ withinSeconds }: RebootSpec, { host, due: trigger }: HostContext): StepDraft {
   if (trigger === undefined) throw new Error('a reboot needs the name of its notes')
   const { step: marker, causes: hasOnChange } = trigger
   const isUp = { fact: systemUpFact.name, host, is: { up: true } }
-  const hasRebooted = [noNotePendingCheck(host, marker), isUp]
+  const hasRebooted = [markerAbsentCheck(host, marker), isUp]
   const run: readonly Op[] = [
     scriptOp(REBOOT_SCRIPT, REBOOT_SCRIPT_NAME, [marker, { run: 'id' }], 120),
     { await: hasRebooted, withinSeconds },
@@ -114,7 +114,7 @@ export function guardRebootWithQuorums(
   if (step.kind !== 'step.reboot') return step
   const { host } = step
   const isManager = getClusterSpec(topology)?.managers.includes(host) === true
-  const during = engineRestartOutageChecks(topology, host, isManager)
+  const during = listExpectedOutagesDuringRestart(topology, host, isManager)
   const rejoinChecks: readonly Check[] = quorums()
     .flatMap(({ voters }) => voters)
     .filter(({ name, up }) => (name === host || up.host === host) && (isLast || checkHolds(up, facts)))
@@ -130,16 +130,16 @@ export function guardRebootWithQuorums(
 const BOOT_MS = 60_000
 
 /** Simulates a reboot: the host is down for a minute, then its enabled services start. */
-const simulateReboot: CommandModel = (line, host, estate, within) => {
+const simulateReboot: CommandModel = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
-  const simulatedHost = estate.hosts[host]
+  const simulatedHost = simulation.hosts[host]
   if (simulatedHost === undefined) return undefined
   if (script?.name === REBOOT_NEEDED_SCRIPT_NAME)
     return exit(0, simulatedHost.files['/run/reboot-required'] === undefined ? 'no\n' : 'yes\n')
   if (script?.name !== REBOOT_SCRIPT_NAME) return undefined
   const [step = '', run = ''] = script.args
-  writeSimulatedNote(estate, host, step, 'itself', run)
-  const { services } = getOsState(estate, host)
+  writeSimulatedMarker(simulation, host, step, 'itself', run)
+  const { services } = getOsState(simulation, host)
   for (const [name, unit] of Object.entries(services))
     if (unit.active) within?.({ ...line, argv: ['systemctl', 'stop', name] })
   simulatedHost.up = false

@@ -1,16 +1,16 @@
-import { clearNotesOp, noNotePendingCheck, SET_NOTES_FOLDER } from '../../plan/owed.ts'
+import { deleteMarkerFilesOp, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Change, Op } from '../../plan/step.ts'
-import type { CommandModel } from '../../twin/estate.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
 import type { StepDraft, HostContext } from '../stepKind.ts'
 import type { ChangeTrigger } from '../placing/onChange.ts'
-import { afterSuccess, clearSimulatedNotes } from '../placing/noteFacts.ts'
+import { afterSuccess, deleteSimulatedMarkers } from '../placing/markerFacts.ts'
 import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
  * Restarts or reloads a unit, unless it is running and no `onChange` trigger is pending.
  * Runs daemon-reload first if the unit file has changed [org.freedesktop.systemd1(5), NeedDaemonReload].
  */
-const RESTART_SCRIPT = `${SET_NOTES_FOLDER}
+const RESTART_SCRIPT = `${SET_MARKER_FOLDER}
 [ -d "$runbook_owed/$4" ] || [ "$3" = elsewhere ] || ! systemctl is-active --quiet "$2" || exit 0
 case $(systemctl show --property=NeedDaemonReload "$2") in *=yes) systemctl daemon-reload || exit ;; esac
 systemctl "$1" "$2" && rm -rf -- "$runbook_owed/$4"`
@@ -29,11 +29,11 @@ export function draftRestartStep(
 ): StepDraft {
   const { step: marker, on: markerHosts } = trigger
   const otherHosts = markerHosts.filter(markerHost => markerHost !== host)
-  const noTriggerPending = markerHosts.map(markerHost => noNotePendingCheck(markerHost, marker))
+  const noTriggerPending = markerHosts.map(markerHost => markerAbsentCheck(markerHost, marker))
   const markerLocation = otherHosts.length > 0 ? 'elsewhere' : 'here'
   const restart = (verb: string): readonly Op[] => [
     scriptOp(RESTART_SCRIPT, RESTART_SCRIPT_NAME, [verb, name, markerLocation, marker], 180),
-    ...otherHosts.map(markerHost => clearNotesOp(markerHost, marker)),
+    ...otherHosts.map(markerHost => deleteMarkerFilesOp(markerHost, marker)),
   ]
   const undo: Change = { goal: noTriggerPending, run: restart(UNDO_VERBS[state]), withinSeconds: 10 }
   return {
@@ -46,11 +46,11 @@ export function draftRestartStep(
   }
 }
 
-export const simulateRestart: CommandModel = (line, host, estate, within) => {
+export const simulateRestart: CommandModel = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
   if (script?.name !== RESTART_SCRIPT_NAME) return undefined
   const [verb = '', name = '', , step = ''] = script.args
-  return afterSuccess(within?.({ ...line, argv: ['systemctl', verb, name] }), estate, now => {
-    clearSimulatedNotes(now, host, step)
+  return afterSuccess(within?.({ ...line, argv: ['systemctl', verb, name] }), simulation, now => {
+    deleteSimulatedMarkers(now, host, step)
   })
 }

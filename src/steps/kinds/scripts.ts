@@ -1,9 +1,9 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Command, HostName, Json, Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../hosts/session.ts'
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
+import { requireStringArg } from '../../catalog/os/text.ts'
 
 /** Runs a shell script as `sh -c SCRIPT NAME ARG…`. Simulated hosts recognize the script by NAME. */
 export function scriptCommand(script: string, name: string, args: readonly Value[]): Command {
@@ -17,7 +17,7 @@ export function scriptOp(script: string, name: string, args: readonly Value[], t
 /** Returns a fact's `probe` function, which passes the named arguments of a host query to a shell script. */
 export function scriptProbe(script: string, name: string, argNames: readonly string[]) {
   return (queryArgs: Json | undefined): Command => {
-    const scriptArgs = argNames.map(argName => textArg(queryArgs, argName))
+    const scriptArgs = argNames.map(argName => requireStringArg(queryArgs, argName))
     return scriptCommand(script, name, scriptArgs)
   }
 }
@@ -31,7 +31,7 @@ export function parseComparison({ code, stdout }: Exit): 'same' | 'other' | null
 }
 
 /** Simulates a command that finishes immediately. Returns undefined for a command that it does not recognize. */
-export type CommandSimulator = (line: CommandLine, host: HostName, estate: Estate) => Exit | undefined
+export type CommandSimulator = (line: CommandLine, host: HostName, simulation: Simulation) => Exit | undefined
 
 export function parseScriptCall({
   argv,

@@ -1,6 +1,6 @@
 import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
-import type { CommandModel } from '../../twin/estate.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
 import { exit } from '../../catalog/os/model.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
@@ -63,7 +63,7 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
 }
 
 /** Passes the call straight to systemctl, because simulated hosts have no unit aliases. */
-const simulateSetBoot: CommandModel = (line, _host, _estate, within) => {
+const simulateSetBoot: CommandModel = (line, _host, _simulation, within) => {
   const script = parseScriptCall(line)
   if (script?.name !== SET_BOOT_SCRIPT_NAME) return undefined
   const argv = ['systemctl', ...script.args]

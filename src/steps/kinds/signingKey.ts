@@ -85,11 +85,11 @@ export function draftSigningKey(
   }
 }
 
-export const simulateKeyInstall: CommandSimulator = (line, host, estate) => {
+export const simulateKeyInstall: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== INSTALL_SCRIPT_NAME) return undefined
   const [download = '', path = '', url = ''] = script.args
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   Reflect.deleteProperty(files, download)
   files[path] = { content: url, mode: '0644' }
   return exit(0)

@@ -4,9 +4,9 @@ import { getOsState } from '../../catalog/os/bareHost.ts'
 import type { CommandSimulator } from './scripts.ts'
 
 /** Simulates a few common programs in user-written commands, with `&&`, `;`, `>` and `>>` between them. */
-export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host, estate) => {
+export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host, simulation) => {
   const [program, ...words] = argv
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const exists = (path: string): boolean => files[path] !== undefined || files[`${path}/`] !== undefined
 
   const runProgram = (name: string | undefined, args: readonly string[]): Exit | undefined => {
@@ -20,7 +20,7 @@ export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host
       case 'echo':
         return exit(0, `${args.join(' ')}\n`)
       case 'hostname':
-        return exit(0, `${getOsState(estate, host).hostname}\n`)
+        return exit(0, `${getOsState(simulation, host).hostname}\n`)
       case 'touch':
         files[last] ??= { content: '', mode: '0644' }
         return exit(0)

@@ -1,4 +1,4 @@
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 
 /** The state that playbook steps keep on a simulated host, stored at `state.steps`. */
 export interface SimulatedStepState {
@@ -52,20 +52,22 @@ const INITIAL_STATE: SimulatedStepState = {
 }
 
 /** Does not store the default state on the simulated host, so that read-only commands leave the host unchanged. */
-export function readStepState(estate: Estate, host: string): SimulatedStepState {
-  return (estate.hosts[host]?.state['steps'] as unknown as SimulatedStepState | undefined) ?? INITIAL_STATE
+export function readStepState(simulation: Simulation, host: string): SimulatedStepState {
+  return (
+    (simulation.hosts[host]?.state['steps'] as unknown as SimulatedStepState | undefined) ?? INITIAL_STATE
+  )
 }
 
 /** Users that exist on every fresh installation. */
 const SYSTEM_USERS = ['bin', 'daemon', 'games', 'mail', 'man', 'nobody', 'sync', 'sys', 'www-data']
 
-export function hasUser(estate: Estate, host: string, name: string): boolean {
-  return readStepState(estate, host).users[name] !== undefined || SYSTEM_USERS.includes(name)
+export function hasUser(simulation: Simulation, host: string, name: string): boolean {
+  return readStepState(simulation, host).users[name] !== undefined || SYSTEM_USERS.includes(name)
 }
 
-export function editStepState(estate: Estate, host: string): SimulatedStepState {
-  const simulatedHost = estate.hosts[host]
-  if (simulatedHost === undefined) throw new Error(`the estate has no host ${host}`)
+export function editStepState(simulation: Simulation, host: string): SimulatedStepState {
+  const simulatedHost = simulation.hosts[host]
+  if (simulatedHost === undefined) throw new Error(`the simulation has no host ${host}`)
   simulatedHost.state['steps'] ??= structuredClone(INITIAL_STATE) as unknown as NonNullable<
     (typeof simulatedHost.state)[string]
   >

@@ -1,9 +1,9 @@
 import { listAcceptedExitCodes, unwrapCommand } from '../../plan/wrapped.ts'
 import type { Exit } from '../../plan/fact.ts'
-import type { CommandModel } from '../../twin/estate.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
 
 /** Simulates the command inside the wrapper that runs it as another user or accepts further exit codes. */
-export const simulateWrappedCommand: CommandModel = (line, _host, _estate, within) => {
+export const simulateWrappedCommand: CommandModel = (line, _host, _simulation, within) => {
   const argv = unwrapCommand(line.argv)
   if (argv.length === line.argv.length) return undefined
   const result = within?.({ ...line, argv })
@@ -12,6 +12,6 @@ export const simulateWrappedCommand: CommandModel = (line, _host, _estate, withi
     finished.code !== undefined && successCodes.includes(finished.code) ? { ...finished, code: 0 } : finished
   if (result === undefined) return undefined
   return 'finish' in result
-    ? { ...result, finish: estate => mapExitCode(result.finish(estate)) }
+    ? { ...result, finish: simulation => mapExitCode(result.finish(simulation)) }
     : mapExitCode(result)
 }

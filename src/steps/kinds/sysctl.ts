@@ -1,7 +1,7 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { SysctlSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { textArg } from '../../catalog/os/text.ts'
+import { requireStringArg } from '../../catalog/os/text.ts'
 import { type StepKind, type StepDraft, listGoalArguments, type HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
@@ -13,7 +13,7 @@ export const sysctlFact: Fact<{ readonly value: string }> = {
   name: 'step.sysctl',
   about: 'The current value of the kernel parameter args {name}: null if there is none, or {value}.',
   scope: 'host',
-  probe: args => ({ argv: ['cat', `/proc/sys/${textArg(args, 'name').replaceAll('.', '/')}`] }),
+  probe: args => ({ argv: ['cat', `/proc/sys/${requireStringArg(args, 'name').replaceAll('.', '/')}`] }),
   parse({ code, stdout, stderr }) {
     if (code === 0) return { value: collapseBlanks(stdout) }
     return /No such file or directory/.test(stderr) ? null : undefined
@@ -54,22 +54,22 @@ function collapseBlanks(value: string): string {
   return value.trim().replaceAll(/[ \t]+/g, ' ')
 }
 
-const simulateSysctl: CommandSimulator = ({ argv }, host, estate) => {
+const simulateSysctl: CommandSimulator = ({ argv }, host, simulation) => {
   const [program, ...words] = argv
   const last = words.at(-1) ?? ''
   if (program === 'cat' && last.startsWith('/proc/sys/')) {
-    const value = readStepState(estate, host).sysctl[last.slice('/proc/sys/'.length).replaceAll('/', '.')]
+    const value = readStepState(simulation, host).sysctl[last.slice('/proc/sys/'.length).replaceAll('/', '.')]
     return value === undefined
       ? exit(1, '', `cat: ${last}: No such file or directory\n`)
       : exit(0, `${value}\n`)
   }
   if (program !== 'sysctl' || !words.includes('-p')) return undefined
-  const content = estate.hosts[host]?.files[last]?.content
+  const content = simulation.hosts[host]?.files[last]?.content
   if (content === undefined)
     return exit(255, '', `sysctl: cannot open "${last}": No such file or directory\n`)
   for (const line of content.split('\n').filter(text => text !== '')) {
     const [name = '', value = ''] = line.split('=').map(text => text.trim())
-    const { sysctl } = editStepState(estate, host)
+    const { sysctl } = editStepState(simulation, host)
     const procPath = `/proc/sys/${name.replaceAll('.', '/')}`
     if (sysctl[name] === undefined)
       return exit(255, '', `sysctl: cannot stat ${procPath}: No such file or directory\n`)

@@ -112,20 +112,20 @@ function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, keyPath:
 }
 
 /** Simulates system settings. Every time zone, locale and module is available. */
-const simulateSystemSettings: CommandSimulator = (line, host, estate) => {
+const simulateSystemSettings: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const [name = '', value = ''] = script?.args ?? []
-  const { system = {} } = readStepState(estate, host)
+  const { system = {} } = readStepState(simulation, host)
   const key = name === 'module' ? `module ${value}` : name
   if (script?.name === CHECK_SCRIPT_NAME) {
-    const now = name === 'hostname' ? getOsState(estate, host).hostname : system[key]
+    const now = name === 'hostname' ? getOsState(simulation, host).hostname : system[key]
     return exit(0, now === value ? 'same\n' : `${now ?? 'none'}\n`)
   }
   const isModule = line.argv[0] === 'modprobe'
   if (!isModule && script?.name !== SET_SCRIPT_NAME) return undefined
-  if (name === 'hostname') getOsState(estate, host).hostname = value
+  if (name === 'hostname') getOsState(simulation, host).hostname = value
   const module = line.argv[1] ?? ''
-  editStepState(estate, host).system = {
+  editStepState(simulation, host).system = {
     ...system,
     ...(isModule ? { [`module ${module}`]: module } : { [key]: value }),
   }

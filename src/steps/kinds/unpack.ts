@@ -114,9 +114,9 @@ export function draftExtraction(
 }
 
 /** Simulates an extraction by storing a fingerprint of the archive and member. */
-export const simulateExtraction: CommandSimulator = (line, host, estate) => {
+export const simulateExtraction: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const fingerprint = (sha256: string, member: string): string =>
     `sha256:${createHash('sha256').update(`${sha256} ${member}`).digest('hex')}`
   if (script?.name === CHECK_SCRIPT_NAME) {

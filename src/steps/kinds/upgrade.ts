@@ -177,9 +177,9 @@ export function draftUpgrade(
 }
 
 /** Simulates upgrades. Any package whose version differs from the simulated repository's counts as upgradable. */
-export const simulateUpgrades: CommandSimulator = (line, host, estate) => {
+export const simulateUpgrades: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
-  const os = getOsState(estate, host)
+  const os = getOsState(simulation, host)
   if (script?.name === LIST_INSTALLED_SCRIPT_NAME) {
     const lines = Object.entries(os.packages).map(([name, version]) => `${name}=${version}\n`)
     return exit(0, `${lines.join('')}end\n`)

@@ -139,24 +139,24 @@ function listSideEffectsOfUserStep(draft: StepDraft): Touches {
   return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : defaultHome] }
 }
 
-const simulateUsers: CommandSimulator = (line, host, estate) => {
+const simulateUsers: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (line.argv[0] === 'userdel') {
     const name = line.argv[1] ?? ''
-    if (readStepState(estate, host).users[name] === undefined)
+    if (readStepState(simulation, host).users[name] === undefined)
       return exit(6, '', `userdel: user '${name}' does not exist\n`)
-    Reflect.deleteProperty(editStepState(estate, host).users, name)
+    Reflect.deleteProperty(editStepState(simulation, host).users, name)
     return exit(0)
   }
   if (script?.name === 'runbook-step-user') {
     const [name = ''] = script.args
-    const user = readStepState(estate, host).users[name]
+    const user = readStepState(simulation, host).users[name]
     if (user === undefined) return exit(0, 'none\n')
     const passwdLine = `${name}:x:${user.uid}:${user.uid}::${user.home}:${user.shell}`
     return exit(0, `${passwdLine}\n${user.groups.join(' ')}\n`)
   }
   if (script?.name === 'runbook-step-account') {
-    const user = readStepState(estate, host).users[script.args[0] ?? '']
+    const user = readStepState(simulation, host).users[script.args[0] ?? '']
     const fields = `x:${user?.uid}:${user?.uid}:${user?.comment ?? ''}:${user?.home}:${user?.shell}`
     return exit(0, user === undefined ? 'none\n' : `${script.args[0]}:${fields}\n${user.group}\n`)
   }
@@ -169,11 +169,11 @@ const simulateUsers: CommandSimulator = (line, host, estate) => {
   if (!isAdd && program !== 'usermod') return undefined
   const words = isScript ? script.args : rest
   const name = (isScript ? words[0] : words.at(-1)) ?? ''
-  const before = readStepState(estate, host).users[name]
+  const before = readStepState(simulation, host).users[name]
   if (isUserCommand && before !== undefined) return exit(9, '', `${program}: user '${name}' already exists\n`)
   if (isAdd && before !== undefined) return exit(0)
   if (!isAdd && before === undefined) return exit(6, '', `usermod: user '${name}' does not exist\n`)
-  const { users } = editStepState(estate, host)
+  const { users } = editStepState(simulation, host)
   const option = (flag: string): string | undefined =>
     words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined
   const uid = 999 + Object.keys(users).length
@@ -197,8 +197,8 @@ export const userKind: StepKind<UserSpec> = {
   draft: draftUserStep,
   touches: listSideEffectsOfUserStep,
   deletesData: spec => spec.state === 'absent',
-  simulate: (line, host, estate) =>
-    simulateAuthorizedKeys(line, host, estate) ??
-    simulatePasswords(line, host, estate) ??
-    simulateUsers(line, host, estate),
+  simulate: (line, host, simulation) =>
+    simulateAuthorizedKeys(line, host, simulation) ??
+    simulatePasswords(line, host, simulation) ??
+    simulateUsers(line, host, simulation),
 }

@@ -71,12 +71,12 @@ export function buildValidatedWrite(
 }
 
 /** Simulates a validated write. Validation always succeeds on a simulated host. */
-export const simulateValidatedWrite: CommandSimulator = (line, host, estate) => {
+export const simulateValidatedWrite: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === VALIDATE_SCRIPT_NAME) return exit(0)
   if (script?.name !== 'runbook-step-tested') return undefined
   const [tempPath = '', path = ''] = script.args
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   const candidate = files[tempPath]
   if (candidate === undefined || files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder\n`)
   Reflect.deleteProperty(files, tempPath)

@@ -1,7 +1,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { WaitForSpec } from '../../playbook/steps.ts'
-import { getProperty, formatJsonValue, textArg } from '../../catalog/os/text.ts'
+import { getProperty, formatJsonValue, requireStringArg } from '../../catalog/os/text.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { buildCommandCheck } from './command.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
@@ -17,7 +17,7 @@ export const portFact: Fact = {
   probe: args => ({
     argv: [
       ...['timeout', String(PROBE_SECONDS), 'bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"'],
-      ...[textArg(args, 'address'), textArg(args, 'port')],
+      ...[requireStringArg(args, 'address'), requireStringArg(args, 'port')],
     ],
   }),
   parse({ code, stderr }) {
@@ -36,7 +36,7 @@ export const httpFact: Fact = {
   scope: 'cluster',
   probe: args => ({
     argv: [
-      ...['curl', textArg(args, 'url'), '-s', '-o', '/dev/null', '-w', '%{http_code}'],
+      ...['curl', requireStringArg(args, 'url'), '-s', '-o', '/dev/null', '-w', '%{http_code}'],
       ...['--max-time', String(PROBE_SECONDS)],
       ...(getProperty(args, 'insecure') === true ? ['--insecure'] : []),
       '--user-agent',

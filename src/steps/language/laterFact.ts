@@ -1,6 +1,6 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
-import { getProperty, textArg } from '../../catalog/os/text.ts'
+import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { playbookFact } from './playbookFacts.ts'
 import { LATER_FACT } from './data.ts'
 
@@ -19,6 +19,6 @@ export const laterFact: Fact = {
     const value: Json | undefined =
       'value' in answer ? answer.value : answer.exit === 0 ? undefined : getProperty(args, 'default')
     if (value === undefined) return undefined
-    return { facts: { [textArg(args, 'name')]: value }, json: JSON.stringify(value) }
+    return { facts: { [requireStringArg(args, 'name')]: value }, json: JSON.stringify(value) }
   },
 }

@@ -1,6 +1,6 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Host, HostName, Json } from '../../plan/step.ts'
-import { askMachine } from '../../catalog/os/facts.ts'
+import { machineQuery } from '../../catalog/os/facts.ts'
 import type { Data, DataMap } from './data.ts'
 import type { DeferredCondition } from './deferredExpressions.ts'
 import type { KeyPath } from '../errors.ts'
@@ -65,7 +65,7 @@ export const MACHINE_TYPES = {
 } as const
 
 export function readMachineFacts(host: HostName, facts: Facts): Scope['machine'] {
-  const machine = lookUpAnswer(askMachine(host), facts)
+  const machine = lookUpAnswer(machineQuery(host), facts)
   if (!machine) return undefined
   const [family = 'other'] =
     Object.entries(FAMILIES).find(([, distributionPattern]) =>

@@ -1,7 +1,7 @@
 import { mapValues } from '../../plan/collections.ts'
 import type { FactRef, Op, Value } from '../../plan/step.ts'
 import type { ActionSpec } from '../../playbook/steps.ts'
-import { askMachine } from '../../catalog/os/facts.ts'
+import { machineQuery } from '../../catalog/os/facts.ts'
 import type { HostContext } from '../stepKind.ts'
 import { draftStep } from '../kindTable.ts'
 import { DeferredValue } from './data.ts'
@@ -16,7 +16,7 @@ export function draftUnresolvedOps(
   { host, slug, due, read: { scope } }: HostContext,
   language: ExpressionLanguage,
 ): readonly Op[] {
-  const placeholders = new Placeholders(askMachine(host))
+  const placeholders = new Placeholders(machineQuery(host))
   const read = createValueReader(placeholders.wrapLanguage(language), scope)
   const unseen = Object.fromEntries(
     Object.keys(MACHINE_TYPES).map(name => [name, new DeferredValue(placeholders.mark(`machine.${name}`))]),

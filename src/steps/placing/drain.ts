@@ -1,10 +1,10 @@
 import {
-  clearNotesOp,
-  writeNotesOp,
-  noNotePendingCheck,
-  type NoteName,
-  notePendingCheck,
-} from '../../plan/owed.ts'
+  deleteMarkerFilesOp,
+  writeMarkerFilesOp,
+  markerAbsentCheck,
+  type MarkerName,
+  markerPresentCheck,
+} from '../../plan/markers.ts'
 import type { Check, Command, HostName, Op, Step } from '../../plan/step.ts'
 import type { CommandLine, DrainSpec, StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -53,7 +53,7 @@ interface DrainCommands {
   readonly back: readonly Op[]
   readonly isOut: readonly Check[]
   /** A marker file that records that the host is drained, for load balancers that cannot be queried. */
-  readonly mark?: NoteName
+  readonly mark?: MarkerName
 }
 
 /** Takes each host out of its load balancer before a group with `drain` changes it, and puts the host back afterwards. */
@@ -179,23 +179,23 @@ function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostNa
     .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
 }
 
-export function undrainNoteName(playbook: string, slug: string, host: HostName): NoteName {
+export function undrainMarkerName(playbook: string, slug: string, host: HostName): MarkerName {
   return `${playbook}/${slug}-back@${host}`
 }
 
 function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): Step {
   const { host, topology, slug } = target
-  const undrainMarker = undrainNoteName(topology.name, slug, host)
+  const undrainMarker = undrainMarkerName(topology.name, slug, host)
   const { out, isOut, mark } = buildDrainCommands(target)
   return {
     ...buildCommonFields(target, 'out', `Take ${host} out of ${describeBalancer(target)}`),
     goal: isOut,
     run: [
-      writeNotesOp('out', [undrainMarker]),
+      writeMarkerFilesOp('out', [undrainMarker]),
       ...out,
-      ...(mark === undefined ? [] : [writeNotesOp('out', [mark])]),
+      ...(mark === undefined ? [] : [writeMarkerFilesOp('out', [mark])]),
     ],
-    leaves: [notePendingCheck(host, undrainMarker)],
+    leaves: [markerPresentCheck(host, undrainMarker)],
     // The drain is skipped if all goals in the group are met. A step without a goal always runs, so it rules that out.
     ...(changingSteps.every(({ goal }) => goal.length > 0) && {
       onlyFor: changingSteps.flatMap(({ goal }) => goal),
@@ -206,14 +206,14 @@ function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): St
 
 function buildUndrainStep(target: DrainTarget): Step {
   const { host, topology, slug } = target
-  const undrainMarker = undrainNoteName(topology.name, slug, host)
+  const undrainMarker = undrainMarkerName(topology.name, slug, host)
   const { back, mark } = buildDrainCommands(target)
   const change = {
-    goal: [noNotePendingCheck(host, undrainMarker)],
+    goal: [markerAbsentCheck(host, undrainMarker)],
     run: [
       ...back,
-      ...(mark === undefined ? [] : [clearNotesOp(host, mark)]),
-      clearNotesOp(host, undrainMarker),
+      ...(mark === undefined ? [] : [deleteMarkerFilesOp(host, mark)]),
+      deleteMarkerFilesOp(host, undrainMarker),
     ],
     withinSeconds: 10,
   }
@@ -260,7 +260,7 @@ function buildCommonFields(
 function buildDrainCommands(target: DrainTarget): DrainCommands {
   const { host, slug, drain, topology, read, path } = target
   const mark = `${topology.name}/${slug}-out@${host}`
-  const trackedByMarker = { isOut: [notePendingCheck(host, mark)], mark }
+  const trackedByMarker = { isOut: [markerPresentCheck(host, mark)], mark }
   if (drain === true) {
     const ops = { out: drainHostOps(topology, host), back: enableHostOps(topology, host) }
     const isOut = hostDrainedChecks(topology, host)

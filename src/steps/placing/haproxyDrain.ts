@@ -1,6 +1,6 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
-import type { CommandModel } from '../../twin/estate.ts'
+import type { CommandModel } from '../../twin/simulation.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { editStepState, readStepState } from '../kinds/simulatedState.ts'
 import { scriptCommand, scriptProbe, parseScriptCall } from '../kinds/scripts.ts'
@@ -87,16 +87,16 @@ export function setServerState(
 }
 
 /** Simulates an HAProxy that knows every server and remembers which ones are drained. */
-export const simulateExternalHaproxy: CommandModel = (line, host, estate) => {
+export const simulateExternalHaproxy: CommandModel = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === STATE_SCRIPT_NAME) {
     const [backend = '', server = ''] = script.args
-    const isOut = readStepState(estate, host).drained?.includes(`${backend}/${server}`) === true
+    const isOut = readStepState(simulation, host).drained?.includes(`${backend}/${server}`) === true
     return exit(0, `${server} 2 ${isOut ? '8' : '0'}\nend\n`)
   }
   if (script?.name !== SET_STATE_SCRIPT_NAME) return undefined
   const [state, backend = '', server = ''] = script.args
-  const simulated = editStepState(estate, host)
+  const simulated = editStepState(simulation, host)
   const others = (simulated.drained ?? []).filter(entry => entry !== `${backend}/${server}`)
   simulated.drained = state === 'drain' ? [...others, `${backend}/${server}`].sort() : others
   return exit(0)

@@ -2,7 +2,7 @@ import { groupByKey } from '../../plan/collections.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Check } from '../../plan/step.ts'
-import { getProperty, formatJsonValue, textArg } from '../../catalog/os/text.ts'
+import { getProperty, formatJsonValue, requireStringArg } from '../../catalog/os/text.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
 import { applyEdit } from '../kinds/editFile.ts'
@@ -13,7 +13,9 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
   const edits = expanded.flatMap(entry =>
     entry.steps.flatMap(({ host, goal }) =>
       goal.flatMap(check =>
-        check.fact === 'step.line' ? [{ entry, check, place: `${host} ${textArg(check.args, 'path')}` }] : [],
+        check.fact === 'step.line'
+          ? [{ entry, check, place: `${host} ${requireStringArg(check.args, 'path')}` }]
+          : [],
       ),
     ),
   )
@@ -28,7 +30,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
     if (!findings.has(entry)) findings.set(entry, stepFinding('RB0916', entry.path, message, help))
   }
   for (const { entry, check, place } of edits) {
-    const path = textArg(check.args, 'path')
+    const path = requireStringArg(check.args, 'path')
     const writer = writers.get(place)
     if (writer !== undefined)
       report(
@@ -56,7 +58,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
     const last = repeated.at(-1)
     if (last === undefined) continue
     const names = repeated.map(({ entry }) => `'${entry.name}'`).join(' and ')
-    const message = `${names} would change ${textArg(last.check.args, 'path')} on every apply, because the edits of that file undo each other`
+    const message = `${names} would change ${requireStringArg(last.check.args, 'path')} on every apply, because the edits of that file undo each other`
     const help = "give each edit its own 'match' or 'marker'"
     const finding = stepFinding('RB0916', last.entry.path, message, help)
     findings.set(last.entry, { ...finding, severity: 'warning' })
@@ -87,7 +89,7 @@ function editRemovesWantedLine({ args: edit }: Check, { args: wanted }: Check): 
   const isPlainLine = (args: Check['args']): boolean =>
     ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)
   if (!isPlainLine(edit) || !isPlainLine(wanted)) return false
-  const text = textArg(wanted, 'text')
+  const text = requireStringArg(wanted, 'text')
   const differs = (name: string): boolean =>
     formatJsonValue(getProperty(edit, name)) !== formatJsonValue(getProperty(wanted, name))
   if (getProperty(wanted, 'state') === 'absent' || text.includes('\n')) return false

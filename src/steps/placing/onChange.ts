@@ -1,6 +1,6 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { writeNotesOp, type NoteName, notePendingCheck } from '../../plan/owed.ts'
+import { writeMarkerFilesOp, type MarkerName, markerPresentCheck } from '../../plan/markers.ts'
 import type { Change, Check, HostName, Op, Step } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import { type StepEntry, isReferredToAs, listActions } from '../entries.ts'
@@ -11,7 +11,7 @@ import { VALIDATE_SCRIPT_NAME } from '../kinds/validatedWrite.ts'
 
 /** Where to find the marker files that record an `onChange` handler as pending on one host. */
 export interface ChangeTrigger {
-  readonly step: NoteName
+  readonly step: MarkerName
   /** The hosts with the marker files: the handler's own host if a triggering step runs there, else those steps' hosts. */
   readonly on: readonly HostName[]
   /** False for a reboot without `onChange`, which runs only when the operating system asks for it. */
@@ -32,7 +32,7 @@ export function findChangeTrigger(
     listHostsThatTriggerHandler(cause, entry, host),
   )
   return {
-    step: buildNoteName(entry, slug, host, playbookName),
+    step: buildMarkerName(entry, slug, host, playbookName),
     on: [...new Set(markerHosts)].sort(),
     causes: hasOnChange,
   }
@@ -42,7 +42,12 @@ function isReboot({ spec }: StepEntry): boolean {
   return listActions(spec).some(({ kind }) => kind === 'reboot')
 }
 
-export function buildNoteName(entry: StepEntry, slug: string, host: HostName, playbook: string): NoteName {
+export function buildMarkerName(
+  entry: StepEntry,
+  slug: string,
+  host: HostName,
+  playbook: string,
+): MarkerName {
   return `${playbook}/${slug}@${host}${isReboot(entry) ? '+boot' : ''}`
 }
 
@@ -80,11 +85,11 @@ function isInSameIteration(handler: ExpandedEntry, cause: ExpandedEntry): boolea
 }
 
 /** Makes each step write a marker file for every `onChange` handler that it triggers, before it changes anything. */
-export function addChangeNotes(
+export function addTriggerMarkers(
   expanded: readonly ExpandedEntry[],
   playbook: string,
 ): readonly ExpandedEntry[] {
-  const markersByCause = new Map<ExpandedEntry, Map<HostName, NoteName[]>>()
+  const markersByCause = new Map<ExpandedEntry, Map<HostName, MarkerName[]>>()
   for (const handler of expanded)
     for (const cause of findTriggeringSteps(handler, expanded)) {
       if (!isInSameIteration(handler, cause)) continue
@@ -92,7 +97,7 @@ export function addChangeNotes(
       for (const { host } of handler.steps)
         for (const markerHost of listHostsThatTriggerHandler(cause, handler, host))
           getOrCompute(markersByHost, markerHost, () => []).push(
-            buildNoteName(handler, handler.slug, host, playbook),
+            buildMarkerName(handler, handler.slug, host, playbook),
           )
     }
   return expanded.map(entry => {
@@ -105,10 +110,10 @@ export function addChangeNotes(
   })
 }
 
-function addPendingMarkerOp(step: Step, slug: string, markerNames: readonly NoteName[]): Step {
+function addPendingMarkerOp(step: Step, slug: string, markerNames: readonly MarkerName[]): Step {
   if (markerNames.length === 0) return step
-  const writeMarkersOp = writeNotesOp(slug, markerNames)
-  const pendingChecks: readonly Check[] = markerNames.map(name => notePendingCheck(step.host, name))
+  const writeMarkersOp = writeMarkerFilesOp(slug, markerNames)
+  const pendingChecks: readonly Check[] = markerNames.map(name => markerPresentCheck(step.host, name))
   const { undo } = step
   return {
     ...step,

@@ -1,5 +1,5 @@
-import { chooseDonorReplica, asDtrTopology, type DtrTopology } from '../../catalog/dtr/questions.ts'
-import { askServiceImages } from '../../catalog/dtr/serviceImages.ts'
+import { chooseContactReplica, asDtrTopology, type DtrTopology } from '../../catalog/dtr/queries.ts'
+import { serviceImagesQuery } from '../../catalog/dtr/serviceImages.ts'
 import { buildDtrEndpoint } from '../../catalog/migrate/registries.ts'
 import type { Product } from '../../catalog/product.ts'
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
@@ -51,10 +51,10 @@ export async function accessDtr(
     dtrTopology.dtr.replicas.map(({ host }) => host),
   )
   requireNoErrorFindings(seen)
-  const endpoint = buildDtrEndpoint(dtrTopology, chooseDonorReplica(dtrTopology, seen.facts))
+  const endpoint = buildDtrEndpoint(dtrTopology, chooseContactReplica(dtrTopology, seen.facts))
   return {
     dtr: await quitOnRegistryError(resolveRegistryAccess(endpoint, world, createFactReader(seen.facts))),
-    used: lookUpAnswer(askServiceImages(dtrTopology), seen.facts) ?? undefined,
+    used: lookUpAnswer(serviceImagesQuery(dtrTopology), seen.facts) ?? undefined,
   }
 }
 

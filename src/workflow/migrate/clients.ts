@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path'
 import { Document } from 'yaml'
-import type { DtrTopology } from '../../catalog/dtr/questions.ts'
+import type { DtrTopology } from '../../catalog/dtr/queries.ts'
 import {
   buildClientReport,
   buildClientSteps,

@@ -6,7 +6,7 @@ import { localUserName } from '../../hosts/login/localUser.ts'
 import { connectReadOnly } from '../../hosts/readonly.ts'
 import { type Connect, Unreachable } from '../../hosts/session.ts'
 import { connectSsh } from '../../hosts/login/ssh.ts'
-import { findPinnedText } from '../../plan/encoding.ts'
+import { decodeIfDigestMatches } from '../../plan/encoding.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Digest, HostName, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
@@ -76,7 +76,7 @@ export function indexFactDefinitions(products: readonly Product[]): ReadonlyMap<
 
 function readPinnedFile(path: string, displayName: string, sha256: Digest): string {
   const content = readFileSync(path)
-  const text = findPinnedText(content, sha256)
+  const text = decodeIfDigestMatches(content, sha256)
   if (text !== undefined) return text
   const actualSha256 = createHash('sha256').update(content).digest('hex')
   throw new Quit(

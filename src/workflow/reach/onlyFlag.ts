@@ -75,7 +75,7 @@ async function findSupportingHosts(
 }
 
 /** Returns the `--without` and `--only` values that reproduce the scope of this plan. */
-export function scopeFlagsOf(plan: Plan): { readonly without?: string; readonly only?: string } {
+export function getScopeFlags(plan: Plan): { readonly without?: string; readonly only?: string } {
   const without = listMissingHosts(plan)
   return {
     ...(without.length > 0 && { without: without.join(',') }),

@@ -1,5 +1,5 @@
 import { applyAcceptances } from '../../catalog/accept.ts'
-import { checkBackupRequired } from '../../catalog/backup/wanted.ts'
+import { checkBackupRequired } from '../../catalog/backup/backupRequired.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { findQuorumBreakingSteps, MAJORITY_LOSS_CODE, majorityPages } from '../../plan/majority.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -12,7 +12,7 @@ import type { Survey } from './survey.ts'
  * without a recent backup. These findings block the plan unless the playbook accepts them.
  * @param needsBackup false for plans that are themselves a recovery or a reset
  */
-export function guardQuorums<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
+export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
   surveyed: S,
   excluded: readonly HostName[],
   topology: Topology,

@@ -9,7 +9,7 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { addPlaybookFindings } from './playbookFindings.ts'
 import { excludeHosts } from './excludeHosts.ts'
-import { guardQuorums } from './quorumGuard.ts'
+import { addSafetyFindings } from './quorumGuard.ts'
 import type { ValidPlaybook } from './load.ts'
 import { checkForRestorableData } from './restorable.ts'
 import { fetchSecrets, listSecretReferences } from './secrets.ts'
@@ -56,7 +56,7 @@ export async function readHosts(
     surveyHosts(topology, playbook.digest, products, world, watched, without),
   )
   const guarded = addPlaybookFindings(
-    guardQuorums(seen, without, topology, products === whole),
+    addSafetyFindings(seen, without, topology, products === whole),
     playbook,
     access === 'change' ? secret : undefined,
   )

@@ -71,7 +71,7 @@ export function findPeopleByAccount(
   })
 }
 
-export function namesAccounts(rules: ApprovalRules): boolean {
+export function hasForgeAccounts(rules: ApprovalRules): boolean {
   return Object.keys(rules.people).some(person =>
     forgeNames.some(forge => identitiesOf(rules, person)[forge] !== undefined),
   )

@@ -5,7 +5,7 @@ import { checkHolds } from '../../plan/check.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { assumeChecksInPlace } from '../../plan/project.ts'
+import { assumeChecksInPlace } from '../../plan/assumeChecks.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Check, Plan } from '../../plan/step.ts'
 import { openSessions } from '../../run/world.ts'
@@ -13,7 +13,7 @@ import { excludeHosts } from '../reach/excludeHosts.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
 import { addPlaybookFindings } from '../reach/playbookFindings.ts'
 import { type Survey, surveyHosts, surveyOffline } from '../reach/survey.ts'
-import { readCurrentFiles } from './presentFiles.ts'
+import { readCurrentFiles } from './currentFiles.ts'
 import { createSimulatedHosts, createSimulatedWorld } from './rehearsal.ts'
 
 /**
@@ -29,8 +29,8 @@ export async function planAfter(
   readonly earlierFindings: readonly Finding[]
 }> {
   const { topology, digest, without } = playbook
-  const { estate, assumed = [] } = await createSimulatedHosts(playbook, earlier)
-  const world = createSimulatedWorld(playbook, estate)
+  const { simulation, assumed = [] } = await createSimulatedHosts(playbook, earlier)
+  const world = createSimulatedWorld(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
   const observed = await surveyHosts(topology, digest, products, world, sessions, without)
   const queriedKeys = new Set(observed.refs.map(factKey))

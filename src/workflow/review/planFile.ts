@@ -1,6 +1,6 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { stableFacts } from '../../catalog/compile.ts'
+import { withoutVolatileOrSecretFacts } from '../../catalog/compile.ts'
 import { stepDescriber } from '../../catalog/describeStep.ts'
 import { products } from '../../catalog/index.ts'
 import { decodeText } from '../../plan/encoding.ts'
@@ -57,7 +57,7 @@ export function buildSavedPlan(
     ...(playbook.topology.prune === true && { prune: true as const }),
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
-    facts: stableFacts(products, survey.facts),
+    facts: withoutVolatileOrSecretFacts(products, survey.facts),
     findings: markInheritedFindings(playbook.place(survey.findings), extras.earlierFindings ?? []),
     places: Object.fromEntries(places),
     present: extras.present ?? {},

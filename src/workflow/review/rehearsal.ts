@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { products } from '../../catalog/index.ts'
-import { findPinnedText } from '../../plan/encoding.ts'
+import { decodeIfDigestMatches } from '../../plan/encoding.ts'
 import { forecastPlan } from '../../plan/preview.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
 import type { FactSource } from '../../plan/saved.ts'
@@ -11,7 +11,7 @@ import { openSessions, type World } from '../../run/world.ts'
 import { drawFaultPairs, playFaultCases } from '../../twin/cases.ts'
 import { createVirtualClock } from '../../twin/clock.ts'
 import { connectTwin } from '../../twin/connect.ts'
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { type Fault, faultKinds } from '../../twin/faults.ts'
 import { simulateRun, type SimulationSetup } from '../../twin/play.ts'
 import { rehearse } from '../../twin/rehearse.ts'
@@ -20,8 +20,8 @@ import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { excludeHosts } from '../reach/excludeHosts.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
-import { simulateCustomCommands } from './ownCommands.ts'
-import { createBareEstate } from '../../catalog/os/bareHost.ts'
+import { simulateCustomCommands } from './customCommands.ts'
+import { createBareSimulation } from '../../catalog/os/bareHost.ts'
 import { type Survey, surveyHosts } from '../reach/survey.ts'
 import { indexFactDefinitions } from '../reach/connect.ts'
 import { getProperty } from '../../catalog/os/text.ts'
@@ -32,7 +32,7 @@ const MAX_PARALLEL_STEPS = 10
 
 export interface SimulatedHosts {
   readonly from: string
-  readonly estate: Estate
+  readonly simulation: Simulation
   /** Goals of the earlier playbook that cannot be simulated and are assumed to be met. */
   readonly assumed?: readonly Check[]
 }
@@ -63,14 +63,14 @@ export async function createSimulatedHosts(
   playbook: ValidPlaybook,
   earlierPlaybook?: ValidPlaybook,
 ): Promise<SimulatedHosts> {
-  const bareEstate = { ...createBareEstate(playbook.topology), clockMs: SIMULATED_DATE_MS }
-  if (earlierPlaybook === undefined) return { from: 'bare hosts', estate: bareEstate }
-  const earlierEstate = { ...createBareEstate(earlierPlaybook.topology), clockMs: SIMULATED_DATE_MS }
-  const estate = { ...earlierEstate, hosts: { ...bareEstate.hosts, ...earlierEstate.hosts } }
-  const { plan } = await surveySimulated(earlierPlaybook, estate)
+  const bareSimulation = { ...createBareSimulation(playbook.topology), clockMs: SIMULATED_DATE_MS }
+  if (earlierPlaybook === undefined) return { from: 'bare hosts', simulation: bareSimulation }
+  const earlierSimulation = { ...createBareSimulation(earlierPlaybook.topology), clockMs: SIMULATED_DATE_MS }
+  const simulation = { ...earlierSimulation, hosts: { ...bareSimulation.hosts, ...earlierSimulation.hosts } }
+  const { plan } = await surveySimulated(earlierPlaybook, simulation)
   return {
     from: `what ${earlierPlaybook.file} leaves`,
-    ...(await applyEarlierPlaybook(earlierPlaybook, plan, estate)),
+    ...(await applyEarlierPlaybook(earlierPlaybook, plan, simulation)),
   }
 }
 
@@ -81,7 +81,7 @@ export async function createSimulatedHosts(
 async function applyEarlierPlaybook(
   playbook: ValidPlaybook,
   plan: Plan,
-  bare: Estate,
+  bare: Simulation,
 ): Promise<Omit<SimulatedHosts, 'from'>> {
   const withoutHost = ({ id, host }: Step): string => id.replace(`@${host}`, '')
   const skipped = new Set<string>()
@@ -89,21 +89,21 @@ async function applyEarlierPlaybook(
   const taken = new Set(
     simulateCustomCommands(plan, createSimulationStage(playbook, bare).models, bare).taken,
   )
-  for (let estate = bare; ;) {
+  for (let simulation = bare; ;) {
     const steps = plan.steps.map(step =>
       isSkipped(step) ? { ...step, requires: [], goal: [], run: [] } : step,
     )
     const ended = await simulateRun(
       { ...plan, steps },
-      addCustomCommandModel(plan, createSimulationStage(playbook, estate)).stage,
+      addCustomCommandModel(plan, createSimulationStage(playbook, simulation)).stage,
       {},
     )
-    estate = ended.estate
+    simulation = ended.simulation
     // Delete the records of finished commands from the simulated hosts, so that the next run does not reuse their results.
-    for (const host of Object.values(estate.hosts)) host.jobs = {}
+    for (const host of Object.values(simulation.hosts)) host.jobs = {}
     if (ended.run.outcome === 'done')
       return {
-        estate,
+        simulation,
         assumed: plan.steps.flatMap(step => (isSkipped(step) || taken.has(step.id) ? step.goal : [])),
       }
     const failureOf = (step: Step) => ended.run.steps.get(step.id)?.failure
@@ -126,18 +126,18 @@ async function applyEarlierPlaybook(
 }
 
 /** Returns an environment in which the planner queries a copy of the simulated hosts instead of real hosts. */
-export function createSimulatedWorld(playbook: ValidPlaybook, estate: Estate): World {
-  const stage = createSimulationStage(playbook, estate)
-  const clock = createVirtualClock(estate.clockMs)
-  const connect = connectTwin(structuredClone(estate), stage.models, clock)
+export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simulation): World {
+  const stage = createSimulationStage(playbook, simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(structuredClone(simulation), stage.models, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
 }
 
 /** Gathers facts and plans against simulated hosts, without changing them. */
-export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): Promise<Survey> {
+export async function surveySimulated(playbook: ValidPlaybook, simulation: Simulation): Promise<Survey> {
   const { topology, without } = playbook
-  const world = createSimulatedWorld(playbook, estate)
+  const world = createSimulatedWorld(playbook, simulation)
   const sessions = openSessions(topology.hosts, world.connect)
   const survey = await surveyHosts(topology, playbook.digest, products, world, sessions, without)
   return excludeHosts(survey, without)
@@ -150,10 +150,10 @@ export async function surveySimulated(playbook: ValidPlaybook, estate: Estate): 
 export async function rehearsePlan(
   playbook: ValidPlaybook,
   planned: Survey & { readonly level: FactSource },
-  { from, estate }: SimulatedHosts,
+  { from, simulation }: SimulatedHosts,
   sampling: FaultSampling,
 ): Promise<RehearsalResult> {
-  const simulated = await surveySimulated(playbook, estate)
+  const simulated = await surveySimulated(playbook, simulation)
   const { plan } = simulated
   const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
   const extraIds = simulatedIds.filter(id => !realIds.includes(id))
@@ -166,7 +166,7 @@ export async function rehearsePlan(
       `this plan cannot be rehearsed from ${from}: there, ${describeStepDifference(extraIds, missingIds)}`,
       'name the playbook that was last applied to these hosts: --after OLD.yml',
     )
-  const { stage, taken } = addCustomCommandModel(plan, createSimulationStage(playbook, estate))
+  const { stage, taken } = addCustomCommandModel(plan, createSimulationStage(playbook, simulation))
   try {
     const pairs = sampling.pairs ?? 0
     const isDrawn = createFaultSampler(sampling.most === 0 ? undefined : sampling.most, sampling.seed)
@@ -181,7 +181,7 @@ export async function rehearsePlan(
     const result = await rehearse(plan, stage, wanted, reportProgress)
     const { calls } = result
     const drawPairs: Parameters<typeof playFaultCases>[2] = all =>
-      drawFaultPairs(all, pairs, mulberry32(sampling.seed))
+      drawFaultPairs(all, pairs, createSeededRandom(sampling.seed))
     const twice = pairs === 0 ? undefined : await playFaultCases(plan, stage, drawPairs, reportProgress)
     const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {
@@ -228,9 +228,9 @@ function describeStepDifference(extraSteps: readonly string[], missingSteps: rea
 }
 
 /** Returns the simulation environment of a run: hosts, models, fake secrets and files. */
-export function createSimulationStage({ folder }: ValidPlaybook, estate: Estate): SimulationSetup {
+export function createSimulationStage({ folder }: ValidPlaybook, simulation: Simulation): SimulationSetup {
   return {
-    estate,
+    simulation,
     models: products.map(product => product.model),
     facts: indexFactDefinitions(products),
     // The fake secret contains characters that need escaping, so that leaks of an escaped form are detected too.
@@ -242,12 +242,12 @@ export function createSimulationStage({ folder }: ValidPlaybook, estate: Estate)
 }
 
 function addCustomCommandModel(plan: Plan, stage: SimulationSetup) {
-  const { taken, model } = simulateCustomCommands(plan, stage.models, stage.estate)
+  const { taken, model } = simulateCustomCommands(plan, stage.models, stage.simulation)
   return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
 }
 
 function readPinnedFile(path: string, sha256: Digest): string {
-  const text = findPinnedText(readFileSync(path), sha256)
+  const text = decodeIfDigestMatches(readFileSync(path), sha256)
   if (text !== undefined) return text
   throw new Quit(
     'stale',
@@ -278,7 +278,7 @@ export function createFaultSampler(
 /** Returns up to `maxCount` distinct random integers below `limit`. The same seed gives the same integers. */
 export function sampleIntegers(limit: number, maxCount: number, seed: number): ReadonlySet<number> {
   const shuffled = Array.from({ length: limit }, (_, i) => i)
-  const random = mulberry32(seed)
+  const random = createSeededRandom(seed)
   for (let i = shuffled.length - 1; i > 0; i--) {
     const j = Math.floor(random() * (i + 1))
     ;[shuffled[i], shuffled[j]] = [shuffled[j] ?? 0, shuffled[i] ?? 0]
@@ -287,7 +287,7 @@ export function sampleIntegers(limit: number, maxCount: number, seed: number): R
 }
 
 /** Returns a seeded random generator for [0, 1). The algorithm is Mulberry32 by Tommy Ettinger, public domain. */
-export function mulberry32(seed: number): () => number {
+export function createSeededRandom(seed: number): () => number {
   let state = seed
   return () => {
     state = (state + 0x6d2b79f5) | 0

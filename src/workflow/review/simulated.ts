@@ -3,17 +3,17 @@ import type { Connect } from '../../hosts/session.ts'
 import type { Host } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { connectTwin } from '../../twin/connect.ts'
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { serveTwin } from '../../twin/server.ts'
 import { createDemoClock } from './demoClock.ts'
 import type { Io } from '../terminal/io.ts'
-import { createBareEstate } from '../../catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../catalog/os/bareHost.ts'
 
 /** A simulated cluster that is served over real SSH on this machine. */
 export interface SimulatedCluster {
   /** The environment to run commands in, so that they use the simulated clock and hosts. */
   readonly io: Io
-  readonly estate: Estate
+  readonly simulation: Simulation
   readonly close: () => Promise<void>
 }
 
@@ -31,9 +31,9 @@ export async function simulateCluster(
   options: SimulationOptions,
 ): Promise<SimulatedCluster> {
   const clock = createDemoClock(Date.now(), options.faster)
-  const estate = { ...createBareEstate(topology), clockMs: clock.now() }
+  const simulation = { ...createBareSimulation(topology), clockMs: clock.now() }
   const models = products.map(product => product.model)
-  const connect = connectTwin(estate, models, clock)
+  const connect = connectTwin(simulation, models, clock)
   const served = await serveTwin(options.spoil?.(connect) ?? connect, Object.values(topology.hosts))
   const detour = {
     // A caller that does not know the host names yet connects by address.
@@ -41,7 +41,7 @@ export async function simulateCluster(
       served.at(topology.hosts[host.name] ? host : { ...host, name: findHostNameByAddress(topology, host) }),
     options: { knownHosts: served.knownHosts, privateKeys: [served.clientKey], agent: false as const },
   }
-  return { io: { ...io, clock, detour }, estate, close: () => served.close() }
+  return { io: { ...io, clock, detour }, simulation, close: () => served.close() }
 }
 
 function findHostNameByAddress(topology: Topology, { name, address }: Host): string {

@@ -1,6 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { compilePlan, collectFindings, listRequiredFacts, stableFacts } from '../../catalog/compile.ts'
+import {
+  compilePlan,
+  collectFindings,
+  listRequiredFacts,
+  withoutVolatileOrSecretFacts,
+} from '../../catalog/compile.ts'
 import { products } from '../../catalog/index.ts'
 import { canonicalJson, digest } from '../../plan/canonical.ts'
 import { decodeText } from '../../plan/encoding.ts'
@@ -25,7 +30,7 @@ export interface Snapshot {
 }
 
 export function serializeSnapshot(survey: Survey, at: string): string {
-  const facts = stableFacts(products, survey.facts)
+  const facts = withoutVolatileOrSecretFacts(products, survey.facts)
   const factsByKey = Object.fromEntries(facts)
   const snapshot: Snapshot = {
     format: 'runbook.facts/1',

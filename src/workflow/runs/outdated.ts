@@ -7,7 +7,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { BAD_ARCHIVE_HELP, UNREAD_ARCHIVE_HELP } from '../../run/transfer.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { scopeFlagsOf } from '../reach/onlyFlag.ts'
+import { getScopeFlags } from '../reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../reach/load.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
@@ -91,7 +91,7 @@ function formatReplanCommand(started: StartedRun, cwd: string): string {
 
 /** Rebuilds the `apply` command that started a run, with its flags. */
 export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): string {
-  const { without, only } = scopeFlagsOf(plan)
+  const { without, only } = getScopeFlags(plan)
   return [
     `runbook apply ${formatPlaybookArgument(origin, cwd)}`,
     ...(origin.prune ? ['--prune'] : []),

@@ -1,6 +1,6 @@
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { stripVTControlCharacters } from 'node:util'
-import { explainOutput } from '../../catalog/meanings.ts'
+import { findHintForErrorOutput } from '../../catalog/errorHints.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
@@ -209,7 +209,8 @@ async function printSummary(
       startedOps,
       past === undefined ? forecastPlan(plan, job.observed.facts) : undefined,
     ),
-    meaning: failure => explainOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
+    meaning: failure =>
+      findHintForErrorOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
     next: suggestNextCommand(run, job),
   }
   if (io.env['GITHUB_ACTIONS'] === 'true')

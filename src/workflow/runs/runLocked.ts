@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { compilePlan, stableFacts } from '../../catalog/compile.ts'
+import { compilePlan, withoutVolatileOrSecretFacts } from '../../catalog/compile.ts'
 import type { Product } from '../../catalog/product.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { digest } from '../../plan/canonical.ts'
@@ -292,7 +292,7 @@ export async function lockAndRun(
         digest(currentPlan.steps.map(withoutMayFollow)) === digest(plan.steps.map(withoutMayFollow))
       const unapproved = isSame ? findUnapprovedSteps(currentPlan, facts, outlooks) : []
       if (isSame && unapproved.length === 0) return
-      const before = stableFacts(of, job.observed.facts)
+      const before = withoutVolatileOrSecretFacts(of, job.observed.facts)
       // Compare only the facts that were read both before and after locking.
       const after = new Map([...facts].filter(([key]) => before.has(key)))
       throw new Quit(

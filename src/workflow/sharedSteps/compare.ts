@@ -41,7 +41,7 @@ export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<Pinn
   const folder = dirname(path)
   const file = basename(path)
   const playbook = { file, path, folder, topology, digest, set: [], without: [], place: () => [] }
-  const { plan } = await surveySimulated(playbook, (await createSimulatedHosts(playbook)).estate)
+  const { plan } = await surveySimulated(playbook, (await createSimulatedHosts(playbook)).simulation)
   const read = readWithPins(folder, [])
   const listFiles = ({ host, run }: Step): readonly (readonly [string, string])[] =>
     run.flatMap(op => {

@@ -14,7 +14,7 @@ export interface Detour {
 }
 
 /** Simulated hosts in this process, which a command uses in place of SSH. */
-interface Simulation {
+interface SimulationHooks {
   readonly connect: Connect
   /** Called with each plan that is shown before a run. */
   readonly onPlan: (report: PlanReport) => void
@@ -39,7 +39,7 @@ export interface Io {
   /** Source of time. The demo uses a faster clock. */
   readonly clock: Clock
   readonly detour?: Detour
-  readonly simulation?: Simulation
+  readonly simulation?: SimulationHooks
   readonly set?: readonly string[]
   /** Command to suggest instead of `resume` when the run's folder is temporary. */
   readonly insteadOfResume?: string

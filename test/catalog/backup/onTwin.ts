@@ -5,7 +5,7 @@ import { productsForBackup } from '../../../src/catalog/backup/creating.ts'
 import type { RestoreSource } from '../../../src/catalog/backup/plays/restore.ts'
 import { productsForRestore } from '../../../src/catalog/backup/restoring.ts'
 import { archiveFileName, parseBackupSet } from '../../../src/catalog/backup/set.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import type { Product } from '../../../src/catalog/product.ts'
 import { type Survey, surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import type { StoreAddress } from '../../../src/plan/step.ts'
@@ -14,7 +14,7 @@ import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import type { SimulationSetup } from '../../../src/twin/play.ts'
 
 const NOW_MS = Date.UTC(2026, 0, 1)
@@ -35,15 +35,15 @@ export function creating(playbook: string): readonly Product[] {
   return productsForBackup(SET, { playbook: { file: `${playbook}.yml`, sha256 } })
 }
 
-/** A plan of these products from what an estate says. */
+/** A plan of these products from what a simulation says. */
 export async function planned(
   topology: Topology,
   stage: SimulationSetup,
   of: readonly Product[],
 ): Promise<Survey> {
-  const estate = structuredClone(stage.estate)
-  const clock = createVirtualClock(estate.clockMs)
-  const connect = connectTwin(estate, stage.models, clock)
+  const simulation = structuredClone(stage.simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(simulation, stage.models, clock)
   const world = {
     hosts: topology.hosts,
     connect,
@@ -58,19 +58,19 @@ export async function planned(
 }
 
 /** Bare hosts, and nothing left but what is in the store. */
-export function wiped(topology: Topology, estate: Estate): Estate {
-  const bare = createBareEstate(topology)
-  const { store: kept } = estate.shared
+export function wiped(topology: Topology, simulation: Simulation): Simulation {
+  const bare = createBareSimulation(topology)
+  const { store: kept } = simulation.shared
   return {
     ...bare,
-    clockMs: estate.clockMs,
+    clockMs: simulation.clockMs,
     shared: { ...bare.shared, ...(kept !== undefined && { store: kept }) },
   }
 }
 
-/** The products that restore what an estate's store holds. */
-export function restoring(estate: Estate): readonly Product[] {
-  const kept = estate.shared['store'] as { readonly [name: string]: string }
+/** The products that restore what a simulation's store holds. */
+export function restoring(simulation: Simulation): readonly Product[] {
+  const kept = simulation.shared['store'] as { readonly [name: string]: string }
   const set = parseBackupSet(kept[`${SET}/set.json`] ?? '')
   if (set === undefined) throw new Error('the store holds no set')
   const sha256 = Object.fromEntries(

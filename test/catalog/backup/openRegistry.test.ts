@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { productsForBackup } from '../../../src/catalog/backup/creating.ts'
-import { listBackupRecordQueries, rateNewestBackup } from '../../../src/catalog/backup/fresh.ts'
+import { listBackupRecordQueries, rateNewestBackup } from '../../../src/catalog/backup/freshness.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
@@ -27,15 +27,15 @@ const SWIFT = {
 
 const errors = ({ findings }: { readonly findings: readonly { severity: string; code: string }[] }) =>
   findings.flatMap(({ severity, code }) => (severity === 'error' ? [code] : []))
-const push = (estate: Estate, images: { readonly [tag: string]: string }): void => {
-  const store = getStore(estate, EXPORT)
-  setStore(estate, EXPORT, { ...store, files: { ...store.files, ...images } })
+const push = (simulation: Simulation, images: { readonly [tag: string]: string }): void => {
+  const store = getStore(simulation, EXPORT)
+  setStore(simulation, EXPORT, { ...store, files: { ...store.files, ...images } })
 }
 
 describe('the open registry on pretended hosts', () => {
   let topology: Topology
   let whole: SimulationSetup
-  let made: Estate
+  let made: Simulation
   beforeAll(async () => {
     const checked = await checkPlaybook('playbooks/registry-ha.yml')
     if (!checked.topology) throw new Error('no topology')
@@ -43,9 +43,9 @@ describe('the open registry on pretended hosts', () => {
     // A folder is copied without a word about it.
     topology = { ...checked.topology, backup: backup as NonNullable<Topology['backup']> }
     const { plan, stage } = await example('registry-ha')
-    const { estate } = await simulateRun(plan, stage, {})
-    push(estate, IMAGES)
-    whole = { ...stage, estate }
+    const { simulation } = await simulateRun(plan, stage, {})
+    push(simulation, IMAGES)
+    whole = { ...stage, simulation }
     const create = await planned(topology, whole, creating('registry-ha'))
     expect(errors(create)).toEqual([])
     expect(create.plan.steps.map(({ id }) => id)).toEqual([
@@ -55,42 +55,42 @@ describe('the open registry on pretended hosts', () => {
     ])
     const done = await simulateRun(create.plan, whole, {})
     expect(done.events.filter(event => event.kind === 'step-failed')).toEqual([])
-    made = done.estate
+    made = done.simulation
   })
 
   it('comes back from a set when nothing else is left, and a second apply has nothing to do', async () => {
-    const gone: SimulationSetup = { ...whole, estate: wiped(topology, made) }
+    const gone: SimulationSetup = { ...whole, simulation: wiped(topology, made) }
     const restore = await planned(topology, gone, restoring(made))
     expect(errors(restore)).toEqual([])
     const ids = restore.plan.steps.map(({ id }) => id)
     expect(ids.indexOf('restore.images@r1')).toBeLessThan(ids.indexOf('registry.member@r1'))
     const back = await simulateRun(restore.plan, gone, {})
     expect(back.run.outcome).toBe('done')
-    expect(getStore(back.estate, EXPORT).files).toMatchObject(IMAGES)
-    const after: SimulationSetup = { ...whole, estate: back.estate }
+    expect(getStore(back.simulation, EXPORT).files).toMatchObject(IMAGES)
+    const after: SimulationSetup = { ...whole, simulation: back.simulation }
     const { plan, facts } = await planned(topology, after, products)
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('remembers the set on every member, and tells how old it is', async () => {
     const of = products.map(one => (one.name === 'backup' ? { ...one, asks: listBackupRecordQueries } : one))
-    const { facts } = await planned(topology, { ...whole, estate: made }, of)
+    const { facts } = await planned(topology, { ...whole, simulation: made }, of)
     expect(rateNewestBackup(topology, facts)).toMatchObject({ is: 'fresh', set: SET })
   })
 
   it('gets no images of a set where it has some, and nothing is touched', async () => {
-    const refused = await planned(topology, { ...whole, estate: made }, restoring(made))
+    const refused = await planned(topology, { ...whole, simulation: made }, restoring(made))
     expect(errors(refused)).toEqual(['RB0536'])
   })
 
   it('is not copied while garbage is collected: layers vanish then', async () => {
-    const estate = structuredClone(whole.estate)
+    const simulation = structuredClone(whole.simulation)
     for (const host of ['r1', 'r2', 'r3']) {
-      const read = estate.hosts[host]?.state['registry'] as { [path: string]: string }
+      const read = simulation.hosts[host]?.state['registry'] as { [path: string]: string }
       for (const [path, text] of Object.entries(read))
         read[path] = text.replace('readonly: { enabled: false }', 'readonly: { enabled: true }')
     }
-    const closed: SimulationSetup = { ...whole, estate }
+    const closed: SimulationSetup = { ...whole, simulation }
     const { plan } = await planned(topology, closed, creating('registry-ha'))
     const { run } = await simulateRun(plan, closed, {})
     expect(run.steps.get('backup.papers@r1')?.failure?.why).toBe('diverged')
@@ -107,20 +107,24 @@ describe('the open registry on pretended hosts', () => {
       ['true', 'false'].includes(argv[0] ?? '') ? { code: 0, stdout: '', stderr: '' } : undefined
     const own: SimulationSetup = { ...whole, models: [model, ...whole.models] }
     const { plan } = await planned(bucket, own, creating('registry-ha'))
-    const { run, estate } = await simulateRun(plan, own, {})
+    const { run, simulation } = await simulateRun(plan, own, {})
     expect(run.outcome).toBe('done')
-    const stands = await planned(bucket, { ...own, estate }, restoring(estate))
+    const stands = await planned(bucket, { ...own, simulation }, restoring(simulation))
     expect(stands.findings.map(({ code }) => code)).toContain('RB0535')
     expect(stands.plan.steps.map(({ kind }) => kind)).not.toContain('restore.snapshot')
-    const lost = await planned(bucket, { ...own, estate: wiped(bucket, estate) }, restoring(estate))
+    const lost = await planned(
+      bucket,
+      { ...own, simulation: wiped(bucket, simulation) },
+      restoring(simulation),
+    )
     const ids = lost.plan.steps.map(({ id }) => id)
     expect(ids).toContain('restore.snapshot@r1')
     expect(ids.indexOf('restore.snapshot@r1')).toBeLessThan(ids.indexOf('registry.member@r1'))
   })
 
   it('is not backed up where it was never installed', async () => {
-    const bare = wiped(topology, whole.estate)
-    const refused = await planned(topology, { ...whole, estate: bare }, creating('registry-ha'))
+    const bare = wiped(topology, whole.simulation)
+    const refused = await planned(topology, { ...whole, simulation: bare }, creating('registry-ha'))
     expect(errors(refused)).toEqual(['RB0537'])
   })
 
@@ -143,9 +147,9 @@ it('is in the set of the swarm beside it where the playbook says what becomes of
   }
   const topology = backedUp(both)
   const stage = twin.stageOf(topology)
-  const { estate } = await simulateRun(twin.planOf(topology, await twin.look(topology, stage)), stage, {})
-  push(estate, IMAGES)
-  const whole: SimulationSetup = { ...stage, estate }
+  const { simulation } = await simulateRun(twin.planOf(topology, await twin.look(topology, stage)), stage, {})
+  push(simulation, IMAGES)
+  const whole: SimulationSetup = { ...stage, simulation }
   const { images: __, ...silent } = topology.backup ?? { spool: '' }
   const kinds = async (of: Topology): Promise<readonly string[]> =>
     (await planned(of, whole, creating('registry-ha'))).plan.steps.map(({ kind }) => kind)
@@ -158,12 +162,12 @@ it('is in the set of the swarm beside it where the playbook says what becomes of
   expect(create.plan.steps.map(({ kind }) => kind)).toContain('backup.images')
   const made = await simulateRun(create.plan, whole, {})
   expect(made.run.outcome).toBe('done')
-  const gone: SimulationSetup = { ...whole, estate: wiped(topology, made.estate) }
-  const restore = await planned(topology, gone, restoring(made.estate))
+  const gone: SimulationSetup = { ...whole, simulation: wiped(topology, made.simulation) }
+  const restore = await planned(topology, gone, restoring(made.simulation))
   expect(errors(restore)).toEqual([])
   const back = await simulateRun(restore.plan, gone, {})
   expect(back.run.outcome).toBe('done')
-  expect(getStore(back.estate, EXPORT).files).toMatchObject(IMAGES)
+  expect(getStore(back.simulation, EXPORT).files).toMatchObject(IMAGES)
 })
 
 it.each(['backup registry-ha', 'restore registry-ha'])(

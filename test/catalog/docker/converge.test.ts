@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { compilePlan } from '../../../src/catalog/compile.ts'
 import { docker } from '../../../src/catalog/docker/index.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { os } from '../../../src/catalog/os/index.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -67,7 +67,7 @@ describe('Docker Engine', () => {
       const ucp = whole.ucp && { ...whole.ucp, managers: ['m1'], workers: [] }
       if (!m1 || !ucp) throw new Error('no m1')
       const topology = { ...whole, ucp, hosts: { m1 }, docker: { ...whole.docker, hosts: ['m1'] } }
-      const report = await rehearse(planned(topology), stageOf(topology, createBareEstate(topology)))
+      const report = await rehearse(planned(topology), stageOf(topology, createBareSimulation(topology)))
       expect(report).toMatchObject({ stuck: [], diverged: [], unfaithful: [], unplanned: [], inDoubt: 0 })
       expect(report.cases).toBeGreaterThan(10)
     },

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { assessSwarm } from '../../../src/catalog/docker/health.ts'
-import { askNodes } from '../../../src/catalog/docker/swarmFacts.ts'
+import { swarmNodesQuery } from '../../../src/catalog/docker/swarmFacts.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
@@ -10,8 +10,11 @@ import { heard } from '../../cli/heard.ts'
 
 it('judges a swarm without the nameless nodes that retried joins leave behind', async () => {
   const playbook = await loadValidPlaybook('playbooks/minimal.yml', heard(findPackageRoot()).io)
-  const { facts } = await surveySimulated(playbook, (await createSimulatedHosts(playbook, playbook)).estate)
-  const key = factKey(askNodes('m1'))
+  const { facts } = await surveySimulated(
+    playbook,
+    (await createSimulatedHosts(playbook, playbook)).simulation,
+  )
+  const key = factKey(swarmNodesQuery('m1'))
   const assessWith = (hostname: string): string => {
     const node = { id: 'g41jdtdu75x06', hostname, role: 'worker', state: 'unknown', reachability: null }
     const nodes = [...(facts.get(key) as readonly Json[]), node]

@@ -1,11 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { ensureEngineState, peekEngine, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import {
+  ensureEngineState,
+  readEngineState,
+  findSwarmOfHost,
+} from '../../../src/catalog/docker/simulatedState.ts'
 import { dockerModel } from '../../../src/catalog/docker/model.ts'
 import { withSwarmUnlock, unlockKeyFact } from '../../../src/catalog/docker/unlock.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { CommandLine } from '../../../src/hosts/session.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { bench } from '../sh.ts'
 import { look, planOf, stageOf, standing } from '../ucp/onTwin.ts'
@@ -15,51 +19,53 @@ const KEY = 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8'
 const topology = platform()
 
 /** The platform with autolock on. */
-async function autolocked(): Promise<Estate> {
-  const estate = await standing(topology)
-  const swarm = findSwarmOfHost(estate, 'm1')?.swarm
+async function autolocked(): Promise<Simulation> {
+  const simulation = await standing(topology)
+  const swarm = findSwarmOfHost(simulation, 'm1')?.swarm
   if (swarm) swarm.unlockKey = KEY
-  return estate
+  return simulation
 }
 
-async function applied(wanted: Topology, estate: Estate) {
-  const stage = stageOf(wanted, estate)
+async function applied(wanted: Topology, simulation: Simulation) {
+  const stage = stageOf(wanted, simulation)
   const heard: CommandLine[] = []
   const plan = planOf(wanted, await look(wanted, stage))
   const done = await simulateRun(plan, stage, { heard: (_, line) => heard.push(line) })
   const failed = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
-  return { plan, heard, failed, estate: done.estate }
+  return { plan, heard, failed, simulation: done.simulation }
 }
 
-const locked = (estate: Estate): readonly string[] =>
-  ['m1', 'm2', 'm3'].filter(host => peekEngine(estate, host).halted !== undefined)
+const locked = (simulation: Simulation): readonly string[] =>
+  ['m1', 'm2', 'm3'].filter(host => readEngineState(simulation, host).halted !== undefined)
 
 describe('a swarm with autolock', () => {
   it('locks a manager whose engine restarts, on the twin as in the field', async () => {
-    const estate = await autolocked()
-    getOsState(estate, 'm2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    const simulation = await autolocked()
+    getOsState(simulation, 'm2').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const say = (words: string, stdin?: string) =>
       dockerModel(
         { argv: words.split(' '), env: {}, ...(stdin === undefined ? {} : { stdin }) },
         'm2',
-        estate,
+        simulation,
       )
     expect(say('docker swarm unlock', KEY)).toMatchObject({ code: 1, stderr: 'Error: swarm is not locked\n' })
     expect(say('docker swarm unlock-key --quiet')).toMatchObject({ code: 0, stdout: `${KEY}\n` })
-    const stage = stageOf(topology, estate)
-    for (const one of stage.models) one({ argv: ['systemctl', 'restart', 'docker'], env: {} }, 'm2', estate)
-    expect(locked(estate)).toEqual(['m2'])
+    const stage = stageOf(topology, simulation)
+    for (const one of stage.models)
+      one({ argv: ['systemctl', 'restart', 'docker'], env: {} }, 'm2', simulation)
+    expect(locked(simulation)).toEqual(['m2'])
     expect(say('docker swarm unlock', 'x')).toMatchObject({ code: 1 })
     expect(say('docker swarm unlock', `${KEY}\n`)).toMatchObject({ code: 0 })
-    expect(locked(estate)).toEqual([])
+    expect(locked(simulation)).toEqual([])
   })
 
   it.each([[['m1', 'm2', 'm3']], [['m2']]])(
     'has every manager unlocked after an upgrade of %j',
     async hosts => {
-      const estate = await autolocked()
-      for (const host of hosts) getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
-      const { plan, heard, failed, estate: after } = await applied(topology, estate)
+      const simulation = await autolocked()
+      for (const host of hosts)
+        getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+      const { plan, heard, failed, simulation: after } = await applied(topology, simulation)
       expect(failed).toEqual([])
       expect(locked(after)).toEqual([])
       expect(JSON.stringify(plan)).not.toContain(KEY)
@@ -69,12 +75,12 @@ describe('a swarm with autolock', () => {
   )
 
   it('has a manager unlocked whose engine was off, with the key of another', async () => {
-    const estate = await autolocked()
-    const unit = getOsState(estate, 'm3').services['docker']
+    const simulation = await autolocked()
+    const unit = getOsState(simulation, 'm3').services['docker']
     if (unit) unit.active = false
-    ensureEngineState(estate, 'm3').halted = { state: 'locked', said: 'locked' }
-    estate.clockMs += 60_000
-    const { failed, estate: after } = await applied(topology, estate)
+    ensureEngineState(simulation, 'm3').halted = { state: 'locked', said: 'locked' }
+    simulation.clockMs += 60_000
+    const { failed, simulation: after } = await applied(topology, simulation)
     expect(failed).toEqual([])
     expect(locked(after)).toEqual([])
   })

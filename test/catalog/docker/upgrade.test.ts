@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
 import { checkEngines } from '../../../src/catalog/docker/preflight.ts'
 import { classifyVersionChange } from '../../../src/catalog/docker/versions.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
@@ -11,14 +11,14 @@ import { look, planOf, stageOf, standing } from '../ucp/onTwin.ts'
 import { platform } from '../ucp/topology.ts'
 
 async function old(hosts: readonly string[]) {
-  const estate = await standing(platform())
-  for (const host of hosts) getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+  const simulation = await standing(platform())
+  for (const host of hosts) getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
   const topology = platform()
-  const stage = stageOf(topology, estate)
+  const stage = stageOf(topology, simulation)
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
   const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
-  return { estate, topology, stage, facts, plan, run }
+  return { simulation, topology, stage, facts, plan, run }
 }
 
 describe('an upgrade of engines', () => {
@@ -60,41 +60,43 @@ describe('an upgrade of engines', () => {
     )
     expect(order).toEqual([2, expect.any(Number), expect.any(Number)])
     expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
-    const after = await look(topology, stageOf(topology, done.estate))
+    const after = await look(topology, stageOf(topology, done.simulation))
     expect(forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('names nodes by their ids, since an old node may have the same name', async () => {
-    const estate = await standing(platform())
-    const swarm = findSwarmOfHost(estate, 'm1')?.swarm
+    const simulation = await standing(platform())
+    const swarm = findSwarmOfHost(simulation, 'm1')?.swarm
     const w1 = Object.values(swarm?.nodes ?? {}).find(({ hostname }) => hostname === 'w1')
     if (swarm && w1) swarm.nodes['0ldw1'] = { ...w1 }
-    getOsState(estate, 'w1').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    getOsState(simulation, 'w1').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const topology = platform()
-    const stage = stageOf(topology, estate)
+    const stage = stageOf(topology, simulation)
     const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
-    expect(getOsState(done.estate, 'w1').packages['docker-ee']).toContain('19.03')
+    expect(getOsState(done.simulation, 'w1').packages['docker-ee']).toContain('19.03')
   })
 
   it('warns of full networks where engines cross 18.09, and nowhere else', async () => {
     const seen = async (version: string) => {
-      const estate = await standing(platform())
-      getOsState(estate, 'w1').packages['docker-ee'] = version
+      const simulation = await standing(platform())
+      getOsState(simulation, 'w1').packages['docker-ee'] = version
       const topology = platform()
-      return checkEngines(topology, await look(topology, stageOf(topology, estate))).map(({ code }) => code)
+      return checkEngines(topology, await look(topology, stageOf(topology, simulation))).map(
+        ({ code }) => code,
+      )
     }
     expect(await seen('2:17.06.2~ee-25~3-0~ubuntu')).toEqual(['RB0825'])
     expect(await seen('5:18.09.9~3-0~ubuntu-bionic')).toEqual([])
   })
 
   it('waits for a dead manager before it takes a live one down', async () => {
-    const { stage, topology, estate } = await old(['m1'])
-    const host = estate.hosts['m3']
+    const { stage, topology, simulation } = await old(['m1'])
+    const host = simulation.hosts['m3']
     if (host) host.up = false
     const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.outcome).not.toBe('done')
-    expect(getOsState(done.estate, 'm1').packages['docker-ee']).toContain('18.09')
+    expect(getOsState(done.simulation, 'm1').packages['docker-ee']).toContain('18.09')
   })
 
   it('survives single faults', { timeout: 30_000 }, async () => {

@@ -1,36 +1,36 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { showOp } from '../../../src/plan/show.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import type { Estate, CommandModel } from '../../../src/twin/estate.ts'
+import type { Simulation, CommandModel } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { built, look, playbook, stageOf, watched } from '../../matrix/pairs.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
-let whole: Estate
+let whole: Simulation
 beforeAll(async () => {
   whole = await built('three')
 })
 
 /** The whole cluster with older engines on some hosts. */
 async function behind(hosts: readonly string[], wanted = topology, from = whole) {
-  const estate = structuredClone(from)
-  for (const host of hosts) getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
-  const { plan, facts } = await look(wanted, estate)
-  return { estate, plan, facts, due: forecastPlan(plan, facts).filter(({ will }) => will !== 'hold') }
+  const simulation = structuredClone(from)
+  for (const host of hosts) getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+  const { plan, facts } = await look(wanted, simulation)
+  return { simulation, plan, facts, due: forecastPlan(plan, facts).filter(({ will }) => will !== 'hold') }
 }
 
-const memberOn = (estate: Estate, host: string): string =>
-  Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
+const memberOn = (simulation: Simulation, host: string): string =>
+  Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
 const words = (plan: Plan, id: string): readonly string[] =>
   plan.steps.find(step => step.id === id)?.run.map(op => showOp(op)) ?? []
 const at = (lines: readonly string[], part: RegExp): number => lines.findIndex(line => part.test(line))
 
 describe('an engine upgrade of a host that clients are sent to', () => {
   it('takes a replica’s host out of every pool first, and back in when it is well again', async () => {
-    const { plan, estate, due } = await behind(['d2'])
+    const { plan, simulation, due } = await behind(['d2'])
     expect(due.map(({ step }) => step)).toEqual(['docker.upgrade@d2'])
     const lines = words(plan, 'docker.upgrade@d2')
     const order = [
@@ -46,21 +46,21 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     expect(order).toEqual([...order].sort((a, b) => a - b))
     // Only the wait for its peers comes before.
     expect(order[0]).toBe(1)
-    const { performance, lowest } = await watched(plan, estate)
+    const { performance, lowest } = await watched(plan, simulation)
     expect(performance.run.outcome).toBe('done')
     expect(lowest).toBeGreaterThanOrEqual(0)
-    const after = await look(topology, performance.estate)
+    const after = await look(topology, performance.simulation)
     expect(forecastPlan(after.plan, after.facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('starts what the new engine left behind of the replica [moby/moby#32607]', async () => {
-    const { plan, estate } = await behind(['d2'])
+    const { plan, simulation } = await behind(['d2'])
     const leaves: CommandModel = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
         stopReplica(now, memberOn(now, 'd2'))
       return undefined
     }
-    const stage = stageOf(estate)
+    const stage = stageOf(simulation)
     const { run } = await simulateRun(
       plan,
       { ...stage, models: [leaves, ...stage.models] },
@@ -84,40 +84,40 @@ describe('an engine upgrade of a host that clients are sent to', () => {
 
   it('asks every voter beside it once more, and does not begin when one has gone since', async () => {
     const all = ['d1', 'd2', 'd3', 'd4', 'd5']
-    const { plan, estate } = await behind(['d2', 'd3'], playbook(all), await built('five'))
+    const { plan, simulation } = await behind(['d2', 'd3'], playbook(all), await built('five'))
     // Somebody stops d4 while d2 is upgraded. Five could spare it, so only the step of d3 asks, right before it begins.
     const stops: CommandModel = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
         stopReplica(now, memberOn(now, 'd4'))
       return undefined
     }
-    const stage = stageOf(estate)
+    const stage = stageOf(simulation)
     const done = await simulateRun(
       plan,
       { ...stage, models: [stops, ...stage.models] },
       { guardProbes: true },
     )
     expect(done.run.steps.get('docker.upgrade@d3')).toMatchObject({ failure: { why: 'diverged' } })
-    expect(getOsState(done.estate, 'd3').packages['docker-ee']).toContain('18.09')
+    expect(getOsState(done.simulation, 'd3').packages['docker-ee']).toContain('18.09')
     expect(done.argv.join('\n')).not.toMatch(/drain \S+\/d3/)
   })
 
   it('is held back where a group would lose its majority', async () => {
-    const { plan, estate } = await behind(['d2'])
-    stopReplica(estate, memberOn(estate, 'd3'))
-    const done = await simulateRun(plan, stageOf(estate), { guardProbes: true })
+    const { plan, simulation } = await behind(['d2'])
+    stopReplica(simulation, memberOn(simulation, 'd3'))
+    const done = await simulateRun(plan, stageOf(simulation), { guardProbes: true })
     expect(done.events.at(-1)).toMatchObject({
       kind: 'run-ended',
       held: [{ step: 'docker.upgrade@d2', quorum: 'DTR database' }],
     })
-    expect(getOsState(done.estate, 'd2').packages['docker-ee']).toContain('18.09')
+    expect(getOsState(done.simulation, 'd2').packages['docker-ee']).toContain('18.09')
   })
 
   it('is refused by name where a member is down already, and not where the group can spare it', async () => {
     const codes = async (hosts: readonly string[], down: string, wanted = topology, from = whole) => {
-      const { estate } = await behind(hosts, wanted, from)
-      stopReplica(estate, memberOn(estate, down))
-      const { findings } = await look(wanted, estate)
+      const { simulation } = await behind(hosts, wanted, from)
+      stopReplica(simulation, memberOn(simulation, down))
+      const { findings } = await look(wanted, simulation)
       return findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
     }
     expect(await codes(['d2'], 'd3')).toEqual(['RB0824'])
@@ -128,9 +128,9 @@ describe('an engine upgrade of a host that clients are sent to', () => {
   })
 
   it('is refused while a group has no majority and cannot name its members', async () => {
-    const { estate } = await behind(['d1', 'm1'])
-    const codes = async (change: (now: Estate) => void) => {
-      const now = structuredClone(estate)
+    const { simulation } = await behind(['d1', 'm1'])
+    const codes = async (change: (now: Simulation) => void) => {
+      const now = structuredClone(simulation)
       change(now)
       const { findings } = await look(topology, now)
       return findings.filter(({ code }) => code === 'RB0824').map(({ message }) => message.split(',')[0])
@@ -150,19 +150,19 @@ describe('an engine upgrade of a host that clients are sent to', () => {
   })
 
   it('does not wait for the balancer to find a member up that was down for another reason', async () => {
-    const { estate } = await behind(['d2'])
-    const member = twinDtr(estate)?.members[memberOn(estate, 'd2')]
+    const { simulation } = await behind(['d2'])
+    const member = getSimulatedDtr(simulation)?.members[memberOn(simulation, 'd2')]
     Object.assign(member ?? {}, { httpPort: 8081, httpsPort: 4443 })
-    const { plan } = await look(topology, estate)
-    const { performance } = await watched(plan, estate)
+    const { plan } = await look(topology, simulation)
+    const { performance } = await watched(plan, simulation)
     expect(performance.run.outcome).toBe('done')
   })
 
   it('goes through all hosts of a cluster, one at a time, and the margin stays', async () => {
     const hosts = ['m1', 'm2', 'm3', 'w1', 'w2', 'd1', 'd2', 'd3']
-    const { plan, estate, due } = await behind(hosts)
+    const { plan, simulation, due } = await behind(hosts)
     expect(due.map(({ step }) => step.replace('docker.upgrade@', ''))).toEqual(hosts)
-    const { performance, lowest } = await watched(plan, estate)
+    const { performance, lowest } = await watched(plan, simulation)
     expect(performance.run.outcome).toBe('done')
     expect(lowest).toBeGreaterThanOrEqual(0)
   })

@@ -1,19 +1,24 @@
 import { createHash } from 'node:crypto'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { observeMembership } from '../../../src/catalog/dtr/members.ts'
+import { readDtrMembership } from '../../../src/catalog/dtr/members.ts'
 import { dtr } from '../../../src/catalog/dtr/index.ts'
 import { needsStorageSwitch, canMigrateStorage } from '../../../src/catalog/dtr/changes.ts'
 import { publicStorageSettings } from '../../../src/catalog/dtr/plays/objectStorage.ts'
-import { askCluster, asDtrTopology } from '../../../src/catalog/dtr/questions.ts'
-import { copyImages, stopReplica, type TwinDtr, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { dtrClusterQuery, asDtrTopology } from '../../../src/catalog/dtr/queries.ts'
+import {
+  copyImages,
+  stopReplica,
+  type SimulatedDtr,
+  getSimulatedDtr,
+} from '../../../src/catalog/dtr/simulatedState.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { StorageSettings } from '../../../src/catalog/dtr/settings.ts'
 import type { StorageSpec, Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { built, look, pair, playbook, stageOf, watched } from '../../matrix/pairs.ts'
 import { CANARY } from './onTwin.ts'
@@ -30,26 +35,26 @@ const BUCKET = {
 const accepts = [{ code: 'RB0882', reason: 'backed up by hand' }]
 const id = (host: string): string => `${host.slice(1).repeat(11)}a`
 
-let three: Estate
-let five: Estate
+let three: Simulation
+let five: Simulation
 beforeAll(async () => {
   ;[three, five] = await Promise.all([built('three'), built('five')])
 })
-const changed = (estate: Estate, change: (estate: Estate) => void): Estate => {
-  const copy = structuredClone(estate)
+const changed = (simulation: Simulation, change: (simulation: Simulation) => void): Simulation => {
+  const copy = structuredClone(simulation)
   change(copy)
   for (const host of Object.values(copy.hosts)) host.jobs = {}
   return copy
 }
-const wipe = (estate: Estate, host: string): void => {
-  const engine = ensureEngineState(estate, host)
+const wipe = (simulation: Simulation, host: string): void => {
+  const engine = ensureEngineState(simulation, host)
   for (const parts of [engine.containers, engine.volumes])
     for (const name of Object.keys(parts)) if (name.startsWith('dtr-')) Reflect.deleteProperty(parts, name)
 }
-const will = async (topology: Topology, estate: Estate) => {
+const will = async (topology: Topology, simulation: Simulation) => {
   const seen = await look(
     topology,
-    changed(estate, () => undefined),
+    changed(simulation, () => undefined),
   )
   const outlooks = forecastPlan(seen.plan, seen.facts)
   const ids = outlooks.filter(one => one.will !== 'hold').map(one => one.step)
@@ -91,19 +96,19 @@ describe('members that left the playbook', () => {
     expect(words.indexOf('runbook-haproxy-idle')).toBeLessThan(words.indexOf('"remove"'))
     expect(removals[1]?.needs).toEqual([first?.id])
     expect(
-      await pair({ name: 'five', estate: five }, 'three', playbook(['d1', 'd2', 'd3'], { prune: true })),
+      await pair({ name: 'five', simulation: five }, 'three', playbook(['d1', 'd2', 'd3'], { prune: true })),
     ).toMatchObject({ end: 'reached' })
     expect(
-      await pair({ name: 'three', estate: three }, 'one', playbook(['d1'], { prune: true })),
+      await pair({ name: 'three', simulation: three }, 'one', playbook(['d1'], { prune: true })),
     ).toMatchObject({ end: 'reached' })
   })
 })
 
 describe('a failed replica', () => {
   it('goes before anything joins', async () => {
-    const found = changed(five, estate => {
-      wipe(estate, 'd5')
-      wipe(estate, 'd2')
+    const found = changed(five, simulation => {
+      wipe(simulation, 'd5')
+      wipe(simulation, 'd2')
     })
     const { steps } = await will(playbook(['d1', 'd2', 'd3', 'd4', 'd5']), found)
     const kinds = steps.map(step => step.kind)
@@ -122,9 +127,9 @@ describe('a failed replica', () => {
         ucp: { ...topology.ucp, workers: topology.ucp.workers.filter(host => host !== 'd3') },
       }),
     }
-    const found = changed(three, estate => {
-      stopReplica(estate, id('d3'))
-      const host = estate.hosts['d3']
+    const found = changed(three, simulation => {
+      stopReplica(simulation, id('d3'))
+      const host = simulation.hosts['d3']
       if (host) host.up = false
     })
     const { steps } = await will(without, found)
@@ -133,8 +138,8 @@ describe('a failed replica', () => {
   })
 
   it('is not given its name again, however the registry writes it', async () => {
-    const found = changed(three, estate => {
-      const dtr = twinDtr(estate)
+    const found = changed(three, simulation => {
+      const dtr = getSimulatedDtr(simulation)
       if (dtr) dtr.externalHost = `${dtr.externalHost.toUpperCase()}:443`
     })
     expect((await will(playbook(['d1', 'd2', 'd3']), found)).steps).toEqual([])
@@ -150,18 +155,18 @@ describe('a failed replica', () => {
   })
 
   it('is not joined around while the majority is gone', async () => {
-    const found = changed(three, estate => {
-      wipe(estate, 'd2')
-      wipe(estate, 'd3')
+    const found = changed(three, simulation => {
+      wipe(simulation, 'd2')
+      wipe(simulation, 'd3')
     })
     const { codes } = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), found)
     expect(codes).toContain('RB0891')
   })
 
   it('is called nothing but lost while its majority is gone, whatever a start may bring', async () => {
-    const found = changed(three, estate => {
-      wipe(estate, 'd1')
-      wipe(estate, 'd3')
+    const found = changed(three, simulation => {
+      wipe(simulation, 'd1')
+      wipe(simulation, 'd3')
     })
     const { seen } = await will(playbook(['d1', 'd2', 'd3']), found)
     const said = seen.findings.filter(({ severity }) => severity === 'error')
@@ -198,23 +203,25 @@ describe('replicas that get other ids on their hosts', () => {
       'dtr.join@d3',
       'dtr.whole@d1',
     ])
-    expect(await pair({ name: 'three', estate: three }, 'renamed', renamed)).toMatchObject({ end: 'reached' })
+    expect(await pair({ name: 'three', simulation: three }, 'renamed', renamed)).toMatchObject({
+      end: 'reached',
+    })
   })
 })
 
 describe('a stray', () => {
   it('is destroyed only on demand, and only when the registry answers that it is no member', async () => {
-    const found = changed(three, estate => {
-      Reflect.deleteProperty(twinDtr(estate)?.members ?? {}, id('d3'))
+    const found = changed(three, simulation => {
+      Reflect.deleteProperty(getSimulatedDtr(simulation)?.members ?? {}, id('d3'))
     })
     const quiet = await will(playbook(['d1', 'd2', 'd3']), found)
     expect(quiet.steps.filter(step => step.kind === 'dtr.destroy')).toEqual([])
     const pruned = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), found)
     const [destroy] = pruned.steps.filter(step => step.kind === 'dtr.destroy')
     expect(JSON.stringify(destroy?.run[0])).toContain('runbook-dtr-unknown')
-    const silent = changed(found, estate => {
+    const silent = changed(found, simulation => {
       for (const host of ['d1', 'd2', 'd3'])
-        for (const one of Object.values(ensureEngineState(estate, host).containers)) one.exitCode = 137
+        for (const one of Object.values(ensureEngineState(simulation, host).containers)) one.exitCode = 137
     })
     const unknown = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), silent)
     expect(unknown.steps.filter(step => step.kind === 'dtr.destroy')).toEqual([])
@@ -223,9 +230,9 @@ describe('a stray', () => {
 
 describe('an upgrade', () => {
   it('shows its hops and wants a backup accepted', async () => {
-    const old = changed(three, estate => {
+    const old = changed(three, simulation => {
       for (const host of ['d1', 'd2', 'd3'])
-        for (const one of Object.values(ensureEngineState(estate, host).containers))
+        for (const one of Object.values(ensureEngineState(simulation, host).containers))
           if (one.labels['com.docker.dtr.version'] !== undefined)
             one.labels['com.docker.dtr.version'] = '2.5.14'
     })
@@ -251,23 +258,27 @@ describe('an upgrade', () => {
 })
 
 describe('an upgrade that broke off half way', () => {
-  const half = (change: (estate: Estate) => void, behind = ['d2', 'd3'], version = '2.6.15'): Estate =>
-    changed(three, estate => {
+  const half = (
+    change: (simulation: Simulation) => void,
+    behind = ['d2', 'd3'],
+    version = '2.6.15',
+  ): Simulation =>
+    changed(three, simulation => {
       for (const host of behind)
-        for (const one of Object.values(ensureEngineState(estate, host).containers))
+        for (const one of Object.values(ensureEngineState(simulation, host).containers))
           if (one.labels['com.docker.dtr.version'] !== undefined)
             one.labels['com.docker.dtr.version'] = version
-      change(estate)
+      change(simulation)
     })
-  const renamed = (estate: Estate): void => {
-    Object.assign(twinDtr(estate) ?? {}, { externalHost: 'old.example.com' })
+  const renamed = (simulation: Simulation): void => {
+    Object.assign(getSimulatedDtr(simulation) ?? {}, { externalHost: 'old.example.com' })
   }
   const wanted = playbook(['d1', 'd2', 'd3'], { accepts })
 
   it('is ended between the removal of a lost member and its joining anew, another client name last', async () => {
-    const found = half(estate => {
-      wipe(estate, 'd3')
-      renamed(estate)
+    const found = half(simulation => {
+      wipe(simulation, 'd3')
+      renamed(simulation)
     })
     const { codes, steps } = await will(wanted, found)
     expect(codes).toEqual([])
@@ -278,28 +289,32 @@ describe('an upgrade that broke off half way', () => {
       'dtr.reconfigure@d1:front',
       'dtr.whole@d1',
     ])
-    expect(await pair({ name: 'half', estate: found }, 'three', wanted)).toMatchObject({ end: 'reached' })
+    expect(await pair({ name: 'half', simulation: found }, 'three', wanted)).toMatchObject({ end: 'reached' })
   })
 
   it('is ended after all have stopped, and the name that nobody could tell is put right in the same run', async () => {
-    const found = half(estate => {
-      for (const host of ['d1', 'd2', 'd3']) stopReplica(estate, id(host))
-      renamed(estate)
+    const found = half(simulation => {
+      for (const host of ['d1', 'd2', 'd3']) stopReplica(simulation, id(host))
+      renamed(simulation)
     })
-    expect(await pair({ name: 'stopped', estate: found }, 'three', wanted)).toMatchObject({ end: 'reached' })
+    expect(await pair({ name: 'stopped', simulation: found }, 'three', wanted)).toMatchObject({
+      end: 'reached',
+    })
   })
 
   it('is ended where one was off, whose version nobody could tell, and beside what is no member', async () => {
-    const off = half(estate => {
-      const unit = getOsState(estate, 'd3').services['docker']
+    const off = half(simulation => {
+      const unit = getOsState(simulation, 'd3').services['docker']
       if (unit) unit.active = false
     })
-    expect(await pair({ name: 'off', estate: off }, 'three', wanted)).toMatchObject({ end: 'reached' })
-    const stray = half(estate => {
-      Reflect.deleteProperty(twinDtr(estate)?.members ?? {}, id('d1'))
+    expect(await pair({ name: 'off', simulation: off }, 'three', wanted)).toMatchObject({ end: 'reached' })
+    const stray = half(simulation => {
+      Reflect.deleteProperty(getSimulatedDtr(simulation)?.members ?? {}, id('d1'))
     })
     const pruned = { ...wanted, prune: true } as const
-    expect(await pair({ name: 'stray', estate: stray }, 'three', pruned)).toMatchObject({ end: 'reached' })
+    expect(await pair({ name: 'stray', simulation: stray }, 'three', pruned)).toMatchObject({
+      end: 'reached',
+    })
   })
 
   it('never takes the newer ones back: not where the playbook went back, nor on the way to a later minor', async () => {
@@ -317,8 +332,8 @@ it.each([
   ['d1', 600],
   ['d3', -600],
 ])('says of a clock that is off that nothing can be said: %s by %s s', async (host, seconds) => {
-  const found = changed(three, estate => {
-    getOsState(estate, host).skewMs = seconds * 1000
+  const found = changed(three, simulation => {
+    getOsState(simulation, host).skewMs = seconds * 1000
   })
   const topology = playbook(['d1', 'd2', 'd3'])
   const { codes, seen } = await will(topology, found)
@@ -330,9 +345,9 @@ describe('a replica whose engine is off', () => {
   it.each([[['d3']], [['d1']], [['d2', 'd3']]])(
     '%s: comes back with it, and nobody is removed',
     async hosts => {
-      const found = changed(three, estate => {
+      const found = changed(three, simulation => {
         for (const host of hosts) {
-          const unit = getOsState(estate, host).services['docker']
+          const unit = getOsState(simulation, host).services['docker']
           if (unit) unit.active = false
         }
       })
@@ -340,27 +355,29 @@ describe('a replica whose engine is off', () => {
       const { codes, steps } = await will(wanted, found)
       expect(codes).toEqual([])
       expect(steps.filter(step => ['dtr.remove', 'dtr.join', 'dtr.install'].includes(step.kind))).toEqual([])
-      expect(await pair({ name: 'off', estate: found }, 'three', wanted)).toMatchObject({ end: 'reached' })
+      expect(await pair({ name: 'off', simulation: found }, 'three', wanted)).toMatchObject({
+        end: 'reached',
+      })
     },
   )
 })
 
 describe('settings that differ', () => {
   const moved = (
-    storage: TwinDtr['storage'],
+    storage: SimulatedDtr['storage'],
     store: string,
-    change: (estate: Estate) => void = () => undefined,
+    change: (simulation: Simulation) => void = () => undefined,
   ) =>
-    changed(three, estate => {
-      const dtr = twinDtr(estate)
+    changed(three, simulation => {
+      const dtr = getSimulatedDtr(simulation)
       if (!dtr) throw new Error('there is a registry')
       dtr.storage = storage
       for (const tag of Object.values(dtr.tags)) tag.stores = [store]
-      change(estate)
+      change(simulation)
     })
   const says = playbook(['d1', 'd2', 'd3'], { accepts: [{ code: 'RB0858', reason: 'copied on Sunday' }] })
-  const copy = (estate: Estate): void => {
-    copyImages(estate, publicStorageSettings(says.storage) as TwinDtr['storage'])
+  const copy = (simulation: Simulation): void => {
+    copyImages(simulation, publicStorageSettings(says.storage) as SimulatedDtr['storage'])
   }
 
   it.each([
@@ -387,8 +404,8 @@ describe('settings that differ', () => {
         line => /--nfs-storage-url (.*?) *--storage-migrated/.exec(line)?.[1] ?? [],
       )
       expect(exports).toEqual([...(old.kind === 'nfs' ? [''] : []), 'nfs://198.51.100.40/export/dtr'])
-      const after = twinDtr(performance.estate)
-      expect(Object.keys(after?.tags ?? {})).toEqual(Object.keys(twinDtr(three)?.tags ?? {}))
+      const after = getSimulatedDtr(performance.simulation)
+      expect(Object.keys(after?.tags ?? {})).toEqual(Object.keys(getSimulatedDtr(three)?.tags ?? {}))
       expect(after).toMatchObject({ storage: publicStorageSettings(says.storage), readOnly: false })
     },
   )
@@ -401,12 +418,12 @@ describe('settings that differ', () => {
     async (_, more) => {
       const { storage } = says
       if (storage.kind !== 'nfs') throw new Error('an export is wanted')
-      const one = changed(await built('one'), estate => {
-        const dtr = twinDtr(estate)
+      const one = changed(await built('one'), simulation => {
+        const dtr = getSimulatedDtr(simulation)
         if (!dtr) throw new Error('there is a registry')
         dtr.storage = { kind: 'local' }
         for (const tag of Object.values(dtr.tags)) tag.stores = [`local:${id('d1')}`]
-        copy(estate)
+        copy(simulation)
       })
       const { seen, steps, codes } = await will({ ...says, storage: { ...storage, ...more } }, one)
       expect(codes).toEqual([])
@@ -418,25 +435,25 @@ describe('settings that differ', () => {
       ])
       const { performance } = await watched(seen.plan, one)
       expect(performance.run.outcome).toBe('done')
-      expect(twinDtr(performance.estate)).toMatchObject({
+      expect(getSimulatedDtr(performance.simulation)).toMatchObject({
         storage: publicStorageSettings(storage),
         readOnly: false,
       })
-      expect((await will({ ...says, storage: { ...storage, ...more } }, performance.estate)).steps).toEqual(
-        [],
-      )
+      expect(
+        (await will({ ...says, storage: { ...storage, ...more } }, performance.simulation)).steps,
+      ).toEqual([])
     },
   )
 
   it('moves them with the version that runs, where an upgrade is to come', async () => {
-    const one = changed(await built('one'), estate => {
-      const dtr = twinDtr(estate)
+    const one = changed(await built('one'), simulation => {
+      const dtr = getSimulatedDtr(simulation)
       if (!dtr) throw new Error('there is a registry')
       dtr.storage = { kind: 'local' }
       for (const tag of Object.values(dtr.tags)) tag.stores = [`local:${id('d1')}`]
-      for (const { labels } of Object.values(ensureEngineState(estate, 'd1').containers))
+      for (const { labels } of Object.values(ensureEngineState(simulation, 'd1').containers))
         if (labels['com.docker.dtr.version']) labels['com.docker.dtr.version'] = '2.6.10'
-      copy(estate)
+      copy(simulation)
     })
     const wanted = { ...says, accepts: [...(says.accepts ?? []), ...accepts] }
     const { seen, steps, codes } = await will(wanted, one)
@@ -451,8 +468,8 @@ describe('settings that differ', () => {
     const { performance } = await watched(seen.plan, one)
     expect(performance.run.outcome).toBe('done')
     expect(performance.argv.find(line => line.includes('--storage-migrated'))).toContain('dtr:2.6.10 ')
-    expect(Object.keys(twinDtr(performance.estate)?.tags ?? {})).toEqual(
-      Object.keys(twinDtr(one)?.tags ?? {}),
+    expect(Object.keys(getSimulatedDtr(performance.simulation)?.tags ?? {})).toEqual(
+      Object.keys(getSimulatedDtr(one)?.tags ?? {}),
     )
   })
 
@@ -524,15 +541,15 @@ describe('settings that differ', () => {
 
   it('does not call a switch done after which an image is not whole, and lets nobody push then', async () => {
     const old = { kind: 's3', bucket: 'old' }
-    const half = moved(old, 's3:old', estate => {
-      const dtr = twinDtr(estate)
+    const half = moved(old, 's3:old', simulation => {
+      const dtr = getSimulatedDtr(simulation)
       if (dtr) dtr.readOnly = true
     })
     const { seen, codes } = await will(says, half)
     expect(codes).toEqual([])
     const { performance } = await watched(seen.plan, half)
     expect(performance.run.outcome).toBe('failed')
-    expect(twinDtr(performance.estate)?.readOnly).toBe(true)
+    expect(getSimulatedDtr(performance.simulation)?.readOnly).toBe(true)
   })
 
   it('lets no replica go that has images on its own disk: no other has them', async () => {
@@ -543,8 +560,8 @@ describe('settings that differ', () => {
     expect(seen.findings.find(({ code }) => code === 'RB0807')?.message).toContain(`${id('d2')} on d2`)
     const accepted = { ...one, accepts: [{ code: 'RB0807', reason: 'copied to d1' }] }
     expect((await will(accepted, found)).codes).toEqual([])
-    const empty = changed(found, estate => {
-      Object.assign(twinDtr(estate) ?? {}, { repositories: [], tags: {} })
+    const empty = changed(found, simulation => {
+      Object.assign(getSimulatedDtr(simulation) ?? {}, { repositories: [], tags: {} })
     })
     expect((await will(one, empty)).codes).toEqual([])
   })
@@ -567,9 +584,9 @@ describe('settings that differ', () => {
     const { storage, dtr, ...rest } = playbook(['d1', 'd2', 'd3'])
     if (storage.kind !== 'nfs' || !dtr) throw new Error('an export is wanted')
     const topology = { ...rest, dtr: { ...dtr, version }, storage: { ...storage, options: 'rw,nfsvers=4' } }
-    const old = changed(three, estate => {
+    const old = changed(three, simulation => {
       for (const { host } of dtr.replicas)
-        for (const { labels } of Object.values(ensureEngineState(estate, host).containers))
+        for (const { labels } of Object.values(ensureEngineState(simulation, host).containers))
           if (labels['com.docker.dtr.version']) labels['com.docker.dtr.version'] = version
     })
     const { seen, steps } = await will(topology, old)
@@ -605,20 +622,20 @@ describe('settings that differ', () => {
     const base = playbook(['d1', 'd2', 'd3'])
     const certificates = { ca: pinned('ca.pem'), cert: pinned('new.pem'), key: { secret: 'file:key.pem' } }
     const topology = { ...base, ...(base.dtr && { dtr: { ...base.dtr, certificates } }) }
-    const found = changed(three, estate => {
-      Object.assign(twinDtr(estate) ?? {}, { webCertificate: 'the one of before\n' })
+    const found = changed(three, simulation => {
+      Object.assign(getSimulatedDtr(simulation) ?? {}, { webCertificate: 'the one of before\n' })
     })
     const { seen, steps } = await will(topology, found)
     expect(steps.map(step => step.id)).toEqual(['dtr.reconfigure@d1:front'])
     const { performance } = await watched(seen.plan, found)
     expect(performance.run.outcome).toBe('done')
-    expect(twinDtr(performance.estate)).toMatchObject({
+    expect(getSimulatedDtr(performance.simulation)).toMatchObject({
       webCertificate: content('new.pem'),
-      externalHost: twinDtr(found)?.externalHost,
-      tags: twinDtr(found)?.tags,
+      externalHost: getSimulatedDtr(found)?.externalHost,
+      tags: getSimulatedDtr(found)?.tags,
     })
     expect(JSON.stringify([seen.plan, performance.events, performance.argv])).not.toContain(CANARY)
-    expect(await pair({ name: 'certificate', estate: found }, 'three', topology)).toMatchObject({
+    expect(await pair({ name: 'certificate', simulation: found }, 'three', topology)).toMatchObject({
       end: 'reached',
     })
     const swept = await rehearse(seen.plan, stageOf(found), ({ at }) => at % 5 === 0)
@@ -626,19 +643,19 @@ describe('settings that differ', () => {
   })
 
   it('puts a replica on other ports out of the balancer and back', async () => {
-    const found = changed(three, estate => {
-      const one = twinDtr(estate)?.members[id('d2')]
+    const found = changed(three, simulation => {
+      const one = getSimulatedDtr(simulation)?.members[id('d2')]
       if (one) Object.assign(one, { httpPort: 8081, httpsPort: 4443 })
     })
-    expect(await pair({ name: 'ports', estate: found }, 'three', playbook(['d1', 'd2', 'd3']))).toMatchObject(
-      { end: 'reached' },
-    )
+    expect(
+      await pair({ name: 'ports', simulation: found }, 'three', playbook(['d1', 'd2', 'd3'])),
+    ).toMatchObject({ end: 'reached' })
   })
 })
 
 it('survives a sample of single faults on the way from five to three with a ghost', async () => {
-  const found = changed(five, estate => {
-    wipe(estate, 'd2')
+  const found = changed(five, simulation => {
+    wipe(simulation, 'd2')
   })
   const { seen } = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), found)
   const result = await rehearse(seen.plan, stageOf(found), ({ at }) => at % 17 === 0)
@@ -654,11 +671,11 @@ it('is told by who went on alone, not by old members that came back together and
   const [, , last] = wanted?.dtr.replicas ?? []
   if (!wanted || !last) throw new Error('three replicas')
   const facts = new Map((await look(topology, three)).facts)
-  expect(observeMembership(wanted, facts).members).toHaveLength(3)
-  const key = factKey(askCluster(wanted, last))
+  expect(readDtrMembership(wanted, facts).members).toHaveLength(3)
+  const key = factKey(dtrClusterQuery(wanted, last))
   const told = facts.get(key) as { readonly members: { readonly [id: string]: Json } }
   facts.set(key, { ...told, members: { [last.id]: told.members[last.id] ?? null } })
-  const { reportingReplica, members, strays } = observeMembership(wanted, facts)
+  const { reportingReplica, members, strays } = readDtrMembership(wanted, facts)
   expect(reportingReplica?.host).toBe('d3')
   expect(members.map(({ host }) => host)).toEqual(['d3'])
   expect(strays.map(({ host }) => host)).toEqual(['d1', 'd2'])

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { trustsUcp } from '../../../src/catalog/dtr/modelTrust.ts'
 import { loginManagerFact } from '../../../src/catalog/dtr/facts.ts'
 import { planCaRotation } from '../../../src/catalog/dtr/caRotation.ts'
-import { twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { askLoginManager, type DtrTopology } from '../../../src/catalog/dtr/questions.ts'
-import { askOwnCertificate } from '../../../src/catalog/ucp/ownCertificate.ts'
+import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { loginManagerQuery, type DtrTopology } from '../../../src/catalog/dtr/queries.ts'
+import { ownCertificateQuery } from '../../../src/catalog/ucp/ownCertificate.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../src/plan/step.ts'
-import type { CommandModel } from '../../../src/twin/estate.ts'
+import type { CommandModel } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { example } from '../../sweep/examples.ts'
 import { platform } from '../ucp/topology.ts'
@@ -26,46 +26,46 @@ describe('a UCP certificate of another authority beside a registry', () => {
       'ucp.recertify@m1',
     ])
     let calls = 0
-    const watch: CommandModel = (_line, _host, estate) => {
+    const watch: CommandModel = (_line, _host, simulation) => {
       calls++
-      expect(trustsUcp(estate)).toBe(true)
+      expect(trustsUcp(simulation)).toBe(true)
       return undefined
     }
-    const { run, estate } = await simulateRun(plan, { ...stage, models: [watch, ...stage.models] }, {})
+    const { run, simulation } = await simulateRun(plan, { ...stage, models: [watch, ...stage.models] }, {})
     expect(run.outcome).toBe('done')
     expect(calls).toBeGreaterThan(50)
-    expect(trustsUcp(estate)).toBe(true)
-    expect(twinDtr(estate)?.asks?.url).not.toBe(twinDtr(stage.estate)?.asks?.url)
+    expect(trustsUcp(simulation)).toBe(true)
+    expect(getSimulatedDtr(simulation)?.asks?.url).not.toBe(getSimulatedDtr(stage.simulation)?.asks?.url)
   })
 
   it('would leave the registry alone if the manager that it asks came first', async () => {
     const { plan, stage } = await renewing
     const [last] = plan.steps.filter(({ id }) => id === 'ucp.recertify@m1')
     const steps = [{ ...(last ?? expect.fail()), needs: [], requires: [] }]
-    const { estate } = await simulateRun({ ...plan, steps }, stage, {})
-    expect(trustsUcp(estate)).toBe(false)
+    const { simulation } = await simulateRun({ ...plan, steps }, stage, {})
+    expect(trustsUcp(simulation)).toBe(false)
   })
 
   it('goes back the same way, and the registry is never left alone there either', async () => {
     const { plan, stage } = await renewing
     const done = await simulateRun(plan, stage, {})
-    for (const host of Object.values(done.estate.hosts)) host.jobs = {}
+    for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
     const back = moves(plan.steps)
       .map(({ undo, ...step }) => ({ ...step, requires: [], ...(undo ?? expect.fail(step.id)) }))
       .reverse()
     const steps = back.map((step, i) => ({ ...step, needs: back.slice(i - 1, i).map(({ id }) => id) }))
-    const watch: CommandModel = (_line, _host, estate) => {
-      expect(trustsUcp(estate)).toBe(true)
+    const watch: CommandModel = (_line, _host, simulation) => {
+      expect(trustsUcp(simulation)).toBe(true)
       return undefined
     }
     const models = [watch, ...stage.models]
-    const { run, estate } = await simulateRun(
+    const { run, simulation } = await simulateRun(
       { ...plan, steps },
-      { ...stage, models, estate: done.estate },
+      { ...stage, models, simulation: done.simulation },
       {},
     )
     expect(run.outcome).toBe('done')
-    expect(twinDtr(estate)?.asks).toEqual(twinDtr(stage.estate)?.asks)
+    expect(getSimulatedDtr(simulation)?.asks).toEqual(getSimulatedDtr(stage.simulation)?.asks)
   })
 })
 
@@ -100,10 +100,10 @@ describe('how a registry is led over to another authority', () => {
     const facts = new Map<string, Json>(
       Object.entries(authorities).flatMap(([host, ca]): [string, Json][] => [
         [factKey({ fact: 'ucp.node', host }), { version: '3.2.6' }],
-        [factKey(askOwnCertificate(one.ucp, host)), { ca, cert: 'cert', key: true, served: true }],
+        [factKey(ownCertificateQuery(one.ucp, host)), { ca, cert: 'cert', key: true, served: true }],
       ]),
     )
-    if (asks !== undefined) facts.set(factKey(askLoginManager(one, replica)), asks)
+    if (asks !== undefined) facts.set(factKey(loginManagerQuery(one, replica)), asks)
     return planCaRotation(one, replica, facts)
   }
   const asking = (manager: string | null): Json => ({ manager, direct: manager !== null })

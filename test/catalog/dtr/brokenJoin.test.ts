@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
 import { dtr } from '../../../src/catalog/dtr/index.ts'
-import { twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { computeMargins } from '../../../src/plan/quorum.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from './onTwin.ts'
 
@@ -12,21 +12,21 @@ const topology = example('dtr-ha')
 const ids = (topology.dtr?.replicas ?? []).map(one => one.id).sort()
 const failed = ({ run }: SimulatedRun) =>
   [...run.steps].flatMap(([id, step]) => (step.failure ? [[id, step.failure.why]] : []))
-const again = (estate: Estate): Estate => {
-  const copy = structuredClone(estate)
+const again = (simulation: Simulation): Simulation => {
+  const copy = structuredClone(simulation)
   for (const host of Object.values(copy.hosts)) host.jobs = {}
   return copy
 }
-const carry = (plan: Plan, estate: Estate) =>
-  simulateRun(plan, stageOf(topology, estate), { guardProbes: true })
+const carry = (plan: Plan, simulation: Simulation) =>
+  simulateRun(plan, stageOf(topology, simulation), { guardProbes: true })
 /** Nine containers each, every table on every member, nothing left of a bootstrapper. */
-const isWhole = (estate: Estate): boolean =>
+const isWhole = (simulation: Simulation): boolean =>
   (topology.dtr?.replicas ?? []).every(({ host, id }) => {
-    const names = Object.keys(ensureEngineState(estate, host).containers)
+    const names = Object.keys(ensureEngineState(simulation, host).containers)
     return names.filter(name => name.endsWith(`-${id}`)).length === 9 && !names.includes('dtr-phase2')
   }) &&
-  Object.values(twinDtr(estate)?.members ?? {}).every(one => one.bare !== true) &&
-  JSON.stringify(Object.keys(twinDtr(estate)?.members ?? {}).sort()) === JSON.stringify(ids)
+  Object.values(getSimulatedDtr(simulation)?.members ?? {}).every(one => one.bare !== true) &&
+  JSON.stringify(Object.keys(getSimulatedDtr(simulation)?.members ?? {}).sort()) === JSON.stringify(ids)
 
 /** How the last join ends, by what became of its second phase. */
 describe.each([
@@ -40,19 +40,19 @@ describe.each([
   beforeAll(async () => {
     const stage = stageOf(topology)
     plan = planOf(topology, await look(topology, stage))
-    stage.estate.shared['dtrTrouble'] = { d3: trouble }
+    stage.simulation.shared['dtrTrouble'] = { d3: trouble }
     broken = await simulateRun(plan, stage, { guardProbes: true })
   })
 
   it('fails, and is cleared and done anew when the same plan goes on', async () => {
     expect(failed(broken)).toEqual([['dtr.join@d3', why]])
-    const done = await carry(plan, again(broken.estate))
+    const done = await carry(plan, again(broken.simulation))
     expect(failed(done)).toEqual([])
-    expect(isWhole(done.estate)).toBe(true)
+    expect(isWhole(done.simulation)).toBe(true)
   })
 
   it('is cleared and done anew by a new plan, and told as what it is', async () => {
-    const stage = stageOf(topology, again(broken.estate))
+    const stage = stageOf(topology, again(broken.simulation))
     const facts = await look(topology, stage)
     const next = planOf(topology, facts)
     if (trouble === 'half' || trouble === 'bare') {
@@ -65,8 +65,8 @@ describe.each([
         trouble === 'half' ? /5 of 9 containers up/ : /tables without a copy on/,
       )
     }
-    const done = await carry(next, stage.estate)
+    const done = await carry(next, stage.simulation)
     expect(failed(done)).toEqual([])
-    expect(isWhole(done.estate)).toBe(true)
+    expect(isWhole(done.simulation)).toBe(true)
   })
 })

@@ -7,7 +7,7 @@ import {
   buildEmergencyRepairCommand,
   buildUpgradeCommand,
 } from '../../../src/catalog/dtr/commands.ts'
-import { asDtrTopology } from '../../../src/catalog/dtr/questions.ts'
+import { asDtrTopology } from '../../../src/catalog/dtr/queries.ts'
 import { publicStorageSettings } from '../../../src/catalog/dtr/plays/objectStorage.ts'
 import { showCommand, showValue } from '../../../src/plan/show.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'

@@ -2,8 +2,8 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
-import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { findContainerOnHost, ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { findContainerOnHost, ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
 import { updateStorageHost } from '../../../src/catalog/storage/state.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { countQuorum } from '../../../src/plan/quorum.ts'
@@ -11,7 +11,7 @@ import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../src/twin/play.ts'
 import { CANARY, example, look, planOf, stageOf } from './onTwin.ts'
 
@@ -22,10 +22,10 @@ const ids = [r1.id, r2.id, r3.id]
 
 const failuresOf = (done: SimulatedRun) =>
   [...done.run.steps].flatMap(([id, step]) => (step.failure ? [[id, step.failure] as const] : []))
-async function apply(estate: Estate): Promise<{ done: SimulatedRun; plan: Plan; facts: Facts }> {
-  const stage = stageOf(topology, structuredClone(estate))
+async function apply(simulation: Simulation): Promise<{ done: SimulatedRun; plan: Plan; facts: Facts }> {
+  const stage = stageOf(topology, structuredClone(simulation))
   // Another run has another name, and so other jobs.
-  for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
+  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
   return { plan, facts, done: await simulateRun(plan, stage, { guardProbes: true }) }
@@ -37,15 +37,15 @@ const codes = (facts: Facts) =>
 
 describe('a registry on the twin', () => {
   let bare: Awaited<ReturnType<typeof apply>>
-  let whole: Estate
+  let whole: Simulation
   beforeAll(async () => {
-    bare = await apply(stageOf(topology).estate)
-    whole = bare.done.estate
+    bare = await apply(stageOf(topology).simulation)
+    whole = bare.done.simulation
   })
-  const changed = (change: (estate: Estate) => void): Estate => {
-    const estate = structuredClone(whole)
-    change(estate)
-    return estate
+  const changed = (change: (simulation: Simulation) => void): Simulation => {
+    const simulation = structuredClone(whole)
+    change(simulation)
+    return simulation
   }
 
   it('begins UCP on a host that has its images, while others still get theirs', () => {
@@ -72,13 +72,13 @@ describe('a registry on the twin', () => {
         topology,
         changed(() => undefined),
       )
-      for (const one of Object.values(stage.estate.hosts)) one.jobs = {}
+      for (const one of Object.values(stage.simulation.hosts)) one.jobs = {}
       const plan = planOf(topology, await look(topology, stage))
-      const { clockMs } = stage.estate
-      const container = findContainerOnHost(stage.estate, host, name)
+      const { clockMs } = stage.simulation
+      const container = findContainerOnHost(stage.simulation, host, name)
       if (!container) throw new Error(`${host} has no ${name}`)
       const restarted = container.healthyMs === null ? { startsMs: clockMs } : { healthyMs: clockMs + 20_000 }
-      ensureEngineState(stage.estate, host).containers[name] = { ...container, ...restarted }
+      ensureEngineState(stage.simulation, host).containers[name] = { ...container, ...restarted }
       const done = await simulateRun(plan, stage, { guardProbes: true })
       expect(failuresOf(done)).toEqual([])
       expect(done.events.filter(event => event.kind === 'op-started')).toEqual([])
@@ -154,10 +154,10 @@ describe('a registry on the twin', () => {
     expect(database && countQuorum(database, again.facts)).toEqual({ members: 3, up: 3, spare: 1 })
   })
 
-  it('keeps every secret out of plan, events, argument lists and the estate', () => {
+  it('keeps every secret out of plan, events, argument lists and the simulation', () => {
     const { plan, done } = bare
     expect(
-      JSON.stringify([plan, done.events, done.argv, done.estate.shared, done.estate.hosts]),
+      JSON.stringify([plan, done.events, done.argv, done.simulation.shared, done.simulation.hosts]),
     ).not.toContain(CANARY)
   })
 
@@ -172,8 +172,8 @@ describe('a registry on the twin', () => {
 
   it('starts a replica that has stopped, and joins nothing', async () => {
     const { done, plan, facts } = await apply(
-      changed(estate => {
-        stopReplica(estate, r2.id)
+      changed(simulation => {
+        stopReplica(simulation, r2.id)
       }),
     )
     expect(plan.steps.map(step => step.kind)).toContain('dtr.start')
@@ -187,8 +187,8 @@ describe('a registry on the twin', () => {
 
   it('starts the first one too, and never installs a second registry', async () => {
     const { done, plan } = await apply(
-      changed(estate => {
-        stopReplica(estate, r1.id)
+      changed(simulation => {
+        stopReplica(simulation, r1.id)
       }),
     )
     expect(plan.steps.filter(step => step.kind === 'dtr.install')).toEqual([])
@@ -196,23 +196,23 @@ describe('a registry on the twin', () => {
   })
 
   it('joins a lost first replica through another member after a person removed it', async () => {
-    const lost = changed(estate => {
-      ensureEngineState(estate, r1.host).containers = {}
-      ensureEngineState(estate, r1.host).volumes = {}
-      Reflect.deleteProperty(twinDtr(estate)?.members ?? {}, r1.id)
+    const lost = changed(simulation => {
+      ensureEngineState(simulation, r1.host).containers = {}
+      ensureEngineState(simulation, r1.host).volumes = {}
+      Reflect.deleteProperty(getSimulatedDtr(simulation)?.members ?? {}, r1.id)
     })
     const { done, plan } = await apply(lost)
     const join = plan.steps.find((step): step is Step => step.id === `dtr.join@${r1.host}`)
     expect(JSON.stringify(join?.run)).toContain(r2.id)
     expect(failuresOf(done)).toEqual([])
-    expect(Object.keys(twinDtr(done.estate)?.members ?? {}).sort()).toEqual([...ids].sort())
+    expect(Object.keys(getSimulatedDtr(done.simulation)?.members ?? {}).sort()).toEqual([...ids].sort())
   })
 
   it('names a ghost, takes it out through a healthy replica before anything joins, and joins it anew', async () => {
     const { done, facts, plan } = await apply(
-      changed(estate => {
-        ensureEngineState(estate, r3.host).containers = {}
-        ensureEngineState(estate, r3.host).volumes = {}
+      changed(simulation => {
+        ensureEngineState(simulation, r3.host).containers = {}
+        ensureEngineState(simulation, r3.host).volumes = {}
       }),
     )
     expect(codes(facts)).toEqual(['RB0856'])
@@ -223,13 +223,13 @@ describe('a registry on the twin', () => {
     expect(failuresOf(done)).toEqual([])
     const ran = done.events.flatMap(event => (event.kind === 'step-started' ? [event.step] : []))
     expect(ran.indexOf(`dtr.remove@d1:${r3.id}`)).toBeLessThan(ran.indexOf('dtr.join@d3'))
-    expect(Object.keys(twinDtr(done.estate)?.members ?? {}).sort()).toEqual([...ids].sort())
+    expect(Object.keys(getSimulatedDtr(done.simulation)?.members ?? {}).sort()).toEqual([...ids].sort())
   })
 
   it('names members and storage the playbook does not mean', async () => {
     const { facts } = await apply(
-      changed(estate => {
-        const dtr = twinDtr(estate)
+      changed(simulation => {
+        const dtr = getSimulatedDtr(simulation)
         if (!dtr) throw new Error('no registry')
         dtr.storage = { kind: 'nfs', url: 'nfs://elsewhere/x' }
         dtr.members['ffffffffffff'] = { host: 'w2', httpPort: 80, httpsPort: 443, joinedMs: 0 }
@@ -240,8 +240,8 @@ describe('a registry on the twin', () => {
 
   it('finishes an upgrade that stopped half way, and asks for a backup first', async () => {
     const { facts, done } = await apply(
-      changed(estate => {
-        for (const one of Object.values(ensureEngineState(estate, r2.host).containers))
+      changed(simulation => {
+        for (const one of Object.values(ensureEngineState(simulation, r2.host).containers))
           if (one.labels['com.docker.dtr.version'] !== undefined)
             one.labels['com.docker.dtr.version'] = '2.7.5'
       }),
@@ -249,7 +249,7 @@ describe('a registry on the twin', () => {
     expect(codes(facts)).toEqual(['RB0851', 'RB0882'])
     expect(failuresOf(done)).toEqual([])
     expect(
-      Object.values(ensureEngineState(done.estate, r2.host).containers).map(
+      Object.values(ensureEngineState(done.simulation, r2.host).containers).map(
         one => one.labels['com.docker.dtr.version'],
       ),
     ).not.toContain('2.7.5')
@@ -257,45 +257,45 @@ describe('a registry on the twin', () => {
 })
 
 describe('what can go wrong on the way', () => {
-  const from = async (change: (estate: Estate) => void) => {
-    const { estate } = stageOf(topology)
-    change(estate)
-    return apply(estate)
+  const from = async (change: (simulation: Simulation) => void) => {
+    const { simulation } = stageOf(topology)
+    change(simulation)
+    return apply(simulation)
   }
 
   it('stops before the registry when one host takes another disk for the shared storage', async () => {
-    const { done } = await from(estate => {
-      updateStorageHost(estate, 'd3', { ownDisk: true })
+    const { done } = await from(simulation => {
+      updateStorageHost(simulation, 'd3', { ownDisk: true })
     })
     expect(failuresOf(done).map(([id]) => id)).toContain('storage.prove@d3')
-    expect(twinDtr(done.estate)).toBeUndefined()
+    expect(getSimulatedDtr(done.simulation)).toBeUndefined()
   })
 
   it('resumes a join that broke off half way: its remains are cleared, it is joined once', async () => {
-    const { done } = await from(estate => {
-      estate.shared['dtrTrouble'] = { d2: true }
+    const { done } = await from(simulation => {
+      simulation.shared['dtrTrouble'] = { d2: true }
     })
     expect(failuresOf(done).map(([id, failure]) => [id, failure.why])).toEqual([['dtr.join@d2', 'exit']])
-    expect(Object.keys(ensureEngineState(done.estate, 'd2').volumes).some(name => name.endsWith(r2.id))).toBe(
-      true,
-    )
-    const again = await apply(done.estate)
+    expect(
+      Object.keys(ensureEngineState(done.simulation, 'd2').volumes).some(name => name.endsWith(r2.id)),
+    ).toBe(true)
+    const again = await apply(done.simulation)
     expect(failuresOf(again.done)).toEqual([])
-    expect(Object.keys(twinDtr(again.done.estate)?.members ?? {}).sort()).toEqual([...ids].sort())
+    expect(Object.keys(getSimulatedDtr(again.done.simulation)?.members ?? {}).sort()).toEqual([...ids].sort())
   })
 
   it('resumes an install that broke off half way', async () => {
-    const { done } = await from(estate => {
-      estate.shared['dtrTrouble'] = { d1: true }
+    const { done } = await from(simulation => {
+      simulation.shared['dtrTrouble'] = { d1: true }
     })
     expect(failuresOf(done).map(([id]) => id)).toEqual(['dtr.install@d1'])
-    const again = await apply(done.estate)
+    const again = await apply(done.simulation)
     expect(failuresOf(again.done)).toEqual([])
   })
 
   it('refuses to touch remains that are not ours', async () => {
-    const { done } = await from(estate => {
-      ensureEngineState(estate, 'd1').volumes[`dtr-rethink-${r1.id}`] = {
+    const { done } = await from(simulation => {
+      ensureEngineState(simulation, 'd1').volumes[`dtr-rethink-${r1.id}`] = {
         driver: 'local',
         options: {},
         files: { precious: 'data' },
@@ -303,14 +303,14 @@ describe('what can go wrong on the way', () => {
     })
     const [[id, failure] = []] = failuresOf(done)
     expect([id, failure?.why === 'exit' && failure.code]).toEqual(['dtr.install@d1', 3])
-    expect(ensureEngineState(done.estate, 'd1').volumes[`dtr-rethink-${r1.id}`]?.files['precious']).toBe(
+    expect(ensureEngineState(done.simulation, 'd1').volumes[`dtr-rethink-${r1.id}`]?.files['precious']).toBe(
       'data',
     )
   })
 
   it('says that a host has no curl instead of guessing', async () => {
-    const { done } = await from(estate => {
-      getOsState(estate, 'd1').curl = false
+    const { done } = await from(simulation => {
+      getOsState(simulation, 'd1').curl = false
     })
     const [[, failure] = []] = failuresOf(done)
     expect(['unobservable', 'exit']).toContain(failure?.why)

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { compilePlan, listRequiredFacts } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../src/plan/step.ts'
 import { readFactsFromHosts } from '../../../src/run/observe.ts'
@@ -11,7 +11,7 @@ import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import type { SimulationSetup } from '../../../src/twin/play.ts'
 
 /** Every secret reference of a playbook gets a value that is easy to look for. */
@@ -27,9 +27,12 @@ export function example(name: string): Topology {
   return topology
 }
 
-export function stageOf(topology: Topology, estate: Estate = createBareEstate(topology)): SimulationSetup {
+export function stageOf(
+  topology: Topology,
+  simulation: Simulation = createBareSimulation(topology),
+): SimulationSetup {
   return {
-    estate,
+    simulation,
     models: products.map(product => product.model),
     facts: new Map(products.flatMap(product => product.facts).map(fact => [fact.name, fact])),
     secret,
@@ -44,15 +47,15 @@ export function stageOf(topology: Topology, estate: Estate = createBareEstate(to
   }
 }
 
-/** What planning would see of the stage's estate. */
+/** What planning would see of the stage's simulation. */
 export async function look(
   topology: Topology,
   stage: SimulationSetup,
   also: (facts: Facts) => readonly FactRef[] = () => [],
 ): Promise<Facts> {
-  const estate = structuredClone(stage.estate)
-  const clock = createVirtualClock(estate.clockMs)
-  const connect = connectTwin(estate, stage.models, clock, { guardProbes: true })
+  const simulation = structuredClone(stage.simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(simulation, stage.models, clock, { guardProbes: true })
   const world = {
     ...stage,
     hosts: topology.hosts,

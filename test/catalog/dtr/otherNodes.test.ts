@@ -25,8 +25,8 @@ async function seenAfter(before: string, after: string, prune = false) {
   writeFileSync(next, after)
   const { io } = heard(folder)
   const playbook = await loadValidPlaybook(next, io, prune)
-  const { estate } = await createSimulatedHosts(playbook, await loadValidPlaybook(old, io))
-  return { ...(await surveySimulated(playbook, estate)), topology: playbook.topology }
+  const { simulation } = await createSimulatedHosts(playbook, await loadValidPlaybook(old, io))
+  return { ...(await surveySimulated(playbook, simulation)), topology: playbook.topology }
 }
 
 async function foundAfter(before: string, after: string): Promise<readonly string[]> {

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { awaitStableHealthScript } from '../../../src/catalog/dtr/scripts.ts'
-import { twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { computeMargins } from '../../../src/plan/quorum.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -24,7 +24,7 @@ describe('an object store that the registry cannot reach', () => {
   let broken: SimulatedRun
   beforeAll(async () => {
     const stage = stageOf(wrong)
-    stage.estate.shared['unreachable'] = [TYPO]
+    stage.simulation.shared['unreachable'] = [TYPO]
     plan = planOf(wrong, await look(wrong, stage))
     broken = await simulateRun(plan, stage, { guardProbes: true })
   })
@@ -33,13 +33,13 @@ describe('an object store that the registry cannot reach', () => {
     const [[id, failure] = []] = failures(broken)
     expect(id).toBe('dtr.storage@d1')
     expect(failure).toMatchObject({ why: 'goal-not-met', reason: '503 storage: registry is not reachable' })
-    expect(Object.keys(twinDtr(broken.estate)?.members ?? {})).toHaveLength(1)
+    expect(Object.keys(getSimulatedDtr(broken.simulation)?.members ?? {})).toHaveLength(1)
   })
 
   it('is set anew when the playbook is right, first of all, with no copy of nothing', async () => {
-    const estate = structuredClone(broken.estate)
-    for (const host of Object.values(estate.hosts)) host.jobs = {}
-    const stage = stageOf(right, estate)
+    const simulation = structuredClone(broken.simulation)
+    for (const host of Object.values(simulation.hosts)) host.jobs = {}
+    const stage = stageOf(right, simulation)
     const facts = await look(right, stage)
     const codes = collectFindings(right, products, facts)
       .filter(one => one.severity === 'error')
@@ -50,7 +50,7 @@ describe('an object store that the registry cannot reach', () => {
     expect(computeMargins(next.quorums, facts)['DTR database']).toMatchObject({ members: 1, up: 1 })
     const done = await simulateRun(next, stage, { guardProbes: true })
     expect(failures(done)).toEqual([])
-    expect(Object.keys(twinDtr(done.estate)?.members ?? {})).toHaveLength(5)
+    expect(Object.keys(getSimulatedDtr(done.simulation)?.members ?? {})).toHaveLength(5)
     expect(done.events.some(one => one.kind === 'op-started' && one.step === 'dtr.install@d1')).toBe(false)
   })
 })

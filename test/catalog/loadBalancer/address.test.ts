@@ -31,7 +31,7 @@ import type { Json, Plan } from '../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../src/playbook/schema.gen.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { bench } from '../sh.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
@@ -61,21 +61,21 @@ const due = (plan: Plan, facts: Facts) =>
   forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
 const ofBalancers = (ids: readonly string[]) => ids.filter(id => id.startsWith('loadBalancer.'))
 
-async function applied(topology: Topology, estate?: Estate) {
-  const stage = stageOf(topology, estate)
+async function applied(topology: Topology, simulation?: Simulation) {
+  const stage = stageOf(topology, simulation)
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
   const done = await simulateRun(plan, stage, {})
   expect([...done.run.steps].filter(([, step]) => step.failure)).toEqual([])
-  for (const host of Object.values(done.estate.hosts)) host.jobs = {}
-  return { plan, facts, estate: done.estate }
+  for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
+  return { plan, facts, simulation: done.simulation }
 }
 
 describe('an address that balancers share', () => {
   const topology = sharing(IP)
-  let whole: Estate
+  let whole: Simulation
   beforeAll(async () => {
-    whole = (await applied(topology)).estate
+    whole = (await applied(topology)).simulation
   })
 
   it('is held by the first, and then nothing is left to do', async () => {
@@ -92,21 +92,21 @@ describe('an address that balancers share', () => {
   })
 
   it('moves when its balancer stops, and does not move back', async () => {
-    const estate = structuredClone(whole)
-    const { haproxy } = getOsState(estate, 'lb1').services
+    const simulation = structuredClone(whole)
+    const { haproxy } = getOsState(simulation, 'lb1').services
     if (!haproxy) throw new Error('lb1 has no HAProxy')
     haproxy.active = false
-    updateAddressHeldSince(estate)
-    expect(listAddressHolders(estate, IP)).toEqual(['lb2'])
-    expect(listReachableBalancers(estate, ['lb1', 'lb2'])).toEqual(['lb2'])
+    updateAddressHeldSince(simulation)
+    expect(listAddressHolders(simulation, IP)).toEqual(['lb2'])
+    expect(listReachableBalancers(simulation, ['lb1', 'lb2'])).toEqual(['lb2'])
     haproxy.active = true
-    updateAddressHeldSince(estate)
-    expect(listAddressHolders(estate, IP)).toEqual(['lb2'])
+    updateAddressHeldSince(simulation)
+    expect(listAddressHolders(simulation, IP)).toEqual(['lb2'])
     // A change begins where no client is.
     const { dtr } = topology
     if (!dtr) throw new Error('the example has no registry')
     const changed = { ...topology, dtr: { ...dtr, replicas: dtr.replicas.slice(1) } }
-    const facts = await look(changed, stageOf(changed, estate))
+    const facts = await look(changed, stageOf(changed, simulation))
     const steps = buildProductSteps(changed, [loadBalancer], facts).flatMap(one => one.steps)
     const needs = (id: string) => steps.find(step => step.id === id)?.needs
     expect(needs('loadBalancer.configure@lb2')).toContain('loadBalancer.address@lb1')
@@ -114,39 +114,40 @@ describe('an address that balancers share', () => {
   })
 
   it('is with both where they do not hear each other, with nobody where none works, and status says so', async () => {
-    const estate = structuredClone(whole)
-    const at = estate.hosts['lb2']
+    const simulation = structuredClone(whole)
+    const at = simulation.hosts['lb2']
     if (at) at.state['cutOff'] = true
-    const seen = async () => loadBalancer.status(topology, await look(topology, stageOf(topology, estate)))[0]
+    const seen = async () =>
+      loadBalancer.status(topology, await look(topology, stageOf(topology, simulation)))[0]
     expect(await seen()).toMatchObject({
       state: 'degraded',
       detail: 'lb1 and lb2 have it at once: they do not hear each other (VRRP, IP protocol 112)',
     })
     for (const host of ['lb1', 'lb2'])
-      Object.assign(getOsState(estate, host).services['haproxy'] ?? {}, { active: false })
+      Object.assign(getOsState(simulation, host).services['haproxy'] ?? {}, { active: false })
     expect(await seen()).toMatchObject({ state: 'degraded', detail: 'no balancer has it' })
   })
 
   it('goes to the balancer that reaches members, and stays where neither does', () => {
-    const estate = structuredClone(whole)
+    const simulation = structuredClone(whole)
     const cutOff = (host: string) => {
-      Object.assign(estate.hosts[host]?.state ?? {}, {
+      Object.assign(simulation.hosts[host]?.state ?? {}, {
         drill: { x: { kind: 'break-health-check', state: 'on' } },
       })
-      updateAddressHeldSince(estate)
-      return listAddressHolders(estate, IP)
+      updateAddressHeldSince(simulation)
+      return listAddressHolders(simulation, IP)
     }
     expect([cutOff('lb1'), cutOff('lb2')]).toEqual([['lb2'], ['lb2']])
   })
 
   it('is tried from the other balancer, by the first apply and by every later plan', async () => {
     const stage = stageOf(topology)
-    stage.estate.shared['dropsSharedAddress'] = true
-    const { run, estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    stage.simulation.shared['dropsSharedAddress'] = true
+    const { run, simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect([...run.steps].flatMap(([id, { failure }]) => (failure ? [id] : []))).toEqual([
       'loadBalancer.address@lb2',
     ])
-    const facts = await look(topology, stageOf(topology, estate))
+    const facts = await look(topology, stageOf(topology, simulation))
     expect(loadBalancer.findings(topology, facts)).toMatchObject([
       { code: 'RB0638', severity: 'error', host: 'lb2' },
     ])
@@ -157,16 +158,16 @@ describe('an address that balancers share', () => {
 
   it('stays while NGINX takes the place of HAProxy, which answers on the same loopback port', async () => {
     const changed = { ...topology, loadBalancer: { ...topology.loadBalancer, kind: 'nginx' } } as Topology
-    const { estate } = await applied(changed, structuredClone(whole))
-    expect(listAddressHolders(estate, IP)).toHaveLength(1)
-    expect(getOsState(estate, 'lb1').services['haproxy']?.active).toBe(false)
+    const { simulation } = await applied(changed, structuredClone(whole))
+    expect(listAddressHolders(simulation, IP)).toHaveLength(1)
+    expect(getOsState(simulation, 'lb1').services['haproxy']?.active).toBe(false)
   })
 
   it('speaks to a newcomer before that one starts', async () => {
     const grown = sharing(IP, ['lb3', 'lb1', 'lb2'])
     const { plan, facts } = await applied(
       grown,
-      structuredClone({ ...whole, hosts: { ...stageOf(grown).estate.hosts, ...whole.hosts } }),
+      structuredClone({ ...whole, hosts: { ...stageOf(grown).simulation.hosts, ...whole.hosts } }),
     )
     const order = ofBalancers(due(plan, facts)).filter(id => id.startsWith('loadBalancer.address'))
     expect(order).toEqual([
@@ -177,10 +178,10 @@ describe('an address that balancers share', () => {
   })
 
   it('becomes another one at its holder first, while the others rest', async () => {
-    const { plan, estate } = await applied(sharing('198.51.100.6'), structuredClone(whole))
+    const { plan, simulation } = await applied(sharing('198.51.100.6'), structuredClone(whole))
     const stops = { exec: { argv: ['systemctl', 'stop', 'keepalived'] }, timeoutSeconds: 60, on: 'lb2' }
     expect(plan.steps.find(({ id }) => id === 'loadBalancer.address@lb1')?.run).toContainEqual(stops)
-    expect([listAddressHolders(estate, IP), listAddressHolders(estate, '198.51.100.6')]).toEqual([
+    expect([listAddressHolders(simulation, IP), listAddressHolders(simulation, '198.51.100.6')]).toEqual([
       [],
       ['lb1'],
     ])
@@ -194,18 +195,18 @@ describe('an address that balancers share', () => {
       'RB0615',
       'RB0639',
     ])
-    const { plan, estate } = await applied({ ...shrunk, prune: true }, structuredClone(whole))
+    const { plan, simulation } = await applied({ ...shrunk, prune: true }, structuredClone(whole))
     expect(plan.steps.map(({ id }) => id)).toContain('loadBalancer.addressGone@lb1')
-    expect(listAddressHolders(estate, IP)).toEqual(['lb2'])
-    expect(Object.keys(estate.hosts['lb1']?.files ?? {})).not.toContain(keepalivedPaths.config)
+    expect(listAddressHolders(simulation, IP)).toEqual(['lb2'])
+    expect(Object.keys(simulation.hosts['lb1']?.files ?? {})).not.toContain(keepalivedPaths.config)
   })
 
   it('stays when it has left the playbook, and goes with --prune', async () => {
     const without = sharing(undefined)
     const kept = await look(without, stageOf(without, whole))
     expect(planOf(without, kept).steps.map(({ kind }) => kind)).not.toContain('loadBalancer.addressGone')
-    const { estate, plan, facts } = await applied({ ...without, prune: true }, structuredClone(whole))
-    expect(listAddressHolders(estate, IP)).toEqual([])
+    const { simulation, plan, facts } = await applied({ ...without, prune: true }, structuredClone(whole))
+    expect(listAddressHolders(simulation, IP)).toEqual([])
     // Its holder is last, or it would move once more.
     expect(ofBalancers(due(plan, facts)).filter(id => id.includes('Gone'))).toEqual([
       'loadBalancer.addressGone@lb2',

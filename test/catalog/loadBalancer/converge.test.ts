@@ -5,22 +5,22 @@ import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts
 import { nginxPaths } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
 import { simulateServerStatus } from '../../../src/catalog/loadBalancer/haproxyModel.ts'
 import { getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { createBareEstate, type BareHostOptions } from '../../../src/catalog/os/bareHost.ts'
-import { stopReplica } from '../../../src/catalog/dtr/state.ts'
+import { createBareSimulation, type BareHostOptions } from '../../../src/catalog/os/bareHost.ts'
+import { stopReplica } from '../../../src/catalog/dtr/simulatedState.ts'
 import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { stepDefaults } from '../../../src/catalog/os/steps.ts'
 import type { Op, Plan, Step } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 
-/** A plan of one step with these ops, run on the estate. */
-async function doing(topology: Topology, estate: Estate, run: readonly Op[]) {
-  const stage = stageOf(topology, structuredClone(estate))
+/** A plan of one step with these ops, run on the simulation. */
+async function doing(topology: Topology, simulation: Simulation, run: readonly Op[]) {
+  const stage = stageOf(topology, structuredClone(simulation))
   // Another run has another name, and so other jobs.
-  for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
+  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
   const plan = planOf(topology, await look(topology, stage))
   const step: Step = {
     ...stepDefaults,
@@ -36,34 +36,34 @@ async function doing(topology: Topology, estate: Estate, run: readonly Op[]) {
     takes: { p50Seconds: 1, p90Seconds: 1 },
   }
   const done = await simulateRun({ ...plan, steps: [step] } satisfies Plan, stage, {})
-  return { estate: done.estate, failure: done.run.steps.get('x')?.failure }
+  return { simulation: done.simulation, failure: done.run.steps.get('x')?.failure }
 }
 const built = async (topology: Topology) => {
   const stage = stageOf(topology)
   const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
   expect([...done.run.steps].filter(([, step]) => step.failure)).toEqual([])
-  return done.estate
+  return done.simulation
 }
 
 describe('a balancer of ours', () => {
   const topology = example('dtr-ha')
   const [first] = topology.dtr?.replicas ?? []
-  let whole: Estate
+  let whole: Simulation
   beforeAll(async () => {
     whole = await built(topology)
   })
-  const stateOf = (estate: Estate, host: string) =>
-    simulateServerStatus(estate, 'lb1', 'dtr_https', { host, port: 443 })
+  const stateOf = (simulation: Simulation, host: string) =>
+    simulateServerStatus(simulation, 'lb1', 'dtr_https', { host, port: 443 })
 
   it('drains a host in all its pools and no other, and takes it back', async () => {
     const out = await doing(topology, whole, drainHostOps(topology, 'd2'))
     expect(out.failure).toBeUndefined()
-    expect(['d1', 'd2', 'd3'].map(host => stateOf(out.estate, host))).toEqual(['UP', 'DRAIN', 'UP'])
-    const seen = await look(topology, stageOf(topology, out.estate))
+    expect(['d1', 'd2', 'd3'].map(host => stateOf(out.simulation, host))).toEqual(['UP', 'DRAIN', 'UP'])
+    const seen = await look(topology, stageOf(topology, out.simulation))
     expect(collectFindings(topology, products, seen).map(one => one.code)).toContain('RB0875')
-    const back = await doing(topology, out.estate, enableHostOps(topology, 'd2'))
+    const back = await doing(topology, out.simulation, enableHostOps(topology, 'd2'))
     expect(back.failure).toBeUndefined()
-    expect(stateOf(back.estate, 'd2')).toBe('UP')
+    expect(stateOf(back.simulation, 'd2')).toBe('UP')
   })
 
   it('cuts no client off from a registry that only left the playbook', async () => {
@@ -77,8 +77,8 @@ describe('a balancer of ours', () => {
   })
 
   it('says beforehand which lines of others go with its configuration', async () => {
-    const said = async (estate: Estate) => {
-      const seen = await look(topology, stageOf(topology, estate))
+    const said = async (simulation: Simulation) => {
+      const seen = await look(topology, stageOf(topology, simulation))
       return collectFindings(topology, products, seen).filter(one => one.code === 'RB0873')
     }
     expect(await said(whole)).toEqual([])
@@ -96,22 +96,22 @@ describe('a balancer of ours', () => {
   })
 
   it('follows the replicas: one that has stopped is down', () => {
-    const estate = structuredClone(whole)
-    estate.clockMs += 60_000
-    stopReplica(estate, first?.id ?? '')
-    expect(stateOf(estate, 'd1')).toBe('DOWN')
-    expect(stateOf(estate, 'd2')).toBe('UP')
+    const simulation = structuredClone(whole)
+    simulation.clockMs += 60_000
+    stopReplica(simulation, first?.id ?? '')
+    expect(stateOf(simulation, 'd1')).toBe('DOWN')
+    expect(stateOf(simulation, 'd2')).toBe('UP')
   })
 
   it('keeps what stood there before beside it, and never installs what fails its own test', async () => {
-    const estate = stageOf(topology).estate
+    const simulation = stageOf(topology).simulation
     const old = { content: 'global\n  # by hand\n', mode: '0644' }
-    const files = estate.hosts['lb1']?.files ?? {}
+    const files = simulation.hosts['lb1']?.files ?? {}
     files[haproxyPaths.config] = old
-    const stage = stageOf(topology, estate)
+    const stage = stageOf(topology, simulation)
     const plan = planOf(topology, await look(topology, stage))
     const good = await simulateRun(plan, stage, {})
-    expect(good.estate.hosts['lb1']?.files[`${haproxyPaths.config}.before-runbook`]).toEqual(old)
+    expect(good.simulation.hosts['lb1']?.files[`${haproxyPaths.config}.before-runbook`]).toEqual(old)
     const broken = {
       ...plan,
       steps: plan.steps.map(step => ({
@@ -125,12 +125,14 @@ describe('a balancer of ours', () => {
     }
     const bad = await simulateRun(broken, stage, {})
     expect(bad.run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit', op: 1 })
-    expect(bad.estate.hosts['lb1']?.files[haproxyPaths.config]).toEqual(old)
+    expect(bad.simulation.hosts['lb1']?.files[haproxyPaths.config]).toEqual(old)
   })
 
   it('starts on every release that a distribution brings, and takes a text of earlier versions along', async () => {
     for (const version of ['2.0.33-0ubuntu0.1', '2.8.5-1ubuntu3', '3.0.11-1+deb13u4']) {
-      const bare = createBareEstate(topology, { lb1: { archive: { haproxy: { version, unit: 'haproxy' } } } })
+      const bare = createBareSimulation(topology, {
+        lb1: { archive: { haproxy: { version, unit: 'haproxy' } } },
+      })
       const stage = stageOf(topology, bare)
       const { run } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
       expect([...run.steps].filter(([, step]) => step.failure)).toEqual([])
@@ -153,16 +155,16 @@ describe('a balancer of ours', () => {
     const stage = stageOf(topology, older)
     const facts = await look(topology, stage)
     expect(collectFindings(topology, products, facts).map(one => one.code)).not.toContain('RB0873')
-    const { run, estate } = await simulateRun(planOf(topology, facts), stage, {})
+    const { run, simulation } = await simulateRun(planOf(topology, facts), stage, {})
     expect([...run.steps].filter(([, { touched }]) => touched).map(([id]) => id)).toEqual([
       'loadBalancer.configure@lb1',
     ])
-    expect(estate.hosts['lb1']?.files[haproxyPaths.config]?.content).not.toContain('option httpchk GET')
+    expect(simulation.hosts['lb1']?.files[haproxyPaths.config]?.content).not.toContain('option httpchk GET')
   })
 
   it('is refused beforehand where HAProxy is too old for the configuration, installed or to be installed', async () => {
     const said = async (lb1: BareHostOptions, one: Topology = topology) => {
-      const seen = await look(one, stageOf(one, createBareEstate(one, { lb1 })))
+      const seen = await look(one, stageOf(one, createBareSimulation(one, { lb1 })))
       return collectFindings(one, products, seen).filter(({ code }) => code === 'RB0816')
     }
     expect(await said({ packages: { haproxy: '1.5.18-9.el7_9.1' } })).toMatchObject([
@@ -180,11 +182,11 @@ describe('a balancer of ours', () => {
 
   it('puts a drained member back on the next apply', async () => {
     const out = await doing(topology, whole, drainHostOps(topology, 'd3'))
-    for (const host of Object.values(out.estate.hosts)) host.jobs = {}
-    const stage = stageOf(topology, out.estate)
+    for (const host of Object.values(out.simulation.hosts)) host.jobs = {}
+    const stage = stageOf(topology, out.simulation)
     const again = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(again.run.outcome).toBe('done')
-    expect(stateOf(again.estate, 'd3')).toBe('UP')
+    expect(stateOf(again.simulation, 'd3')).toBe('UP')
   })
 })
 
@@ -192,9 +194,9 @@ describe('NGINX', () => {
   const topology = example('msr-2.9-mke-3')
   it('takes a server out by its configuration, and back to the very same file', async () => {
     const whole = await built(topology)
-    const sum = (estate: Estate) =>
+    const sum = (simulation: Simulation) =>
       createHash('sha256')
-        .update(estate.hosts['lb1']?.files[nginxPaths.config]?.content ?? '')
+        .update(simulation.hosts['lb1']?.files[nginxPaths.config]?.content ?? '')
         .digest('hex')
     const replica = topology.dtr?.replicas[1]?.host ?? ''
     const out = await doing(
@@ -203,9 +205,9 @@ describe('NGINX', () => {
       drainHostOps(topology, replica).map(op => op),
     )
     expect(out.failure).toBeUndefined()
-    expect(out.estate.hosts['lb1']?.files[nginxPaths.config]?.content).toMatch(/ down;/)
-    const back = await doing(topology, out.estate, enableHostOps(topology, replica))
-    expect(sum(back.estate)).toBe(sum(whole))
+    expect(out.simulation.hosts['lb1']?.files[nginxPaths.config]?.content).toMatch(/ down;/)
+    const back = await doing(topology, out.simulation, enableHostOps(topology, replica))
+    expect(sum(back.simulation)).toBe(sum(whole))
   })
 })
 
@@ -223,6 +225,6 @@ describe('somebody else’s balancer', () => {
       whole,
       drainHostOps(topology, host).map(op => ({ ...op })),
     )
-    expect((out.estate.shared['balancer'] as { dtr: string[] }).dtr).not.toContain(host)
+    expect((out.simulation.shared['balancer'] as { dtr: string[] }).dtr).not.toContain(host)
   })
 })

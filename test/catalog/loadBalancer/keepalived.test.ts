@@ -6,7 +6,7 @@ import {
   renderKeepalivedConfig,
   keepalivedPaths,
 } from '../../../src/catalog/loadBalancer/address/keepalivedConfig.ts'
-import { renderCheckScript } from '../../../src/catalog/loadBalancer/address/checks.ts'
+import { renderKeepalivedCheckScript } from '../../../src/catalog/loadBalancer/address/checks.ts'
 import { mapBalancersToNetworkAddresses } from '../../../src/catalog/loadBalancer/address/plan.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/renderConfig.ts'
@@ -152,7 +152,7 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
   /** What the step does, with the same scripts. */
   function share(name: 'lb1' | 'lb2') {
     const on = machines[name]
-    on.put(keepalivedPaths.check, renderCheckScript('haproxy'), '755')
+    on.put(keepalivedPaths.check, renderKeepalivedCheckScript('haproxy'), '755')
     on.put(
       keepalivedPaths.candidate,
       renderKeepalivedConfig('x', address, name, mapBalancersToNetworkAddresses(address, new Map()), [

@@ -33,7 +33,7 @@ describe('a port of the balancer', () => {
   const findingsWith = async (listener: Listener) => {
     const topology = example('dtr-ha')
     const stage = stageOf(topology)
-    occupyPort(stage.estate, 'lb1', 80, listener)
+    occupyPort(stage.simulation, 'lb1', 80, listener)
     return loadBalancer.findings(topology, await look(topology, stage))
   }
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { asDtrTopology, type DtrTopology } from '../../../src/catalog/dtr/questions.ts'
+import { asDtrTopology, type DtrTopology } from '../../../src/catalog/dtr/queries.ts'
 import {
   balancerClientsFact,
   kubernetesFact,

@@ -2,19 +2,20 @@ import { describe, expect, it } from 'vitest'
 import { exit } from '../../../src/catalog/os/model.ts'
 import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import { planRollback } from '../../../src/run/undo.ts'
-import type { Estate, CommandModel } from '../../../src/twin/estate.ts'
+import type { Simulation, CommandModel } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
 import { example } from '../../sweep/examples.ts'
 
 const members = ['r1', 'r2', 'r3']
-const haproxy = (estate: Estate): string =>
-  estate.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']?.content ?? ''
-const dtrRefuses = (estate: Estate): boolean =>
-  (estate.shared['dtr'] as { readonly readOnly?: boolean } | undefined)?.readOnly === true
-const memberRefuses = (estate: Estate, host: string): boolean =>
-  estate.hosts[host]?.files[registryPaths.config]?.content.includes('readonly: { enabled: true }') === true
+const haproxy = (simulation: Simulation): string =>
+  simulation.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']?.content ?? ''
+const dtrRefuses = (simulation: Simulation): boolean =>
+  (simulation.shared['dtr'] as { readonly readOnly?: boolean } | undefined)?.readOnly === true
+const memberRefuses = (simulation: Simulation, host: string): boolean =>
+  simulation.hosts[host]?.files[registryPaths.config]?.content.includes('readonly: { enabled: true }') ===
+  true
 
 describe('over to the open registry', () => {
   it('copies, closes DTR, copies the last images, leads clients over, and opens DTR again', async () => {
@@ -31,12 +32,12 @@ describe('over to the open registry', () => {
       'loadBalancer.finish@lb1',
       'dtr.open@d1',
     ])
-    const { run, estate } = await simulateRun(plan, stage, {})
+    const { run, simulation } = await simulateRun(plan, stage, {})
     expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
-    expect(haproxy(estate)).toMatch(/backend moved_https[\s\S]*server r1 198\.51\.100\.21:5000/)
-    expect(haproxy(estate)).not.toContain('backend dtr_https')
-    expect(haproxy(estate)).toContain('backend ucp_https')
-    expect(dtrRefuses(estate)).toBe(false)
+    expect(haproxy(simulation)).toMatch(/backend moved_https[\s\S]*server r1 198\.51\.100\.21:5000/)
+    expect(haproxy(simulation)).not.toContain('backend dtr_https')
+    expect(haproxy(simulation)).toContain('backend ucp_https')
+    expect(dtrRefuses(simulation)).toBe(false)
   })
 
   it('has a way back to a DTR that takes pushes, until a balancer has led anybody over', async () => {
@@ -47,14 +48,14 @@ describe('over to the open registry', () => {
       line.argv[3] === 'runbook-haproxy-activate'
         ? exit(1, '', 'Job for haproxy.service failed.\n')
         : undefined
-    const { run, events, estate } = await simulateRun(
+    const { run, events, simulation } = await simulateRun(
       plan,
       { ...stage, models: [failing, ...stage.models] },
       {},
     )
     expect(run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit' })
     expect(planRollback(plan, run, events).noReturn?.id).toBe('loadBalancer.configure@lb1')
-    expect(dtrRefuses(estate)).toBe(true)
+    expect(dtrRefuses(simulation)).toBe(true)
 
     // One step earlier.
     const kept = plan.steps.filter(({ kind }) => !kind.startsWith('loadBalancer') && kind !== 'dtr.open')
@@ -64,11 +65,11 @@ describe('over to the open registry', () => {
       steps: kept.map(step => ({ ...step, needs: step.needs.filter(id => ids.has(id)) })),
     }
     const closed = await simulateRun(before, stage, {})
-    expect(dtrRefuses(closed.estate)).toBe(true)
+    expect(dtrRefuses(closed.simulation)).toBe(true)
     const back = planRollback(before, closed.run, closed.events)
     expect(back.noReturn).toBeUndefined()
-    const undone = await simulateRun(back.plan, { ...stage, estate: closed.estate }, {})
-    expect(dtrRefuses(undone.estate)).toBe(false)
+    const undone = await simulateRun(back.plan, { ...stage, simulation: closed.simulation }, {})
+    expect(dtrRefuses(undone.simulation)).toBe(false)
   })
 })
 
@@ -85,17 +86,17 @@ it('goes back by closing every member, and opens them at the end', async () => {
     ...members.map(host => `registry.member@${host}`),
   ])
   const seen: boolean[] = []
-  const watching: CommandModel = (line, _, estate) => {
+  const watching: CommandModel = (line, _, simulation) => {
     if (line.argv[3] === 'runbook-haproxy-activate')
-      seen.push(...members.map(host => memberRefuses(estate, host)))
+      seen.push(...members.map(host => memberRefuses(simulation, host)))
     return undefined
   }
-  const { run, estate } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
+  const { run, simulation } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(seen).toEqual([true, true, true])
-  expect(haproxy(estate)).toContain('backend dtr_https')
-  expect(haproxy(estate)).not.toContain('moved_https')
-  expect(members.map(host => memberRefuses(estate, host))).toEqual([false, false, false])
+  expect(haproxy(simulation)).toContain('backend dtr_https')
+  expect(haproxy(simulation)).not.toContain('moved_https')
+  expect(members.map(host => memberRefuses(simulation, host))).toEqual([false, false, false])
 })
 
 it.each(['cutover dtr-ha', 'back dtr-ha'])('%s comes through failures of its calls', async name => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { firewallFact } from '../../../src/catalog/os/firewall/fact.ts'
-import { askFirewalls, findClosedPorts } from '../../../src/catalog/os/firewall/findings.ts'
+import { listFirewallQueries, findClosedPorts } from '../../../src/catalog/os/firewall/findings.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -65,7 +65,7 @@ describe('closed ports', () => {
 describe('the finding about closed ports', () => {
   const findBehindFirewalld = (topology: Topology) => {
     const { exit } = recorded('os', 'firewall-firewalld')
-    const answers = askFirewalls(topology).map(
+    const answers = listFirewallQueries(topology).map(
       ref => [factKey(ref), firewallFact.parse(exit, ref.args) ?? null] as const,
     )
     return findClosedPorts(topology, new Map<string, Json>(answers))

@@ -1,9 +1,13 @@
 import { expect, it } from 'vitest'
-import { askEngine } from '../../../src/catalog/docker/preflight.ts'
-import { askBalancer } from '../../../src/catalog/loadBalancer/facts.ts'
-import { explainOutput } from '../../../src/catalog/meanings.ts'
+import { engineQuery } from '../../../src/catalog/docker/preflight.ts'
+import { balancerQuery } from '../../../src/catalog/loadBalancer/facts.ts'
+import { findHintForErrorOutput } from '../../../src/catalog/errorHints.ts'
 import { installByFamilyOp } from '../../../src/catalog/os/packages.ts'
-import { askPackaging, findPackagingProblems, packagingFact } from '../../../src/catalog/os/packaging.ts'
+import {
+  listPackagingQueries,
+  findPackagingProblems,
+  packagingFact,
+} from '../../../src/catalog/os/packaging.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -14,7 +18,7 @@ const [swarm, registry] = [example('swarm-ha'), example('registry-ha')]
 
 function findCodes(topology: Topology, stdout: string, absent: readonly FactRef[]): readonly string[] {
   const answer = packagingFact.parse({ code: 0, stdout: `${stdout}\nend\n`, stderr: '' }, undefined) ?? null
-  const facts = new Map<string, Json>(askPackaging(topology).map(ref => [factKey(ref), answer]))
+  const facts = new Map<string, Json>(listPackagingQueries(topology).map(ref => [factKey(ref), answer]))
   for (const ref of absent) facts.set(factKey(ref), null)
   return findPackagingProblems(topology, facts).map(({ code, host = '' }) => `${code} ${host}`)
 }
@@ -24,12 +28,12 @@ it.each([
   ['dnf\nyum', ['RB1231 w1']],
   ['zypper\nreadOnly=transactional-update', ['RB1232 w1']],
 ])('judges only the host that needs an engine, which has %j', (output, expected) => {
-  expect(findCodes(swarm, output, [askEngine(swarm, 'w1')])).toEqual(expected)
+  expect(findCodes(swarm, output, [engineQuery(swarm, 'w1')])).toEqual(expected)
 })
 
 it('refuses the registry as a package without apt, and a new NGINX on SUSE', () => {
   const nginx = { ...registry, loadBalancer: { ...registry.loadBalancer, kind: 'nginx' } } as Topology
-  const absent = [askBalancer('nginx', 'lb2')]
+  const absent = [balancerQuery('nginx', 'lb2')]
   expect(findCodes(nginx, 'apt', absent)).toEqual([])
   expect(findCodes(nginx, 'zypper', absent)).toEqual(['r1', 'r2', 'r3', 'lb2'].map(host => `RB1233 ${host}`))
 })
@@ -62,5 +66,5 @@ it.each([
   ],
 ])('explains the failure of %j', (stubs, expected) => {
   const { code, stderr } = runWithStubs([install], stubs)
-  expect([code, explainOutput(stderr.split('\n'))]).toEqual([1, expect.stringContaining(expected)])
+  expect([code, findHintForErrorOutput(stderr.split('\n'))]).toEqual([1, expect.stringContaining(expected)])
 })

@@ -11,7 +11,7 @@ const place = { host: 'h1', section: 'Files', needs: [] }
 function stage() {
   const services = { web: { active: false, enabled: false } }
   return {
-    estate: { clockMs: 0, hosts: { h1: createBareHost('h1', '10.0.0.1', { services }) }, shared: {} },
+    simulation: { clockMs: 0, hosts: { h1: createBareHost('h1', '10.0.0.1', { services }) }, shared: {} },
     models: [os.model],
     facts: new Map(os.facts.map(fact => [fact.name, fact])),
     secret: () => 'none',
@@ -31,8 +31,8 @@ describe('steps of the operating system', () => {
       writeFileStep(place, { path: '/etc/motd', mode: '0600', content: 'hello\n', title: 'Greet' }),
     ])
     const first = await simulateRun(plan, stage(), { guardProbes: true })
-    expect(first.estate.hosts['h1']?.files['/etc/motd']).toEqual({ content: 'hello\n', mode: '0600' })
-    const again = await simulateRun(plan, { ...stage(), estate: first.estate }, {})
+    expect(first.simulation.hosts['h1']?.files['/etc/motd']).toEqual({ content: 'hello\n', mode: '0600' })
+    const again = await simulateRun(plan, { ...stage(), simulation: first.simulation }, {})
     expect(again.run.steps.get('os.file@h1:/etc/motd')).toMatchObject({ state: 'done', how: 'already' })
   })
 
@@ -41,8 +41,8 @@ describe('steps of the operating system', () => {
       writeFileStep(place, { path: '/etc/motd', mode: '0644', content: 'hello\n', title: 'Greet' }),
     ])
     const changed = stage()
-    changed.estate.hosts.h1.files['/etc/motd'] = { content: 'bye\n', mode: '0644' }
-    expect((await simulateRun(plan, changed, {})).estate.hosts['h1']?.files['/etc/motd']?.content).toBe(
+    changed.simulation.hosts.h1.files['/etc/motd'] = { content: 'bye\n', mode: '0644' }
+    expect((await simulateRun(plan, changed, {})).simulation.hosts['h1']?.files['/etc/motd']?.content).toBe(
       'hello\n',
     )
   })
@@ -50,7 +50,7 @@ describe('steps of the operating system', () => {
   it('start a unit, also at boot', async () => {
     const plan = planOf([startServiceStep(place, { name: 'web', title: 'Serve' })])
     const done = await simulateRun(plan, stage(), { guardProbes: true })
-    expect(getOsState(done.estate, 'h1').services['web']).toEqual({ active: true, enabled: true })
+    expect(getOsState(done.simulation, 'h1').services['web']).toEqual({ active: true, enabled: true })
   })
 
   it('say what a unit that is not there answers', async () => {

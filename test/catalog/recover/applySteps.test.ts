@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { computeDtrChanges } from '../../../src/catalog/dtr/changes.ts'
 import { findForbiddenSteps } from '../../../src/catalog/dtr/forbiddenSteps.ts'
-import { asDtrTopology } from '../../../src/catalog/dtr/questions.ts'
+import { asDtrTopology } from '../../../src/catalog/dtr/queries.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes, findRecipeByName, recipes } from '../../../src/catalog/recover/index.ts'
 import type { Recipe } from '../../../src/catalog/recover/recipe.ts'
 import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
@@ -25,9 +25,9 @@ beforeAll(async () => {
   plain = await built('swarm-ha')
   open = await built('registry-ha')
   // Somebody has pushed to it: without any image it looks like one that lost them all.
-  const store = getStore(open.stage.estate, EXPORT)
+  const store = getStore(open.stage.simulation, EXPORT)
   const files = { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` }
-  setStore(open.stage.estate, EXPORT, { ...store, files })
+  setStore(open.stage.simulation, EXPORT, { ...store, files })
 })
 
 const named = (name: string): Recipe => {
@@ -41,9 +41,9 @@ describe('recipes', () => {
     '$what: $recipe and nothing else',
     async ({ from, recipe, lost = [], change, does }) => {
       const own = from === 'swarm-ha' ? plain : from === 'registry-ha' ? open : cluster
-      const estate = structuredClone(own.stage.estate)
-      change(estate, createBareEstate(own.topology))
-      const { seen, run, estate: after } = await recovered(own, estate, named(recipe), lost)
+      const simulation = structuredClone(own.stage.simulation)
+      change(simulation, createBareSimulation(own.topology))
+      const { seen, run, simulation: after } = await recovered(own, simulation, named(recipe), lost)
       expect(errors(seen)).toEqual([])
       const will = new Set(
         forecastPlan(seen.plan, seen.facts).flatMap(one => (one.will === 'hold' ? [] : [one.step])),
@@ -84,40 +84,45 @@ describe('recipes', () => {
       ({ dtr: _, ...topology }) => topology,
     ],
   ])('are not held up by %s: %s', async (_, recipe, lost, change) => {
-    const estate = structuredClone(cluster.stage.estate)
-    const host = estate.hosts[lost]
+    const simulation = structuredClone(cluster.stage.simulation)
+    const host = simulation.hosts[lost]
     if (host) host.up = false
-    const node = Object.values(findSwarmOfHost(estate, 'm1')?.swarm.nodes ?? {}).find(
+    const node = Object.values(findSwarmOfHost(simulation, 'm1')?.swarm.nodes ?? {}).find(
       one => one.hostname === lost,
     )
-    if (node) node.silentMs = estate.clockMs
-    const seen = await cluster.look(estate, named(recipe).products([lost]), [lost], change(cluster.topology))
+    if (node) node.silentMs = simulation.clockMs
+    const seen = await cluster.look(
+      simulation,
+      named(recipe).products([lost]),
+      [lost],
+      change(cluster.topology),
+    )
     expect(errors(seen)).toEqual([])
   })
 
   it('are not held up by another registry that has long been in the same storage', async () => {
-    const estate = structuredClone(cluster.stage.estate)
-    losses.find(({ recipe }) => recipe === 'storage-loss')?.change(estate, estate)
-    const stores = estate.shared['storage'] as { [url: string]: { files: { [name: string]: string } } }
+    const simulation = structuredClone(cluster.stage.simulation)
+    losses.find(({ recipe }) => recipe === 'storage-loss')?.change(simulation, simulation)
+    const stores = simulation.shared['storage'] as { [url: string]: { files: { [name: string]: string } } }
     for (const { files } of Object.values(stores)) files['.runbook-prod.x1'] = 'runbook prod x1'
-    const { seen, run } = await recovered(cluster, estate, named('storage-loss'))
+    const { seen, run } = await recovered(cluster, simulation, named('storage-loss'))
     expect(errors(seen)).toEqual([])
     expect(run.outcome).toBe('done')
   })
 
   it('takes a new machine that cannot mount yet for no loss of the storage', async () => {
-    const estate = structuredClone(cluster.stage.estate)
+    const simulation = structuredClone(cluster.stage.simulation)
     losses
       .find(({ what }) => what === 'a registry host on a new machine')
-      ?.change(estate, createBareEstate(cluster.topology))
-    const { facts } = await cluster.look(estate, products)
+      ?.change(simulation, createBareSimulation(cluster.topology))
+    const { facts } = await cluster.look(simulation, products)
     expect(
       findMatchingRecipes({ topology: cluster.topology, facts, lost: [] }).map(({ name }) => name),
     ).toEqual(['dtr-node-loss'])
   })
 
   it('points to none where no cluster was ever made', async () => {
-    const { facts } = await cluster.look(createBareEstate(cluster.topology), products)
+    const { facts } = await cluster.look(createBareSimulation(cluster.topology), products)
     expect(findMatchingRecipes({ topology: cluster.topology, facts, lost: [] })).toEqual([])
   })
 
@@ -147,17 +152,17 @@ describe('recipes', () => {
         })),
       },
     }
-    const estate = structuredClone(cluster.stage.estate)
-    const bare = createBareEstate(topology)
-    for (const host of ['n1', 'n2']) Object.assign(estate.hosts, { [host]: bare.hosts[host] })
-    const { facts } = await cluster.look(estate, products, [], topology)
+    const simulation = structuredClone(cluster.stage.simulation)
+    const bare = createBareSimulation(topology)
+    for (const host of ['n1', 'n2']) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
+    const { facts } = await cluster.look(simulation, products, [], topology)
     expect(findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)).toEqual([])
   })
 
   it('says of a whole cluster that it is none of them', async () => {
     for (const own of [cluster, open])
       for (const recipe of recipes) {
-        const seen = await own.look(own.stage.estate, recipe.products([]))
+        const seen = await own.look(own.stage.simulation, recipe.products([]))
         expect(errors(seen).length, recipe.name).toBeGreaterThan(0)
         expect(errors(seen).join('\n')).toContain('RB0862')
       }

@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
-import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
-import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
+import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findRecipeByName } from '../../../src/catalog/recover/index.ts'
 import type { RecipeName } from '../../../src/catalog/recover/recipe.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors } from './onTwin.ts'
 
@@ -15,60 +15,60 @@ beforeAll(async () => {
   cluster = await built('dtr-ha')
 })
 
-const rebuild = (estate: Estate, ...hosts: readonly string[]): void => {
-  const bare = createBareEstate(cluster.topology)
-  for (const host of hosts) Object.assign(estate.hosts, { [host]: structuredClone(bare.hosts[host]) })
+const rebuild = (simulation: Simulation, ...hosts: readonly string[]): void => {
+  const bare = createBareSimulation(cluster.topology)
+  for (const host of hosts) Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
 }
-const engineOff = (estate: Estate, host: string): void => {
-  const unit = getOsState(estate, host).services['docker']
+const engineOff = (simulation: Simulation, host: string): void => {
+  const unit = getOsState(simulation, host).services['docker']
   if (unit) unit.active = false
 }
-const oldEngines = (estate: Estate): void => {
+const oldEngines = (simulation: Simulation): void => {
   for (const host of cluster.topology.docker.hosts)
-    getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
 }
-const registryAt = (estate: Estate, version: string, ...hosts: readonly string[]): void => {
+const registryAt = (simulation: Simulation, version: string, ...hosts: readonly string[]): void => {
   for (const host of hosts)
-    for (const { labels } of Object.values(ensureEngineState(estate, host).containers))
+    for (const { labels } of Object.values(ensureEngineState(simulation, host).containers))
       if (labels['com.docker.dtr.version'] !== undefined) labels['com.docker.dtr.version'] = version
 }
-const idOn = (estate: Estate, host: string): string =>
-  Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
-const destroy = (estate: Estate, host: string): void => {
-  const { containers, volumes } = ensureEngineState(estate, host)
+const idOn = (simulation: Simulation, host: string): string =>
+  Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
+const destroy = (simulation: Simulation, host: string): void => {
+  const { containers, volumes } = ensureEngineState(simulation, host)
   for (const parts of [containers, volumes])
     for (const name of Object.keys(parts)) if (name.startsWith('dtr-')) Reflect.deleteProperty(parts, name)
 }
 
 async function recover(
   name: RecipeName,
-  change: (estate: Estate) => void,
+  change: (simulation: Simulation) => void,
   more: Partial<Topology> = {},
 ): Promise<{ readonly refused: readonly string[]; readonly outcome?: string | undefined }> {
-  const estate = structuredClone(cluster.stage.estate)
-  change(estate)
+  const simulation = structuredClone(cluster.stage.simulation)
+  change(simulation)
   const recipe = findRecipeByName(name)
   if (!recipe) throw new Error(`no recipe ${name}`)
-  const seen = await cluster.look(estate, recipe.products([]), [], { ...cluster.topology, ...more })
+  const seen = await cluster.look(simulation, recipe.products([]), [], { ...cluster.topology, ...more })
   const refused = errors(seen)
   if (refused.length > 0) return { refused }
-  const { run } = await simulateRun(seen.plan, { ...cluster.stage, estate }, { guardProbes: true })
+  const { run } = await simulateRun(seen.plan, { ...cluster.stage, simulation }, { guardProbes: true })
   return { refused, outcome: run.outcome }
 }
 const done = { refused: [], outcome: 'done' }
 
 describe('a recovery while the playbook is ahead of what runs', () => {
-  it.each<[RecipeName, (estate: Estate) => void]>([
+  it.each<[RecipeName, (simulation: Simulation) => void]>([
     [
       'ucp-manager-loss',
-      estate => {
-        rebuild(estate, 'm3')
+      simulation => {
+        rebuild(simulation, 'm3')
       },
     ],
     [
       'dtr-node-loss',
-      estate => {
-        rebuild(estate, 'd3')
+      simulation => {
+        rebuild(simulation, 'd3')
       },
     ],
   ])('%s brings hosts into the UCP that runs', async (name, change) => {
@@ -77,43 +77,43 @@ describe('a recovery while the playbook is ahead of what runs', () => {
     expect(await recover(name, change, ahead)).toEqual(done)
   })
 
-  it.each<[RecipeName, (estate: Estate) => void]>([
+  it.each<[RecipeName, (simulation: Simulation) => void]>([
     [
       'ucp-manager-loss',
-      estate => {
-        engineOff(estate, 'm3')
+      simulation => {
+        engineOff(simulation, 'm3')
       },
     ],
     [
       'dtr-node-loss',
-      estate => {
-        engineOff(estate, 'd3')
+      simulation => {
+        engineOff(simulation, 'd3')
       },
     ],
     [
       'dtr-replica-loss',
-      estate => {
-        engineOff(estate, 'd3')
+      simulation => {
+        engineOff(simulation, 'd3')
       },
     ],
     [
       'ucp-quorum-loss',
-      estate => {
-        rebuild(estate, 'm2', 'm3')
+      simulation => {
+        rebuild(simulation, 'm2', 'm3')
       },
     ],
   ])('%s takes engines as they are', async (name, change) => {
-    const behind = (estate: Estate): void => {
-      oldEngines(estate)
-      change(estate)
+    const behind = (simulation: Simulation): void => {
+      oldEngines(simulation)
+      change(simulation)
     }
     expect(await recover(name, behind)).toEqual(done)
   })
 
   it('dtr-replica-loss leaves the upgrade of the registry alone', async () => {
-    const behind = (estate: Estate): void => {
-      registryAt(estate, '2.7.3', 'd1', 'd2', 'd3')
-      destroy(estate, 'd3')
+    const behind = (simulation: Simulation): void => {
+      registryAt(simulation, '2.7.3', 'd1', 'd2', 'd3')
+      destroy(simulation, 'd3')
     }
     expect(await recover('dtr-replica-loss', behind)).toEqual(done)
   })
@@ -121,27 +121,30 @@ describe('a recovery while the playbook is ahead of what runs', () => {
 
 describe('a recovery of a registry of two versions', () => {
   it('repairs from the survivor with a bootstrapper of its own version', async () => {
-    const half = (estate: Estate): void => {
-      registryAt(estate, '2.7.3', 'd2', 'd3')
+    const half = (simulation: Simulation): void => {
+      registryAt(simulation, '2.7.3', 'd2', 'd3')
       for (const host of ['d2', 'd3']) {
-        stopReplica(estate, idOn(estate, host))
-        Reflect.deleteProperty(ensureEngineState(estate, host).volumes, `dtr-rethink-${idOn(estate, host)}`)
+        stopReplica(simulation, idOn(simulation, host))
+        Reflect.deleteProperty(
+          ensureEngineState(simulation, host).volumes,
+          `dtr-rethink-${idOn(simulation, host)}`,
+        )
       }
     }
     const accepts = [{ code: 'RB0863', reason: 'their databases are gone' }]
     expect(await recover('dtr-majority-loss', half, { accepts })).toEqual(done)
-    const newer = (estate: Estate): void => {
-      registryAt(estate, '2.7.9', 'd1')
-      destroy(estate, 'd2')
-      destroy(estate, 'd3')
+    const newer = (simulation: Simulation): void => {
+      registryAt(simulation, '2.7.9', 'd1')
+      destroy(simulation, 'd2')
+      destroy(simulation, 'd3')
     }
     expect(await recover('dtr-majority-loss', newer)).toEqual(done)
   })
 
   it('joins nobody before the upgrade has ended, which is for apply to do', async () => {
-    const half = (estate: Estate): void => {
-      registryAt(estate, '2.7.3', 'd2')
-      destroy(estate, 'd3')
+    const half = (simulation: Simulation): void => {
+      registryAt(simulation, '2.7.3', 'd2')
+      destroy(simulation, 'd3')
     }
     const { refused } = await recover('dtr-replica-loss', half)
     expect(refused).toEqual([expect.stringMatching(/^RB0894 .* d3 would join/)])
@@ -150,7 +153,7 @@ describe('a recovery of a registry of two versions', () => {
 
 it('founds no swarm anew that has a leader, also where its list of nodes could not be told', async () => {
   const recipe = findRecipeByName('ucp-quorum-loss')
-  const seen = await cluster.look(cluster.stage.estate, recipe?.products([]) ?? [])
+  const seen = await cluster.look(cluster.stage.simulation, recipe?.products([]) ?? [])
   const facts = new Map([...seen.facts].filter(([key]) => !key.startsWith('docker.nodes@')))
   const codes = recipe?.applies({ topology: cluster.topology, facts, lost: [] }).map(({ code }) => code)
   expect(codes).toEqual(['RB0862'])

@@ -1,34 +1,34 @@
-import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
-import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
+import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { RecipeName } from '../../../src/catalog/recover/recipe.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { canary } from '../../sweep/canary.ts'
 import { LOCKED } from '../ucp/onTwin.ts'
 
-const memberOn = (estate: Estate, host: string): string =>
-  Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
-const wipe = (estate: Estate, host: string): void => {
-  const engine = ensureEngineState(estate, host)
+const memberOn = (simulation: Simulation, host: string): string =>
+  Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
+const wipe = (simulation: Simulation, host: string): void => {
+  const engine = ensureEngineState(simulation, host)
   for (const kind of [engine.containers, engine.volumes])
     for (const name of Object.keys(kind)) if (name.startsWith('dtr-')) Reflect.deleteProperty(kind, name)
 }
-const off = (estate: Estate, host: string): void => {
-  const found = estate.hosts[host]
+const off = (simulation: Simulation, host: string): void => {
+  const found = simulation.hosts[host]
   if (found) found.up = false
 }
-const rebuilt = (estate: Estate, bare: Estate, host: string): void => {
+const rebuilt = (simulation: Simulation, bare: Simulation, host: string): void => {
   const fresh = bare.hosts[host]
-  if (fresh) estate.hosts[host] = fresh
+  if (fresh) simulation.hosts[host] = fresh
 }
 
 /** Autolock is on, and the engines of these managers were restarted. */
-const lock = (estate: Estate, key: string, ...hosts: readonly string[]): void => {
-  const swarm = findSwarmOfHost(estate, 'm1')?.swarm
+const lock = (simulation: Simulation, key: string, ...hosts: readonly string[]): void => {
+  const swarm = findSwarmOfHost(simulation, 'm1')?.swarm
   if (swarm) swarm.unlockKey = key
-  for (const host of hosts) ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
-  estate.clockMs += 60_000
+  for (const host of hosts) ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
+  simulation.clockMs += 60_000
 }
 
 /** One way to lose something, and what brings it back. */
@@ -42,7 +42,7 @@ export interface Loss {
   /** What was lost and recovered from before. */
   readonly after?: string
   /** @param bare the same hosts before anything was done to them */
-  readonly change: (estate: Estate, bare: Estate) => void
+  readonly change: (simulation: Simulation, bare: Simulation) => void
   /** Kinds and hosts of what runs, in order. */
   readonly does: readonly string[]
 }
@@ -52,8 +52,8 @@ export const losses: readonly Loss[] = [
     what: 'a manager that is locked',
     from: 'dtr-ha',
     recipe: 'ucp-locked',
-    change: estate => {
-      lock(estate, 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8', 'm2')
+    change: simulation => {
+      lock(simulation, 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8', 'm2')
     },
     does: ['docker.unlock@m2'],
   },
@@ -61,8 +61,8 @@ export const losses: readonly Loss[] = [
     what: 'every manager is locked, as after a power cut',
     from: 'dtr-ha',
     recipe: 'ucp-locked',
-    change: estate => {
-      lock(estate, canary('prompt:Key of the swarm (SWMKEY-1-...)'), 'm1', 'm2', 'm3')
+    change: simulation => {
+      lock(simulation, canary('prompt:Key of the swarm (SWMKEY-1-...)'), 'm1', 'm2', 'm3')
     },
     does: ['docker.unlock@m1', 'docker.unlock@m2', 'docker.unlock@m3'],
   },
@@ -70,8 +70,8 @@ export const losses: readonly Loss[] = [
     what: 'a manager without UCP that is locked',
     from: 'swarm-ha',
     recipe: 'swarm-locked',
-    change: estate => {
-      lock(estate, 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8', 'm2')
+    change: simulation => {
+      lock(simulation, 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8', 'm2')
     },
     does: ['docker.unlock@m2'],
   },
@@ -79,8 +79,8 @@ export const losses: readonly Loss[] = [
     what: 'a manager without UCP on a new machine',
     from: 'swarm-ha',
     recipe: 'swarm-manager-loss',
-    change: (estate, bare) => {
-      rebuilt(estate, bare, 'm3')
+    change: (simulation, bare) => {
+      rebuilt(simulation, bare, 'm3')
     },
     does: ['docker.install@m3', 'swarm.demote@m1', 'swarm.strike@m1', 'swarm.joinManager@m3'],
   },
@@ -89,9 +89,9 @@ export const losses: readonly Loss[] = [
     from: 'swarm-ha',
     recipe: 'swarm-quorum-loss',
     lost: ['m1', 'm2'],
-    change: estate => {
-      off(estate, 'm1')
-      off(estate, 'm2')
+    change: simulation => {
+      off(simulation, 'm1')
+      off(simulation, 'm2')
     },
     does: ['docker.refound@m3', 'swarm.forget@m3', 'swarm.nodesBack@m3'],
   },
@@ -100,10 +100,10 @@ export const losses: readonly Loss[] = [
     from: 'swarm-ha',
     after: 'two of three managers without UCP gone',
     recipe: 'site-rejoin',
-    change: estate => {
+    change: simulation => {
       for (const host of ['m1', 'm2']) {
-        Object.assign(estate.hosts[host] ?? {}, { up: true })
-        const unit = getOsState(estate, host).services['docker']
+        Object.assign(simulation.hosts[host] ?? {}, { up: true })
+        const unit = getOsState(simulation, host).services['docker']
         if (unit) unit.active = false
       }
     },
@@ -113,8 +113,8 @@ export const losses: readonly Loss[] = [
     what: 'a replica that stopped',
     from: 'dtr-ha',
     recipe: 'dtr-replica-loss',
-    change: estate => {
-      stopReplica(estate, memberOn(estate, 'd2'))
+    change: simulation => {
+      stopReplica(simulation, memberOn(simulation, 'd2'))
     },
     does: ['dtr.start@d2', 'dtr.whole@d1'],
   },
@@ -122,8 +122,8 @@ export const losses: readonly Loss[] = [
     what: 'a replica of which nothing is left',
     from: 'dtr-ha',
     recipe: 'dtr-replica-loss',
-    change: estate => {
-      wipe(estate, 'd2')
+    change: simulation => {
+      wipe(simulation, 'd2')
     },
     does: ['dtr.remove@d1', 'dtr.join@d2', 'dtr.whole@d1'],
   },
@@ -132,8 +132,8 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'dtr-node-loss',
     lost: ['d3'],
-    change: estate => {
-      off(estate, 'd3')
+    change: simulation => {
+      off(simulation, 'd3')
     },
     does: ['ucp.strike@m1', 'dtr.remove@d1', 'dtr.whole@d1'],
   },
@@ -141,8 +141,8 @@ export const losses: readonly Loss[] = [
     what: 'a registry host on a new machine',
     from: 'dtr-ha',
     recipe: 'dtr-node-loss',
-    change: (estate, bare) => {
-      rebuilt(estate, bare, 'd3')
+    change: (simulation, bare) => {
+      rebuilt(simulation, bare, 'd3')
     },
     does: [
       'docker.install@d3',
@@ -161,8 +161,8 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'ucp-manager-loss',
     lost: ['m3'],
-    change: estate => {
-      off(estate, 'm3')
+    change: simulation => {
+      off(simulation, 'm3')
     },
     does: ['ucp.demote@m1', 'ucp.strike@m1'],
   },
@@ -170,8 +170,8 @@ export const losses: readonly Loss[] = [
     what: 'a manager whose engine stopped',
     from: 'dtr-ha',
     recipe: 'ucp-manager-loss',
-    change: estate => {
-      const unit = getOsState(estate, 'm3').services['docker']
+    change: simulation => {
+      const unit = getOsState(simulation, 'm3').services['docker']
       if (unit) unit.active = false
     },
     does: ['docker.start@m3', 'ucp.joinManager@m3'],
@@ -180,8 +180,8 @@ export const losses: readonly Loss[] = [
     what: 'a manager on a new machine',
     from: 'dtr-ha',
     recipe: 'ucp-manager-loss',
-    change: (estate, bare) => {
-      rebuilt(estate, bare, 'm3')
+    change: (simulation, bare) => {
+      rebuilt(simulation, bare, 'm3')
     },
     does: ['docker.install@m3', 'images.pull@m3', 'ucp.demote@m1', 'ucp.strike@m1', 'ucp.joinManager@m3'],
   },
@@ -189,9 +189,9 @@ export const losses: readonly Loss[] = [
     what: 'a balancer with a member out',
     from: 'dtr-ha',
     recipe: 'lb-loss',
-    change: estate => {
-      const found = getSimulatedBalancer(estate, 'lb1')
-      if (found) setSimulatedBalancer(estate, 'lb1', { ...found, admin: { 'dtr_https/d1': 'drain' } })
+    change: simulation => {
+      const found = getSimulatedBalancer(simulation, 'lb1')
+      if (found) setSimulatedBalancer(simulation, 'lb1', { ...found, admin: { 'dtr_https/d1': 'drain' } })
     },
     does: ['loadBalancer.configure@lb1'],
   },
@@ -199,8 +199,8 @@ export const losses: readonly Loss[] = [
     what: 'a balancer on a new machine',
     from: 'dtr-ha',
     recipe: 'lb-loss',
-    change: (estate, bare) => {
-      rebuilt(estate, bare, 'lb1')
+    change: (simulation, bare) => {
+      rebuilt(simulation, bare, 'lb1')
     },
     does: ['loadBalancer.install@lb1', 'loadBalancer.configure@lb1'],
   },
@@ -208,9 +208,9 @@ export const losses: readonly Loss[] = [
     what: 'two of three replicas destroyed',
     from: 'dtr-ha',
     recipe: 'dtr-majority-loss',
-    change: estate => {
-      wipe(estate, 'd1')
-      wipe(estate, 'd3')
+    change: simulation => {
+      wipe(simulation, 'd1')
+      wipe(simulation, 'd3')
     },
     does: ['dtr.repair@d2', 'dtr.join@d1', 'dtr.join@d3', 'dtr.whole@d2'],
   },
@@ -219,9 +219,9 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'dtr-majority-loss',
     lost: ['d1', 'd3'],
-    change: estate => {
-      off(estate, 'd1')
-      off(estate, 'd3')
+    change: simulation => {
+      off(simulation, 'd1')
+      off(simulation, 'd3')
     },
     does: ['dtr.repair@d2', 'dtr.whole@d2'],
   },
@@ -230,9 +230,9 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'ucp-quorum-loss',
     lost: ['m1', 'm2'],
-    change: estate => {
-      off(estate, 'm1')
-      off(estate, 'm2')
+    change: simulation => {
+      off(simulation, 'm1')
+      off(simulation, 'm2')
     },
     does: [
       'docker.refound@m3',
@@ -247,9 +247,9 @@ export const losses: readonly Loss[] = [
     what: 'two of three managers on new machines',
     from: 'dtr-ha',
     recipe: 'ucp-quorum-loss',
-    change: (estate, bare) => {
-      rebuilt(estate, bare, 'm1')
-      rebuilt(estate, bare, 'm2')
+    change: (simulation, bare) => {
+      rebuilt(simulation, bare, 'm1')
+      rebuilt(simulation, bare, 'm2')
     },
     does: [
       'docker.install@m1',
@@ -268,8 +268,8 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'dc-loss',
     lost: ['m1', 'm2', 'd1', 'd2', 'w1'],
-    change: estate => {
-      for (const host of ['m1', 'm2', 'd1', 'd2', 'w1']) off(estate, host)
+    change: simulation => {
+      for (const host of ['m1', 'm2', 'd1', 'd2', 'w1']) off(simulation, host)
     },
     does: [
       'docker.refound@m3',
@@ -287,10 +287,10 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     after: 'a site with two managers and two replicas',
     recipe: 'site-rejoin',
-    change: estate => {
+    change: simulation => {
       for (const host of ['m1', 'm2', 'd1', 'd2', 'w1']) {
-        Object.assign(estate.hosts[host] ?? {}, { up: true })
-        const unit = getOsState(estate, host).services['docker']
+        Object.assign(simulation.hosts[host] ?? {}, { up: true })
+        const unit = getOsState(simulation, host).services['docker']
         if (unit) unit.active = false
       }
     },
@@ -300,9 +300,9 @@ export const losses: readonly Loss[] = [
     what: 'storage that went away and is back, two replicas still on the old mount',
     from: 'dtr-ha',
     recipe: 'storage-loss',
-    change: estate => {
+    change: simulation => {
       for (const host of ['d1', 'd3']) {
-        const own = twinDtr(estate)?.members[memberOn(estate, host)]
+        const own = getSimulatedDtr(simulation)?.members[memberOn(simulation, host)]
         if (own) own.staleMount = true
       }
     },
@@ -312,8 +312,8 @@ export const losses: readonly Loss[] = [
     what: 'a member of the open registry that stopped',
     from: 'registry-ha',
     recipe: 'registry-member-loss',
-    change: estate => {
-      const unit = getOsState(estate, 'r2').services['docker-registry']
+    change: simulation => {
+      const unit = getOsState(simulation, 'r2').services['docker-registry']
       if (unit) unit.active = false
     },
     does: ['registry.member@r2'],
@@ -322,8 +322,8 @@ export const losses: readonly Loss[] = [
     what: 'a member of the open registry on a new machine',
     from: 'registry-ha',
     recipe: 'registry-member-loss',
-    change: (estate, bare) => {
-      rebuilt(estate, bare, 'r3')
+    change: (simulation, bare) => {
+      rebuilt(simulation, bare, 'r3')
     },
     does: ['storage.client@r3', 'registry.mount@r3', 'registry.install@r3', 'registry.member@r3'],
   },
@@ -331,8 +331,8 @@ export const losses: readonly Loss[] = [
     what: 'a balancer of the open registry on a new machine',
     from: 'registry-ha',
     recipe: 'lb-loss',
-    change: (estate, bare) => {
-      rebuilt(estate, bare, 'lb2')
+    change: (simulation, bare) => {
+      rebuilt(simulation, bare, 'lb2')
     },
     does: ['loadBalancer.install@lb2', 'loadBalancer.configure@lb2', 'loadBalancer.address@lb2'],
   },

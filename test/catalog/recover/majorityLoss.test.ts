@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { ensureEngineState } from '../../../src/catalog/docker/estate.ts'
-import { stopReplica, twinDtr, type TwinDtr } from '../../../src/catalog/dtr/state.ts'
+import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
+import { stopReplica, getSimulatedDtr, type SimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { majorityLoss } from '../../../src/catalog/recover/majorityLoss.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
@@ -15,37 +15,37 @@ beforeAll(async () => {
   cluster = await built('dtr-ha')
 })
 
-const dtrOf = (estate: Estate): TwinDtr => {
-  const found = twinDtr(estate)
+const dtrOf = (simulation: Simulation): SimulatedDtr => {
+  const found = getSimulatedDtr(simulation)
   if (!found) throw new Error('no registry')
   return found
 }
-const idOn = (estate: Estate, host: string): string =>
-  Object.entries(dtrOf(estate).members).find(([, one]) => one.host === host)?.[0] ?? ''
+const idOn = (simulation: Simulation, host: string): string =>
+  Object.entries(dtrOf(simulation).members).find(([, one]) => one.host === host)?.[0] ?? ''
 /** Containers go, with what they hold or without. */
-const destroy = (estate: Estate, host: string, volumesToo: boolean): void => {
-  const id = idOn(estate, host)
-  const engine = ensureEngineState(estate, host)
-  stopReplica(estate, id)
+const destroy = (simulation: Simulation, host: string, volumesToo: boolean): void => {
+  const id = idOn(simulation, host)
+  const engine = ensureEngineState(simulation, host)
+  stopReplica(simulation, id)
   for (const kind of volumesToo ? [engine.containers, engine.volumes] : [engine.containers])
     for (const name of Object.keys(kind)) if (name.endsWith(`-${id}`)) Reflect.deleteProperty(kind, name)
 }
-const damaged = (change: (estate: Estate) => void): Estate => {
-  const estate = structuredClone(cluster.stage.estate)
-  change(estate)
-  return estate
+const damaged = (change: (simulation: Simulation) => void): Simulation => {
+  const simulation = structuredClone(cluster.stage.simulation)
+  change(simulation)
+  return simulation
 }
 const kindsOf = (steps: readonly { kind: string; host: string }[]): readonly string[] =>
   steps.map(({ kind, host }) => `${kind}@${host}`)
 
 describe('the registry has lost its majority', () => {
   it('keeps the survivor, clears what others left and lets them join anew', async () => {
-    const estate = damaged(e => {
+    const simulation = damaged(e => {
       destroy(e, 'd1', true)
       destroy(e, 'd3', false)
     })
-    const kept = idOn(estate, 'd2')
-    const { seen, run, estate: after, argv } = await recovered(cluster, estate, majorityLoss)
+    const kept = idOn(simulation, 'd2')
+    const { seen, run, simulation: after, argv } = await recovered(cluster, simulation, majorityLoss)
     expect(errors(seen)).toEqual([])
     expect(kindsOf(seen.plan.steps)).toEqual(['dtr.repair@d2', 'dtr.join@d1', 'dtr.join@d3', 'dtr.whole@d2'])
     expect(seen.plan.steps[0]).toMatchObject({ risk: 'irreversible' })
@@ -69,12 +69,12 @@ describe('the registry has lost its majority', () => {
     const { topology, stage } = cluster
     const replicas = topology.dtr?.replicas.map(one => ({ ...one, httpsPort: 4443 })) ?? []
     const moved = { ...topology, ...(topology.dtr && { dtr: { ...topology.dtr, replicas } }) }
-    const seen = await cluster.look(stage.estate, majorityLoss.products([]), [], moved)
+    const seen = await cluster.look(stage.simulation, majorityLoss.products([]), [], moved)
     expect(errors(seen)).toEqual([expect.stringMatching(/^RB0817 /)])
   })
 
   it('keeps the one with the newest data, and loses exactly what was written later elsewhere', async () => {
-    const estate = damaged(e => {
+    const simulation = damaged(e => {
       for (const host of ['d1', 'd2', 'd3']) destroy(e, host, false)
       const { members, tags } = dtrOf(e)
       for (const [host, agoMs] of [
@@ -88,7 +88,7 @@ describe('the registry has lost its majority', () => {
       tags['a/b:early'] = { digest: 'sha256:1', stores: [], pushedMs: e.clockMs - 130_000 }
       tags['a/b:late'] = { digest: 'sha256:2', stores: [], pushedMs: e.clockMs - 60_000 }
     })
-    const { seen, run, estate: after } = await recovered(cluster, estate, majorityLoss)
+    const { seen, run, simulation: after } = await recovered(cluster, simulation, majorityLoss)
     expect(errors(seen)).toEqual([])
     expect(seen.findings.map(({ code }) => code)).not.toContain('RB0867')
     expect(seen.plan.steps[0]?.id).toBe('dtr.repair@d2')
@@ -97,11 +97,11 @@ describe('the registry has lost its majority', () => {
   })
 
   it('says so where two are equally new, and keeps the one that runs', async () => {
-    const estate = damaged(e => {
+    const simulation = damaged(e => {
       destroy(e, 'd1', false)
       destroy(e, 'd3', false)
     })
-    const seen = await cluster.look(estate, majorityLoss.products([]))
+    const seen = await cluster.look(simulation, majorityLoss.products([]))
     expect(errors(seen)).toEqual([])
     expect(seen.findings.map(({ code }) => code)).toContain('RB0867')
     expect(seen.plan.steps[0]?.id).toBe('dtr.repair@d2')
@@ -109,10 +109,10 @@ describe('the registry has lost its majority', () => {
 
   it('goes on without hosts that are gone: the survivor alone is the registry, apply adds the others later', async () => {
     const lost = ['d1', 'd2']
-    const estate = damaged(e => {
+    const simulation = damaged(e => {
       for (const host of lost) Object.assign(e.hosts[host] ?? {}, { up: false })
     })
-    const { seen, run, estate: after } = await recovered(cluster, estate, majorityLoss, lost)
+    const { seen, run, simulation: after } = await recovered(cluster, simulation, majorityLoss, lost)
     expect(errors(seen)).toEqual([])
     expect(seen.findings.map(({ code }) => code)).toEqual(expect.arrayContaining(['RB0860', 'RB0865']))
     expect(kindsOf(seen.plan.steps)).toEqual(['dtr.repair@d3', 'dtr.whole@d3'])
@@ -122,7 +122,7 @@ describe('the registry has lost its majority', () => {
 
   it('refuses while starting would bring the majority back, while there is a majority, and with no survivor', async () => {
     const refusal = async (
-      change: (estate: Estate) => void,
+      change: (simulation: Simulation) => void,
       lost: readonly string[] = [],
     ): Promise<readonly string[]> =>
       errors(await cluster.look(damaged(change), majorityLoss.products(lost), lost))
@@ -160,29 +160,29 @@ describe('the registry has lost its majority', () => {
   })
 
   it('goes on where somebody says, with a reason, that starting was tried and failed', async () => {
-    const estate = damaged(e => {
+    const simulation = damaged(e => {
       for (const host of ['d1', 'd2']) stopReplica(e, idOn(e, host))
     })
     const topology = { ...cluster.topology, accepts: [{ code: 'RB0863', reason: 'their disks are broken' }] }
-    const seen = await cluster.look(estate, majorityLoss.products([]), [], topology)
+    const seen = await cluster.look(simulation, majorityLoss.products([]), [], topology)
     expect(errors(seen)).toEqual([])
     expect(seen.findings.find(({ code }) => code === 'RB0863')).toMatchObject({
       severity: 'note',
       message: expect.stringContaining('their disks are broken') as string,
     })
-    const { run, estate: after } = await simulateRun(seen.plan, { ...cluster.stage, estate }, {})
+    const { run, simulation: after } = await simulateRun(seen.plan, { ...cluster.stage, simulation }, {})
     expect(run.outcome).toBe('done')
     expect(Object.keys(dtrOf(after).members)).toHaveLength(3)
   })
 
   it('does not repair what came back by itself between the plan and the run', async () => {
-    const estate = damaged(e => {
+    const simulation = damaged(e => {
       destroy(e, 'd1', true)
       destroy(e, 'd3', true)
     })
-    const { plan } = await cluster.look(estate, majorityLoss.products([]))
-    const whole = structuredClone(cluster.stage.estate)
-    const { run, argv } = await simulateRun(plan, { ...cluster.stage, estate: whole }, {})
+    const { plan } = await cluster.look(simulation, majorityLoss.products([]))
+    const whole = structuredClone(cluster.stage.simulation)
+    const { run, argv } = await simulateRun(plan, { ...cluster.stage, simulation: whole }, {})
     expect(run.outcome).toBe('done')
     expect(argv.filter(line => line.includes('emergency-repair'))).toEqual([])
   })

@@ -6,7 +6,7 @@ import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { excludeHosts } from '../../../src/workflow/reach/excludeHosts.ts'
 import { checkPlaybook } from '../../../src/workflow/reach/load.ts'
@@ -18,9 +18,9 @@ import { example } from '../../sweep/examples.ts'
 export interface Built {
   readonly topology: Topology
   readonly stage: SimulationSetup
-  /** What these products see of an estate, and their plan for it. */
+  /** What these products see of a simulation, and their plan for it. */
   readonly look: (
-    estate: Estate,
+    simulation: Simulation,
     of: readonly Product[],
     lost?: readonly HostName[],
     topology?: Topology,
@@ -31,11 +31,11 @@ export async function built(name: string): Promise<Built> {
   const { plan, stage } = await example(name)
   const { topology: whole, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
   if (!whole || digest === undefined) throw new Error(`${name} is no good playbook`)
-  const { estate } = await simulateRun(plan, stage, {})
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
+  const { simulation } = await simulateRun(plan, stage, {})
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
   return {
     topology: whole,
-    stage: { ...stage, estate },
+    stage: { ...stage, simulation },
     async look(seen, of, lost = [], topology = whole) {
       const clock = createVirtualClock(seen.clockMs)
       const connect = connectTwin(structuredClone(seen), stage.models, clock, { guardProbes: true })
@@ -47,17 +47,17 @@ export async function built(name: string): Promise<Built> {
   }
 }
 
-/** What a recipe makes of an estate: its plan, its findings, and what the estate is afterwards. */
+/** What a recipe makes of a simulation: its plan, its findings, and what the simulation is afterwards. */
 export async function recovered(
   { look, stage }: Built,
-  estate: Estate,
+  simulation: Simulation,
   recipe: Recipe,
   lost: readonly HostName[] = [],
 ): Promise<SimulatedRun & { readonly seen: Survey; readonly stage: SimulationSetup }> {
-  const seen = await look(estate, recipe.products(lost), lost)
-  const own = { ...stage, estate }
+  const seen = await look(simulation, recipe.products(lost), lost)
+  const own = { ...stage, simulation }
   const done = await simulateRun(seen.plan, own, { guardProbes: true })
-  for (const host of Object.values(done.estate.hosts)) host.jobs = {}
+  for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
   return { ...done, seen, stage: own }
 }
 

@@ -1,9 +1,9 @@
 import { beforeAll, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
-import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes, listRecipesForTopology } from '../../../src/catalog/recover/index.ts'
-import { memberLoss, openStorageLoss } from '../../../src/catalog/recover/openRegistry.ts'
-import { openTotalLoss } from '../../../src/catalog/recover/totalLoss.ts'
+import { memberLoss, openRegistryStorageLoss } from '../../../src/catalog/recover/openRegistry.ts'
+import { openRegistryTotalLoss } from '../../../src/catalog/recover/totalLoss.ts'
 import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
@@ -31,36 +31,39 @@ it('offers a playbook its own recipes', async () => {
 })
 
 it('stops at the storage with what hosts were told while it is away, and takes no member for lost', async () => {
-  const estate = structuredClone(open.stage.estate)
-  setStore(estate, EXPORT, { ...getStore(estate, EXPORT), down: true })
-  const { seen, run } = await recovered(open, estate, openStorageLoss)
+  const simulation = structuredClone(open.stage.simulation)
+  setStore(simulation, EXPORT, { ...getStore(simulation, EXPORT), down: true })
+  const { seen, run } = await recovered(open, simulation, openRegistryStorageLoss)
   expect(errors(seen)).toEqual([])
   expect(findMatchingRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([
-    openStorageLoss,
+    openRegistryStorageLoss,
   ])
   const failed = [...run.steps].filter(([, step]) => step.failure !== undefined)
   expect(failed.map(([id]) => id)).toEqual(['storage.mark@r1', 'storage.mark@r2', 'storage.mark@r3'])
   expect(JSON.stringify(failed)).toContain('Connection refused')
-  expect(errors(await open.look(estate, memberLoss.products([]))).join('\n')).toContain(
+  expect(errors(await open.look(simulation, memberLoss.products([]))).join('\n')).toContain(
     'r1, r2, r3 cannot use the storage: that is registry-storage-loss',
   )
 })
 
 it('restores a backup where no image is left, and only there', async () => {
-  const of = openTotalLoss.products([])
-  expect(errors(await open.look(open.stage.estate, of))).toEqual([
+  const of = openRegistryTotalLoss.products([])
+  expect(errors(await open.look(open.stage.simulation, of))).toEqual([
     'RB0866 registry-total-loss restores a backup',
   ])
-  const estate = structuredClone(open.stage.estate)
-  const store = getStore(estate, EXPORT)
-  setStore(estate, EXPORT, { ...store, files: { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` } })
-  expect(errors(await open.look(estate, of)).join('\n')).toMatch(/RB0862 .*r1 sees images in the storage/)
+  const simulation = structuredClone(open.stage.simulation)
+  const store = getStore(simulation, EXPORT)
+  setStore(simulation, EXPORT, {
+    ...store,
+    files: { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` },
+  })
+  expect(errors(await open.look(simulation, of)).join('\n')).toMatch(/RB0862 .*r1 sees images in the storage/)
 })
 
 it('has nothing to do for a host that is gone for good, and says so', async () => {
-  const estate = structuredClone(open.stage.estate)
-  Object.assign(estate.hosts['r3'] ?? {}, { up: false })
-  const seen = await open.look(estate, memberLoss.products(['r3']), ['r3'])
+  const simulation = structuredClone(open.stage.simulation)
+  Object.assign(simulation.hosts['r3'] ?? {}, { up: false })
+  const seen = await open.look(simulation, memberLoss.products(['r3']), ['r3'])
   expect(errors(seen).join('\n')).toContain('r1, r2 serve, which is enough')
 })
 
@@ -73,14 +76,14 @@ it('takes a member that the playbook adds for none that is lost', async () => {
     hosts: { ...hosts, r4: { ...hosts['r1'], name: 'r4' } },
     registry: { ...registry, hosts: [...registry.hosts, 'r4'] },
   }
-  const estate = structuredClone(open.stage.estate)
-  Object.assign(estate.hosts, { r4: createBareEstate(more).hosts['r4'] })
-  const { facts } = await open.look(estate, products, [], more)
+  const simulation = structuredClone(open.stage.simulation)
+  Object.assign(simulation.hosts, { r4: createBareSimulation(more).hosts['r4'] })
+  const { facts } = await open.look(simulation, products, [], more)
   expect(findMatchingRecipes({ topology: more, facts, lost: [] })).toEqual([])
 })
 
 it('points to none where the registry was never installed, and leaves that to apply', async () => {
-  const bare = createBareEstate(open.topology)
+  const bare = createBareSimulation(open.topology)
   const { facts } = await open.look(bare, products)
   expect(findMatchingRecipes({ topology: open.topology, facts, lost: [] })).toEqual([])
   expect(errors(await open.look(bare, memberLoss.products([]))).join('\n')).toContain(
@@ -92,11 +95,11 @@ it('changes no member but the lost one', async () => {
   const { topology } = open
   const { registry } = topology
   if (!registry) throw new Error('registry-ha has a registry')
-  const estate = structuredClone(open.stage.estate)
-  const unit = getOsState(estate, 'r2').services['docker-registry']
+  const simulation = structuredClone(open.stage.simulation)
+  const unit = getOsState(simulation, 'r2').services['docker-registry']
   if (unit) unit.active = false
   const other = { ...topology, registry: { ...registry, users: { bob: { secret: 'env:BOB' } } } }
-  const { plan, facts } = await open.look(estate, memberLoss.products([]), [], other)
+  const { plan, facts } = await open.look(simulation, memberLoss.products([]), [], other)
   const does = forecastPlan(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.step]))
   expect(does).toEqual(['registry.member@r2'])
 })
@@ -113,12 +116,12 @@ it.each(losses.filter(({ from }) => from === 'registry-ha'))(
 )
 
 it('leaves no member drained when the secret has changed in the playbook of a repair', async () => {
-  const estate = structuredClone(open.stage.estate)
-  getOsState(estate, 'r2').services['docker-registry'] = { active: false, enabled: true }
+  const simulation = structuredClone(open.stage.simulation)
+  getOsState(simulation, 'r2').services['docker-registry'] = { active: false, enabled: true }
   const { registry } = open.topology
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, secret: { secret: 'env:NEW' } } }
-  const { plan } = await open.look(estate, memberLoss.products([]), [], topology)
+  const { plan } = await open.look(simulation, memberLoss.products([]), [], topology)
   expect(plan.steps.filter(({ kind }) => kind === 'registry.member').map(({ host }) => host)).toEqual([
     'r2',
     'r1',
@@ -130,6 +133,6 @@ it('takes no member for lost that is to listen on another port', async () => {
   const { registry } = open.topology
   if (!registry) throw new Error('registry-ha has a registry')
   const topology = { ...open.topology, registry: { ...registry, port: 5001 } }
-  const { facts } = await open.look(open.stage.estate, products, [], topology)
+  const { facts } = await open.look(open.stage.simulation, products, [], topology)
   expect(findMatchingRecipes({ topology, facts, lost: [] })).toEqual([])
 })

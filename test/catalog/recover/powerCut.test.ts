@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { stoppedEngineFact } from '../../../src/catalog/docker/stoppedEngine.ts'
 import { clusterFact } from '../../../src/catalog/dtr/facts.ts'
-import { twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { powerCut } from '../../../src/catalog/recover/powerCut.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors } from './onTwin.ts'
 
@@ -15,11 +15,11 @@ beforeAll(async () => {
   cluster = await built('dtr-ha')
 })
 
-function stopEngines(from: Estate): Estate {
-  const estate = structuredClone(from)
-  for (const host of Object.keys(estate.hosts))
-    Object.assign(getOsState(estate, host).services['docker'] ?? {}, { active: false })
-  return estate
+function stopEngines(from: Simulation): Simulation {
+  const simulation = structuredClone(from)
+  for (const host of Object.keys(simulation.hosts))
+    Object.assign(getOsState(simulation, host).services['docker'] ?? {}, { active: false })
+  return simulation
 }
 
 function change(more: (topology: Required<Pick<Topology, 'ucp' | 'dtr'>>) => Partial<Topology>): Topology {
@@ -48,7 +48,7 @@ const changes: readonly (readonly [string, Parameters<typeof change>[0]])[] = [
 
 describe('every engine is off', () => {
   it('allows the plan of the playbook that the disks show, with a warning', async () => {
-    const seen = await cluster.look(stopEngines(cluster.stage.estate), products)
+    const seen = await cluster.look(stopEngines(cluster.stage.simulation), products)
     expect(errors(seen)).toEqual([])
     expect(seen.findings.map(({ code }) => code)).toContain('RB1102')
   })
@@ -56,25 +56,25 @@ describe('every engine is off', () => {
   it.each(changes)(
     'refuses a plan where %s, and the recipe starts what is there',
     async (difference, more) => {
-      const estate = stopEngines(cluster.stage.estate)
+      const simulation = stopEngines(cluster.stage.simulation)
       const topology = change(more)
-      const refused = await cluster.look(estate, products, [], topology)
+      const refused = await cluster.look(simulation, products, [], topology)
       expect(errors(refused).join('\n')).toMatch(new RegExp(`RB1101 .*, and ${difference}`))
-      const waking = await cluster.look(estate, powerCut.products([]), [], topology)
+      const waking = await cluster.look(simulation, powerCut.products([]), [], topology)
       expect(errors(waking)).toEqual([])
-      const { run, estate: after } = await simulateRun(waking.plan, { ...cluster.stage, estate }, {})
+      const { run, simulation: after } = await simulateRun(waking.plan, { ...cluster.stage, simulation }, {})
       expect(run.outcome).toBe('done')
-      expect(twinDtr(after)).toEqual(twinDtr(estate))
+      expect(getSimulatedDtr(after)).toEqual(getSimulatedDtr(simulation))
       expect(errors(await cluster.look(after, products))).toEqual([])
     },
   )
 
   it('says nothing of engines that never were in a swarm', async () => {
-    const estate = createBareEstate(cluster.topology)
-    const { plan } = await cluster.look(estate, products)
+    const simulation = createBareSimulation(cluster.topology)
+    const { plan } = await cluster.look(simulation, products)
     const steps = plan.steps.slice(0, plan.steps.findLastIndex(({ kind }) => kind === 'docker.install') + 1)
-    const installed = await simulateRun({ ...plan, steps }, { ...cluster.stage, estate }, {})
-    const seen = await cluster.look(stopEngines(installed.estate), products)
+    const installed = await simulateRun({ ...plan, steps }, { ...cluster.stage, simulation }, {})
+    const seen = await cluster.look(stopEngines(installed.simulation), products)
     expect(seen.findings.filter(({ code }) => code.startsWith('RB110'))).toEqual([])
   })
 })

@@ -1,15 +1,19 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { ensureEngineState, findNodeOfHost, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
-import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
+import {
+  ensureEngineState,
+  findNodeOfHost,
+  findSwarmOfHost,
+} from '../../../src/catalog/docker/simulatedState.ts'
+import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes, findRecipeByName } from '../../../src/catalog/recover/index.ts'
 import { lockedManagers } from '../../../src/catalog/recover/lockedManagers.ts'
 import { quorumLoss, planNewManagerCluster } from '../../../src/catalog/recover/quorumLoss.ts'
 import { replicaLoss } from '../../../src/catalog/recover/registryMembers.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { LOCKED } from '../ucp/onTwin.ts'
 import { losses } from './losses.ts'
@@ -30,19 +34,19 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
       const own = from === 'swarm-ha' ? plain : cluster
       const recipe = findRecipeByName(name)
       if (!recipe) throw new Error(`there is no recipe ${name}`)
-      const estate = structuredClone(own.stage.estate)
-      change(estate, createBareEstate(own.topology))
-      const { plan } = await own.look(estate, recipe.products(lost), lost)
+      const simulation = structuredClone(own.stage.simulation)
+      change(simulation, createBareSimulation(own.topology))
+      const { plan } = await own.look(simulation, recipe.products(lost), lost)
       const founded = plan.steps.findIndex(step => step.kind === 'docker.refound')
       // Logins work again without their step once their manager has rejoined.
       const last = plan.steps.findLastIndex(step => step.kind !== 'dtr.login')
       for (let ended = founded + 1; ended <= last; ended += 1) {
         const part = { ...plan, steps: plan.steps.slice(0, ended) }
-        const cut = await simulateRun(part, { ...own.stage, estate }, {})
+        const cut = await simulateRun(part, { ...own.stage, simulation }, {})
         expect(cut.run.outcome).toBe('done')
-        for (const host of Object.values(cut.estate.hosts)) host.jobs = {}
+        for (const host of Object.values(cut.simulation.hosts)) host.jobs = {}
         const behind = `behind ${part.steps.at(-1)?.id ?? ''}`
-        const { facts } = await own.look(cut.estate, products, lost)
+        const { facts } = await own.look(cut.simulation, products, lost)
         const [fits, ...others] = findMatchingRecipes({ topology: own.topology, facts, lost }).filter(
           one => one.name !== 'dtr-login-loss',
         )
@@ -53,7 +57,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
           fits?.name,
         )
         if (!fits) continue
-        const { seen, run, estate: after } = await recovered(own, cut.estate, fits, lost)
+        const { seen, run, simulation: after } = await recovered(own, cut.simulation, fits, lost)
         expect(errors(seen), behind).toEqual([])
         expect(run.outcome, behind).toBe('done')
         const again = await own.look(after, products, lost)
@@ -68,7 +72,7 @@ describe.each(losses.filter(one => one.does.some(step => step.startsWith('docker
 )
 
 it('keeps the manager that leads already, also while its databases are off: another one would lead a second swarm', async () => {
-  const { facts } = await cluster.look(cluster.stage.estate, quorumLoss.products([]))
+  const { facts } = await cluster.look(cluster.stage.simulation, quorumLoss.products([]))
   const swarm = (host: string, quorum: boolean) =>
     [factKey({ fact: 'docker.swarm', host }), { state: 'active', manager: true, quorum }] as const
   const off = [factKey({ fact: 'docker.containers', host: 'm3', args: { prefix: 'ucp-' } }), {}] as const
@@ -78,59 +82,63 @@ it('keeps the manager that leads already, also while its databases are off: anot
 })
 
 it('waits for a manager that has joined and is not well yet, when it is gone on with', async () => {
-  const estate: Estate = structuredClone(cluster.stage.estate)
-  const bare = createBareEstate(cluster.topology)
-  for (const host of ['m1', 'm2']) Object.assign(estate.hosts, { [host]: structuredClone(bare.hosts[host]) })
-  const { run, seen, estate: after } = await recovered(cluster, estate, quorumLoss)
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const bare = createBareSimulation(cluster.topology)
+  for (const host of ['m1', 'm2'])
+    Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
+  const { run, seen, simulation: after } = await recovered(cluster, simulation, quorumLoss)
   expect(run.outcome).toBe('done')
   const joined = findNodeOfHost(after, 'm1')
   if (joined) joined.node.joinedMs = after.clockMs
   const steps = seen.plan.steps.filter(({ id }) => id === 'ucp.rejoin@m1').map(one => ({ ...one, needs: [] }))
   const again = await simulateRun(
     { ...seen.plan, steps },
-    { ...cluster.stage, estate: after },
+    { ...cluster.stage, simulation: after },
     { guardProbes: true },
   )
   expect(again.run.steps.get('ucp.rejoin@m1')).toMatchObject({ state: 'done' })
 })
 
 it('wipes no manager that is only locked, whatever recipe is named: only who is given up by name', async () => {
-  const estate: Estate = structuredClone(cluster.stage.estate)
-  for (const host of ['m2', 'm3']) ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
-  estate.clockMs += 60_000
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  for (const host of ['m2', 'm3'])
+    ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
+  simulation.clockMs += 60_000
   for (const name of ['ucp-quorum-loss', 'ucp-manager-loss', 'ucp-total-loss']) {
     const recipe = findRecipeByName(name)
     if (!recipe) throw new Error(`there is no recipe ${name}`)
-    const seen = await cluster.look(estate, recipe.products([]))
+    const seen = await cluster.look(simulation, recipe.products([]))
     expect(errors(seen).length, name).toBeGreaterThan(0)
     if (name !== 'ucp-manager-loss')
       expect(errors(seen).join(), name).toContain('RB0810 the swarm on m2 is locked')
   }
   const lost = ['m2', 'm3']
-  expect(errors(await cluster.look(estate, quorumLoss.products(lost), lost))).toEqual([])
+  expect(errors(await cluster.look(simulation, quorumLoss.products(lost), lost))).toEqual([])
 })
 
 it('brings a registry replica back while a manager is locked', async () => {
-  const estate: Estate = structuredClone(cluster.stage.estate)
-  ensureEngineState(estate, 'm2').halted = { state: 'locked', said: LOCKED }
-  const member = Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === 'd2')?.[0]
-  stopReplica(estate, member ?? '')
-  estate.clockMs += 60_000
-  const { facts } = await cluster.look(estate, products)
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  ensureEngineState(simulation, 'm2').halted = { state: 'locked', said: LOCKED }
+  const member = Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(
+    ([, one]) => one.host === 'd2',
+  )?.[0]
+  stopReplica(simulation, member ?? '')
+  simulation.clockMs += 60_000
+  const { facts } = await cluster.look(simulation, products)
   const fits = findMatchingRecipes({ topology: cluster.topology, facts, lost: [] })
   expect(fits.map(({ name }) => name)).toEqual(['ucp-locked', 'dtr-replica-loss'])
-  const { seen, run } = await recovered(cluster, estate, replicaLoss)
+  const { seen, run } = await recovered(cluster, simulation, replicaLoss)
   expect(errors(seen)).toEqual([])
   expect(run.outcome).toBe('done')
 })
 
 it('leaves a locked manager that the others do not list to a person, who knows whose swarm it holds', async () => {
-  const estate: Estate = structuredClone(cluster.stage.estate)
-  const [own, swarm] = [findNodeOfHost(estate, 'm2')?.id ?? '', findSwarmOfHost(estate, 'm2')?.swarm]
-  ensureEngineState(estate, 'm2').halted = { state: 'locked', said: LOCKED }
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
+  const [own, swarm] = [findNodeOfHost(simulation, 'm2')?.id ?? '', findSwarmOfHost(simulation, 'm2')?.swarm]
+  ensureEngineState(simulation, 'm2').halted = { state: 'locked', said: LOCKED }
   Reflect.deleteProperty(swarm?.nodes ?? {}, own)
-  estate.clockMs += 60_000
-  const seen = await cluster.look(estate, products)
+  simulation.clockMs += 60_000
+  const seen = await cluster.look(simulation, products)
   expect(errors(seen)).toEqual([
     expect.stringMatching(/^RB0840 host m2 has swarm data that is locked, but it is not a node .*manager m1/),
   ])
@@ -140,21 +148,21 @@ it('leaves a locked manager that the others do not list to a person, who knows w
 })
 
 describe('the last of three managers', () => {
-  const alone = (change: (estate: Estate) => void): Estate => {
-    const estate: Estate = structuredClone(cluster.stage.estate)
-    for (const host of ['m2', 'm3']) Object.assign(estate.hosts[host] ?? {}, { up: false })
-    change(estate)
-    estate.clockMs += 60_000
-    return estate
+  const alone = (change: (simulation: Simulation) => void): Simulation => {
+    const simulation: Simulation = structuredClone(cluster.stage.simulation)
+    for (const host of ['m2', 'm3']) Object.assign(simulation.hosts[host] ?? {}, { up: false })
+    change(simulation)
+    simulation.clockMs += 60_000
+    return simulation
   }
 
   it('goes on alone also where its engine was restarted meanwhile, and stays unlocked with autolock on', async () => {
-    const estate = alone(one => {
+    const simulation = alone(one => {
       ensureEngineState(one, 'm1').startedAlone = true
       const swarm = findSwarmOfHost(one, 'm1')?.swarm
       if (swarm) swarm.unlockKey = `SWMKEY-1-${'k'.repeat(43)}`
     })
-    const { seen, run, estate: after } = await recovered(cluster, estate, quorumLoss, ['m2', 'm3'])
+    const { seen, run, simulation: after } = await recovered(cluster, simulation, quorumLoss, ['m2', 'm3'])
     expect(seen.facts.get(factKey({ fact: 'docker.swarm', host: 'm1' }))).toMatchObject({ state: 'pending' })
     expect(errors(seen)).toEqual([])
     expect(run.outcome).toBe('done')
@@ -162,11 +170,11 @@ describe('the last of three managers', () => {
   })
 
   it('is not founded anew where UCP could not go on from it', async () => {
-    const estate = alone(one => {
+    const simulation = alone(one => {
       const swarm = findSwarmOfHost(one, 'm1')?.swarm
       if (swarm) swarm.agents = swarm.agents.filter(({ name }) => name !== 'ucp-auth-store')
     })
-    const seen = await cluster.look(estate, quorumLoss.products(['m2', 'm3']), ['m2', 'm3'])
+    const seen = await cluster.look(simulation, quorumLoss.products(['m2', 'm3']), ['m2', 'm3'])
     expect(errors(seen)).toEqual([
       expect.stringMatching(/^RB0864 m1 would be kept, and has no ucp-auth-store/),
     ])
@@ -178,11 +186,11 @@ describe('the last of three managers', () => {
 })
 
 it('counts each manager that is unlocked as one that votes again', async () => {
-  const estate: Estate = structuredClone(cluster.stage.estate)
+  const simulation: Simulation = structuredClone(cluster.stage.simulation)
   for (const host of ['m1', 'm2', 'm3'])
-    ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
-  estate.clockMs += 60_000
-  const { plan, facts } = await cluster.look(estate, lockedManagers.products([]))
+    ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
+  simulation.clockMs += 60_000
+  const { plan, facts } = await cluster.look(simulation, lockedManagers.products([]))
   const raft = forecastPlan(plan, facts).flatMap(one =>
     one.will === 'hold' ? [] : [one.margins['swarm raft']],
   )

@@ -1,12 +1,17 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { isEngineUp, hasQuorum, findNodeOfHost, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import {
+  isEngineUp,
+  hasQuorum,
+  findNodeOfHost,
+  findSwarmOfHost,
+} from '../../../src/catalog/docker/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { siteLoss } from '../../../src/catalog/recover/siteLoss.ts'
 import { siteRejoin } from '../../../src/catalog/recover/siteRejoin.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { type Built, built, errors, recovered } from './onTwin.ts'
 
@@ -15,28 +20,28 @@ import { type Built, built, errors, recovered } from './onTwin.ts'
 const site = ['m1', 'm2', 'd1', 'd2', 'w1']
 let cluster: Built
 /** As the recovery leaves it, the site still off. */
-let halved: Estate
+let halved: Simulation
 beforeAll(async () => {
   cluster = await built('dtr-ha')
-  const estate = structuredClone(cluster.stage.estate)
-  for (const host of site) Object.assign(estate.hosts[host] ?? {}, { up: false })
-  const { run, seen, estate: after } = await recovered(cluster, estate, siteLoss, site)
+  const simulation = structuredClone(cluster.stage.simulation)
+  for (const host of site) Object.assign(simulation.hosts[host] ?? {}, { up: false })
+  const { run, seen, simulation: after } = await recovered(cluster, simulation, siteLoss, site)
   expect(errors(seen)).toEqual([])
   expect(run.outcome).toBe('done')
   halved = after
 })
 
-const engine = (estate: Estate, host: string, active: boolean): void => {
-  const unit = getOsState(estate, host).services['docker']
+const engine = (simulation: Simulation, host: string, active: boolean): void => {
+  const unit = getOsState(simulation, host).services['docker']
   if (unit) unit.active = active
 }
-const powered = (engines: boolean): Estate => {
-  const estate = structuredClone(halved)
+const powered = (engines: boolean): Simulation => {
+  const simulation = structuredClone(halved)
   for (const host of site) {
-    Object.assign(estate.hosts[host] ?? {}, { up: true })
-    engine(estate, host, engines)
+    Object.assign(simulation.hosts[host] ?? {}, { up: true })
+    engine(simulation, host, engines)
   }
-  return estate
+  return simulation
 }
 
 describe('a site that comes back', () => {
@@ -46,8 +51,8 @@ describe('a site that comes back', () => {
   ])(
     '$what: managers one at a time, cleared; workers; replicas; then apply has nothing to do',
     async ({ engines }) => {
-      const estate = powered(engines)
-      const seen = await cluster.look(estate, siteRejoin.products([]))
+      const simulation = powered(engines)
+      const seen = await cluster.look(simulation, siteRejoin.products([]))
       expect(errors(seen)).toEqual([])
       expect(
         findMatchingRecipes({ topology: cluster.topology, facts: seen.facts, lost: [] }).map(
@@ -58,7 +63,7 @@ describe('a site that comes back', () => {
         .filter(step => ['ucp.rejoin', 'dtr.join'].includes(step.kind))
         .map(({ kind, host }) => `${kind}@${host}`)
       expect(kinds).toEqual(['ucp.rejoin@m1', 'ucp.rejoin@m2', 'dtr.join@d1', 'dtr.join@d2'])
-      const { run, estate: after } = await recovered(cluster, estate, siteRejoin)
+      const { run, simulation: after } = await recovered(cluster, simulation, siteRejoin)
       expect(run.outcome).toBe('done')
       const again = await cluster.look(after, products)
       expect(errors(again)).toEqual([])
@@ -67,21 +72,21 @@ describe('a site that comes back', () => {
   )
 
   it('has no two old managers at once from its first step on', async () => {
-    const estate = powered(true)
+    const simulation = powered(true)
     // The danger is there: two of three old managers have a majority of the group as it was.
-    const old = findSwarmOfHost(estate, 'm1')
-    expect(old && hasQuorum(estate, old.swarm)).toBe(true)
-    const seen = await cluster.look(estate, siteRejoin.products([]))
+    const old = findSwarmOfHost(simulation, 'm1')
+    expect(old && hasQuorum(simulation, old.swarm)).toBe(true)
+    const seen = await cluster.look(simulation, siteRejoin.products([]))
     expect(seen.findings.map(({ code, message }) => `${code} ${message}`)).toContainEqual(
       expect.stringMatching(/^RB0865 m1, m2 run at once/),
     )
     const { plan } = seen
     let cleared = 0
-    const live = structuredClone(estate)
+    const live = structuredClone(simulation)
     let first = false
     await simulateRun(
       plan,
-      { ...cluster.stage, estate: live },
+      { ...cluster.stage, simulation: live },
       {
         heard: (host, line) => {
           if (line.argv.includes('runbook-docker-halt') && host === 'm2') first = true
@@ -107,12 +112,12 @@ describe('a site that comes back', () => {
   })
 
   it('may be a single worker that was struck off, as the refusal of apply advises', async () => {
-    const estate = structuredClone(cluster.stage.estate)
-    const own = findNodeOfHost(estate, 'w2')
-    Reflect.deleteProperty(findSwarmOfHost(estate, 'w2')?.swarm.nodes ?? {}, own?.id ?? '')
-    const { findings } = await cluster.look(estate, products)
+    const simulation = structuredClone(cluster.stage.simulation)
+    const own = findNodeOfHost(simulation, 'w2')
+    Reflect.deleteProperty(findSwarmOfHost(simulation, 'w2')?.swarm.nodes ?? {}, own?.id ?? '')
+    const { findings } = await cluster.look(simulation, products)
     expect(findings.find(({ code }) => code === 'RB0840')?.help).toContain('recover site-rejoin')
-    const { run, seen, estate: after } = await recovered(cluster, estate, siteRejoin)
+    const { run, seen, simulation: after } = await recovered(cluster, simulation, siteRejoin)
     expect([run.outcome, errors(seen)]).toEqual(['done', []])
     const again = await cluster.look(after, products)
     expect(forecastPlan(again.plan, again.facts).filter(({ will }) => will !== 'hold')).toEqual([])

@@ -16,9 +16,9 @@ const URL = 'nfs://198.51.100.40/export/dtr'
 
 it('stops at the storage with what hosts were told while it is away, and removes nobody for it', async () => {
   const cluster = await built('dtr-ha')
-  const estate = structuredClone(cluster.stage.estate)
-  setStore(estate, URL, { ...getStore(estate, URL), down: true })
-  const { seen, run, argv } = await recovered(cluster, estate, storageLoss)
+  const simulation = structuredClone(cluster.stage.simulation)
+  setStore(simulation, URL, { ...getStore(simulation, URL), down: true })
+  const { seen, run, argv } = await recovered(cluster, simulation, storageLoss)
   expect(errors(seen)).toEqual([])
   expect(run.outcome).toBe('failed')
   const failed = [...run.steps].filter(([, step]) => step.failure !== undefined)
@@ -28,7 +28,7 @@ it('stops at the storage with what hosts were told while it is away, and removes
   // Neither a member nor the majority is taken for lost.
   for (const name of ['dtr-replica-loss', 'dtr-majority-loss']) {
     const recipe = findRecipeByName(name)
-    const refusal = errors(await cluster.look(estate, recipe?.products([]) ?? []))
+    const refusal = errors(await cluster.look(simulation, recipe?.products([]) ?? []))
     expect(refusal.join('\n'), name).toContain('RB0862')
   }
 })

@@ -2,7 +2,7 @@ import { listClientQueries } from '../../../src/catalog/registry/client.ts'
 import { registryHealth, buildRegistryStatusRows } from '../../../src/catalog/registry/status.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { secret as canary, example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 
@@ -24,9 +24,9 @@ export function contained() {
 }
 
 /** Applies a playbook: the ids of the steps that had something to do, and what is there afterwards. */
-export async function apply(topology: Topology, before: Estate, secret = canary) {
+export async function apply(topology: Topology, before: Simulation, secret = canary) {
   const stage = { ...stageOf(topology, structuredClone(before)), secret }
-  for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
+  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
   const outlooks = forecastPlan(plan, facts)
@@ -36,12 +36,12 @@ export async function apply(topology: Topology, before: Estate, secret = canary)
     facts,
     did: plan.steps.filter((_, i) => outlooks[i]?.will !== 'hold').map(({ id }) => id),
     failures: [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure.why]] : [])),
-    estate: done.estate,
+    simulation: done.simulation,
   }
 }
 
 /** The rows and the verdict that `status` gives of the registry. */
-export async function statusOf(topology: Topology, estate: Estate) {
-  const facts = await look(topology, stageOf(topology, estate), seen => listClientQueries(topology, seen))
+export async function statusOf(topology: Topology, simulation: Simulation) {
+  const facts = await look(topology, stageOf(topology, simulation), seen => listClientQueries(topology, seen))
   return { rows: buildRegistryStatusRows(topology, facts), health: registryHealth(topology, facts) }
 }

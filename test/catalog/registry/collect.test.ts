@@ -9,7 +9,7 @@ import type { Json } from '../../../src/plan/step.ts'
 import { exit } from '../../../src/catalog/os/model.ts'
 import { planRollback } from '../../../src/run/undo.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
-import type { CommandModel } from '../../../src/twin/estate.ts'
+import type { CommandModel } from '../../../src/twin/simulation.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
 import { example } from '../../sweep/examples.ts'
@@ -26,21 +26,23 @@ it('closes every member, collects once, and opens every member again', async () 
   ])
   const open: string[][] = []
   // Who would take a push while the collector runs.
-  const watching: CommandModel = (line, _, estate) => {
+  const watching: CommandModel = (line, _, simulation) => {
     if (line.argv[3] === 'runbook-registry-collect')
       open.push(
         members.filter(one => {
-          const read = estate.hosts[one]?.state['registry'] as { [path: string]: string } | undefined
+          const read = simulation.hosts[one]?.state['registry'] as { [path: string]: string } | undefined
           return read?.[registryPaths.config]?.includes('readonly: { enabled: true }') !== true
         }),
       )
     return undefined
   }
-  const { run, estate } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
+  const { run, simulation } = await simulateRun(plan, { ...stage, models: [watching, ...stage.models] }, {})
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(open).toEqual([[]])
   for (const host of members)
-    expect(estate.hosts[host]?.files[registryPaths.config]?.content).toContain('readonly: { enabled: false }')
+    expect(simulation.hosts[host]?.files[registryPaths.config]?.content).toContain(
+      'readonly: { enabled: false }',
+    )
 })
 
 it('refuses while a former member may take pushes', () => {
@@ -57,7 +59,7 @@ it('has a way back to members that take pushes, wherever it fails', async () => 
   const { plan, stage } = await example('collect registry-ha')
   const failing: CommandModel = line =>
     line.argv[3] === 'runbook-registry-collect' ? exit(1, '', 'no space left on device\n') : undefined
-  const { run, events, estate } = await simulateRun(
+  const { run, events, simulation } = await simulateRun(
     plan,
     { ...stage, models: [failing, ...stage.models] },
     {},
@@ -65,9 +67,9 @@ it('has a way back to members that take pushes, wherever it fails', async () => 
   expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'exit' })
   const back = planRollback(plan, run, events)
   expect(back.noReturn).toBeUndefined()
-  const undone = await simulateRun(back.plan, { ...stage, estate }, {})
+  const undone = await simulateRun(back.plan, { ...stage, simulation }, {})
   for (const host of members)
-    expect(undone.estate.hosts[host]?.files[registryPaths.config]?.content).toContain(
+    expect(undone.simulation.hosts[host]?.files[registryPaths.config]?.content).toContain(
       'readonly: { enabled: false }',
     )
 })

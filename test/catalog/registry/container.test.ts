@@ -3,13 +3,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings, listRequiredFacts } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { renderRegistryConfig } from '../../../src/catalog/registry/config.ts'
 import { pulledImageFact } from '../../../src/catalog/registry/facts.ts'
 import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import { pulledScript, pullScript } from '../../../src/catalog/registry/scripts.ts'
 import { renderUnit } from '../../../src/catalog/registry/unit.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
 import { look, planOf, stageOf } from '../dtr/onTwin.ts'
@@ -21,11 +21,11 @@ const { asPackage, registry, inContainer } = contained()
 const members = registry.hosts.map(host => `registry.member@${host}`)
 
 describe('a registry in containers, on pretended hosts', () => {
-  let whole: Estate
+  let whole: Simulation
   beforeAll(async () => {
-    const { estate, failures } = await apply(inContainer, createBareEstate(inContainer))
+    const { simulation, failures } = await apply(inContainer, createBareSimulation(inContainer))
     expect(failures).toEqual([])
-    whole = estate
+    whole = simulation
   })
 
   it('comes from bare hosts in one apply, engines and all, and the next one has nothing to do', async () => {
@@ -38,31 +38,31 @@ describe('a registry in containers, on pretended hosts', () => {
 
   it('goes to the next version member by member, with its image there before', async () => {
     const later = { ...inContainer, registry: { ...registry, version: '3', image: 'registry:3' } }
-    const { did, failures, plan, estate } = await apply(later, whole)
+    const { did, failures, plan, simulation } = await apply(later, whole)
     expect(failures).toEqual([])
     expect(did).toEqual([...registry.hosts.map(host => `registry.install@${host}`), ...members])
     const [first] = plan.steps.filter(({ id }) => id === members[0])
     expect(first?.needs).toEqual(
       expect.arrayContaining(registry.hosts.map(host => `registry.install@${host}`)),
     )
-    expect((await apply(later, estate)).did).toEqual([])
+    expect((await apply(later, simulation)).did).toEqual([])
   })
 
   it('was a package before, and is one again, member by member', async () => {
     const engines = { ...inContainer, registry }
-    const before = await apply(engines, createBareEstate(engines))
-    const there = await apply(inContainer, before.estate)
+    const before = await apply(engines, createBareSimulation(engines))
+    const there = await apply(inContainer, before.simulation)
     expect(there.failures).toEqual([])
     expect(there.did.slice(-3)).toEqual(members)
-    expect((await apply(inContainer, there.estate)).did).toEqual([])
-    const back = await apply(engines, there.estate)
+    expect((await apply(inContainer, there.simulation)).did).toEqual([])
+    const back = await apply(engines, there.simulation)
     expect(back.failures).toEqual([])
     expect(back.did).toEqual(members)
-    expect((await apply(engines, back.estate)).did).toEqual([])
+    expect((await apply(engines, back.simulation)).did).toEqual([])
   })
 
   it('comes through failures of its calls', async () => {
-    const stage = stageOf(inContainer, createBareEstate(inContainer))
+    const stage = stageOf(inContainer, createBareSimulation(inContainer))
     const plan = planOf(inContainer, await look(inContainer, stage))
     const { cases, stuck, diverged } = await rehearse(plan, stage, createFaultSampler(15, 1))
     expect(cases).toBeGreaterThan(10)
@@ -71,7 +71,7 @@ describe('a registry in containers, on pretended hosts', () => {
 
   it('needs an engine, and says where there is none', async () => {
     const alone = { ...inContainer, docker: asPackage.docker }
-    const stage = stageOf(alone, createBareEstate(alone))
+    const stage = stageOf(alone, createBareSimulation(alone))
     const facts = await look(alone, stage)
     expect(listRequiredFacts(alone, products, planOf(alone, facts)).length).toBeGreaterThan(0)
     expect(collectFindings(alone, products, facts).filter(({ code }) => code === 'RB1053')).toMatchObject(

@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { registryPaths } from '../../../src/catalog/registry/paths.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { example, planOf } from '../dtr/onTwin.ts'
 import { apply, statusOf } from './applied.ts'
 
@@ -12,11 +12,11 @@ describe('the open registry on pretended hosts', () => {
   const topology = example('registry-ha')
   const { registry } = topology
   if (!registry) throw new Error('registry-ha has a registry')
-  let whole: Estate
+  let whole: Simulation
   beforeAll(async () => {
-    const { estate, failures } = await apply(topology, createBareEstate(topology))
+    const { simulation, failures } = await apply(topology, createBareSimulation(topology))
     expect(failures).toEqual([])
-    whole = estate
+    whole = simulation
   })
 
   it('comes from bare hosts in one apply, and the next one has nothing to do', async () => {
@@ -33,7 +33,7 @@ describe('the open registry on pretended hosts', () => {
 
   it('changes one member after the other, each out of both balancers meanwhile', async () => {
     const other = { ...topology, registry: { ...registry, users: { bob: { secret: 'env:BOB' } } } }
-    const { did, failures, plan, estate } = await apply(other, whole)
+    const { did, failures, plan, simulation } = await apply(other, whole)
     expect(failures).toEqual([])
     expect(did).toEqual(['registry.member@r1', 'registry.member@r2', 'registry.member@r3'])
     const steps = plan.steps.filter(({ id }) => did.includes(id))
@@ -47,15 +47,15 @@ describe('the open registry on pretended hosts', () => {
       ['lb1', 'ready'],
       ['lb2', 'ready'],
     ])
-    expect((await apply(other, estate)).did).toEqual([])
+    expect((await apply(other, simulation)).did).toEqual([])
   })
 
   it('keeps a member that has storage of its own out of the balancer', async () => {
     const path: Topology = { ...topology, storage: { kind: 'path', path: '/mnt/images' } }
-    const estate = createBareEstate(path)
-    const host = estate.hosts['r2']
+    const simulation = createBareSimulation(path)
+    const host = simulation.hosts['r2']
     if (host) host.state['storage'] = { ownDisk: true }
-    const { failures } = await apply(path, estate)
+    const { failures } = await apply(path, simulation)
     expect(failures).toEqual([
       ['storage.prove@r1', 'goal-not-met'],
       ['storage.prove@r2', 'goal-not-met'],
@@ -64,18 +64,18 @@ describe('the open registry on pretended hosts', () => {
   })
 
   it('says that a member refuses pushes, and has it take them again', async () => {
-    const estate = structuredClone(whole)
+    const simulation = structuredClone(whole)
     for (const file of [
-      estate.hosts['r2']?.files[registryPaths.config],
+      simulation.hosts['r2']?.files[registryPaths.config],
       // As it has read it.
-      estate.hosts['r2']?.state['registry'] as { [path: string]: string } | undefined,
+      simulation.hosts['r2']?.state['registry'] as { [path: string]: string } | undefined,
     ]) {
       const key = file && 'content' in file ? 'content' : registryPaths.config
       const texts = file as { [key: string]: string } | undefined
       if (texts)
         texts[key] = (texts[key] ?? '').replace('readonly: { enabled: false }', 'readonly: { enabled: true }')
     }
-    const { facts, did, estate: after } = await apply(topology, estate)
+    const { facts, did, simulation: after } = await apply(topology, simulation)
     expect(collectFindings(topology, products, facts)).toContainEqual(
       expect.objectContaining({ code: 'RB1051', host: 'r2' }),
     )

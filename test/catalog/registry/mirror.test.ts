@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
-  askUpstream,
+  listUpstreamQueries,
   buildMirrorTestPullOps,
   buildUpstreamCheckOps,
   upstreamFact,
@@ -40,7 +40,7 @@ it.each([
   ['2.8', 'unreachable', ['warning RB1147']],
 ])('a mirror of version %s whose upstream is %s', (version, auth, expected) => {
   const mirror = { ...topology, registry: { ...open, version, mirrorOf: { url: 'https://own.example.com' } } }
-  const facts = new Map(askUpstream(mirror).map(ref => [factKey(ref), { auth }]))
+  const facts = new Map(listUpstreamQueries(mirror).map(ref => [factKey(ref), { auth }]))
   expect(listUpstreamFindings(mirror, facts).map(({ severity, code }) => `${severity} ${code}`)).toEqual(
     expected,
   )

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { ownFiles, registryPaths } from '../../../src/catalog/registry/paths.ts'
+import { managedFiles, registryPaths } from '../../../src/catalog/registry/paths.ts'
 import { removeScript } from '../../../src/catalog/registry/scripts.ts'
 import { bench } from '../sh.ts'
 
@@ -11,7 +11,7 @@ afterAll(() => {
 })
 const at = (path: string): string => join(sh.dir, path)
 const remove = (name: string) => sh.run(removeScript.replaceAll('/etc/', `${sh.dir}/etc/`), [name])
-const there = (): readonly string[] => ownFiles.filter(path => existsSync(at(path)))
+const there = (): readonly string[] => managedFiles.filter(path => existsSync(at(path)))
 
 it('only a registry that the playbook has made is taken away, with all of its files', async () => {
   const config = [registryPaths.config, registryPaths.users]

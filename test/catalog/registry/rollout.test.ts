@@ -3,17 +3,17 @@ import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { listUpServers } from '../../../src/catalog/loadBalancer/model.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
-import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { occupyPort } from '../../../src/catalog/os/listener.ts'
 import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
-import { registryPaths, UNIT } from '../../../src/catalog/registry/paths.ts'
+import { registryPaths, REGISTRY_UNIT } from '../../../src/catalog/registry/paths.ts'
 import { FILLER, getLoadedFiles, resolveFolderStore } from '../../../src/catalog/registry/state.ts'
 import { editStepState, readStepState } from '../../../src/steps/kinds/simulatedState.ts'
 import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
 import type { Step } from '../../../src/plan/step.ts'
 import { planWithoutHosts } from '../../../src/plan/without.ts'
 import type { RegistrySpec, Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from '../dtr/onTwin.ts'
 import { apply, statusOf } from './applied.ts'
@@ -28,41 +28,41 @@ const { certificates: _certificates, ...withoutTls } = registry
 const newSecret = changed({ secret: { secret: 'env:NEW' } })
 const members = ['registry.member@r1', 'registry.member@r2', 'registry.member@r3']
 
-let whole: Estate
+let whole: Simulation
 beforeAll(async () => {
-  whole = (await apply(topology, createBareEstate(topology))).estate
+  whole = (await apply(topology, createBareSimulation(topology))).simulation
 })
 
 /** The members to which lb1 sends clients, once its checks have run. */
-function inService(estate: Estate): readonly string[] {
-  const later = { ...estate, clockMs: estate.clockMs + 5_000 }
+function inService(simulation: Simulation): readonly string[] {
+  const later = { ...simulation, clockMs: simulation.clockMs + 5_000 }
   return listUpServers(later, 'lb1', 'registry') ?? []
 }
 
 /** Applies a playbook, with the steps that `edit` makes of the planned ones. */
 async function applyEdited(
   wanted: Topology,
-  before: Estate,
+  before: Simulation,
   edit: (steps: readonly Step[]) => readonly Step[],
 ) {
   const stage = stageOf(wanted, structuredClone(before))
-  for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
+  for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
   const plan = planOf(wanted, await look(wanted, stage))
-  return (await simulateRun({ ...plan, steps: edit(plan.steps) }, stage, {})).estate
+  return (await simulateRun({ ...plan, steps: edit(plan.steps) }, stage, {})).simulation
 }
 
-function withFullStorage(): Estate {
-  const estate = structuredClone(whole)
-  const store = resolveFolderStore(estate, 'r1', registryPaths.shared)
-  setStore(estate, store, { files: { ...getStore(estate, store).files, [FILLER]: '' } })
-  return estate
+function withFullStorage(): Simulation {
+  const simulation = structuredClone(whole)
+  const store = resolveFolderStore(simulation, 'r1', registryPaths.shared)
+  setStore(simulation, store, { files: { ...getStore(simulation, store).files, [FILLER]: '' } })
+  return simulation
 }
 
 const until = (id: string) => (steps: readonly Step[]) =>
   steps.slice(0, steps.findIndex(step => step.id === id) + 1)
 
-async function findingsOf(wanted: Topology, estate: Estate, code: string) {
-  const facts = await look(wanted, stageOf(wanted, structuredClone(estate)))
+async function findingsOf(wanted: Topology, simulation: Simulation, code: string) {
+  const facts = await look(wanted, stageOf(wanted, structuredClone(simulation)))
   return collectFindings(wanted, products, facts).filter(finding => finding.code === code)
 }
 
@@ -74,9 +74,9 @@ describe('a rolling change of the registry', () => {
       'r2',
       'r3',
     ])
-    const { did, failures, estate } = await apply(moved, whole)
+    const { did, failures, simulation } = await apply(moved, whole)
     expect({ did, failures }).toEqual({ did: members, failures: [] })
-    expect((await apply(moved, estate)).did).toEqual([])
+    expect((await apply(moved, simulation)).did).toEqual([])
     expect(await findingsOf(moved, whole, 'RB1058')).toEqual([])
   })
 
@@ -93,11 +93,11 @@ describe('a rolling change of the registry', () => {
     )
     const begun = await applyEdited(wanted, whole, until('registry.member@r1'))
     expect(inService(begun)).toEqual(['r1'])
-    expect(inService((await apply(wanted, begun)).estate)).toEqual(['r1', 'r2', 'r3'])
+    expect(inService((await apply(wanted, begun)).simulation)).toEqual(['r1', 'r2', 'r3'])
     // Going back begins with the drained members, not with the only one that serves.
     const back = await apply(topology, begun)
     expect(back.did.slice(0, 3)).toEqual(['registry.member@r2', 'registry.member@r3', 'registry.member@r1'])
-    expect([back.failures, inService(back.estate)]).toEqual([[], ['r1', 'r2', 'r3']])
+    expect([back.failures, inService(back.simulation)]).toEqual([[], ['r1', 'r2', 'r3']])
   })
 
   it('does not count a member as done that has its new files and never proved itself', async () => {
@@ -113,93 +113,97 @@ describe('a rolling change of the registry', () => {
   })
 
   it('takes no member out while the storage is full, however often it is tried', async () => {
-    let estate = withFullStorage()
+    let simulation = withFullStorage()
     for (let tries = 0; tries < 3; tries += 1) {
-      const result = await apply(changed({ port: 5001 }), estate)
+      const result = await apply(changed({ port: 5001 }), simulation)
       expect(result.failures).toEqual([['registry.member@r1', 'exit']])
-      estate = result.estate
+      simulation = result.simulation
     }
-    expect(inService(estate)).toEqual(['r1', 'r2', 'r3'])
+    expect(inService(simulation)).toEqual(['r1', 'r2', 'r3'])
   })
 
   it('repairs a stopped member before it stops a working one', async () => {
-    const estate = structuredClone(whole)
-    getOsState(estate, 'r3').services[UNIT] = { active: false, enabled: true }
-    const { did, failures } = await apply(changed({ port: 5001 }), estate)
+    const simulation = structuredClone(whole)
+    getOsState(simulation, 'r3').services[REGISTRY_UNIT] = { active: false, enabled: true }
+    const { did, failures } = await apply(changed({ port: 5001 }), simulation)
     expect([did[0], failures]).toEqual(['registry.member@r3', []])
   })
 
   it('stops no member when the other member that was to serve has died since the plan', async () => {
     const wanted = changed({ port: 5001 })
     const stage = stageOf(wanted, structuredClone(whole))
-    for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
+    for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
     const plan = planOf(wanted, await look(wanted, stage))
     for (const host of ['r2', 'r3'])
-      getOsState(stage.estate, host).services[UNIT] = { active: false, enabled: true }
-    const { run, estate } = await simulateRun(plan, stage, {})
+      getOsState(stage.simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
+    const { run, simulation } = await simulateRun(plan, stage, {})
     expect(run.steps.get('registry.member@r1')?.failure?.why).toBe('diverged')
-    expect(getLoadedFiles(estate, 'r1')).toEqual(getLoadedFiles(whole, 'r1'))
+    expect(getLoadedFiles(simulation, 'r1')).toEqual(getLoadedFiles(whole, 'r1'))
   })
 
   it('sends no clients to a member that was switched off during a change', async () => {
     const stage = stageOf(newSecret, structuredClone(whole))
-    const { r3 } = stage.estate.hosts
-    for (const host of Object.values(stage.estate.hosts)) host.jobs = {}
+    const { r3 } = stage.simulation.hosts
+    for (const host of Object.values(stage.simulation.hosts)) host.jobs = {}
     if (r3) r3.up = false
     const facts = await look(newSecret, stage)
-    const { estate } = await simulateRun(
+    const { simulation } = await simulateRun(
       planWithoutHosts(planOf(newSecret, facts), ['r3'], facts).plan,
       stage,
       {},
     )
-    if (estate.hosts['r3']) estate.hosts['r3'].up = true
-    expect(inService(estate)).toEqual(['r1', 'r2'])
-    expect(inService((await apply(newSecret, estate)).estate)).toEqual(['r1', 'r2', 'r3'])
+    if (simulation.hosts['r3']) simulation.hosts['r3'].up = true
+    expect(inService(simulation)).toEqual(['r1', 'r2'])
+    expect(inService((await apply(newSecret, simulation)).simulation)).toEqual(['r1', 'r2', 'r3'])
   })
 
   it('mounts the export anew for other options, one member at a time', async () => {
     const options = 'nfsvers=4.2,hard'
     const wanted = { ...topology, storage: { ...topology.storage, options } }
-    const { did, failures, estate } = await apply(wanted, whole)
+    const { did, failures, simulation } = await apply(wanted, whole)
     expect({ did: did.filter(id => id.startsWith('registry.')), failures }).toEqual({
       did: members,
       failures: [],
     })
-    expect(readStepState(estate, 'r3').mounts[registryPaths.shared]?.options).toBe(options)
+    expect(readStepState(simulation, 'r3').mounts[registryPaths.shared]?.options).toBe(options)
   })
 
   it('stops a former member with --prune, and warns of it without', async () => {
     const fewer = changed({ hosts: ['r1', 'r2'] })
     expect(await findingsOf(fewer, whole, 'RB1054')).toHaveLength(1)
-    const { estate, failures } = await apply({ ...fewer, prune: true }, whole)
-    expect([failures, getLoadedFiles(estate, 'r3'), inService(estate)]).toEqual([[], undefined, ['r1', 'r2']])
-    expect(await findingsOf(fewer, estate, 'RB1054')).toEqual([])
+    const { simulation, failures } = await apply({ ...fewer, prune: true }, whole)
+    expect([failures, getLoadedFiles(simulation, 'r3'), inService(simulation)]).toEqual([
+      [],
+      undefined,
+      ['r1', 'r2'],
+    ])
+    expect(await findingsOf(fewer, simulation, 'RB1054')).toEqual([])
     // Added again, it is a new member, and no lost one.
     expect(
-      findMatchingRecipes({ topology, facts: await look(topology, stageOf(topology, estate)), lost: [] }),
+      findMatchingRecipes({ topology, facts: await look(topology, stageOf(topology, simulation)), lost: [] }),
     ).toEqual([])
   })
 })
 
 describe('hosts that had a life before', () => {
   it('refuses a port that another program has', async () => {
-    const estate = createBareEstate(topology)
-    occupyPort(estate, 'r2', 5000, { program: 'docker-proxy', unit: 'docker' })
-    expect(await findingsOf(topology, estate, 'RB1055')).toMatchObject([
+    const simulation = createBareSimulation(topology)
+    occupyPort(simulation, 'r2', 5000, { program: 'docker-proxy', unit: 'docker' })
+    expect(await findingsOf(topology, simulation, 'RB1055')).toMatchObject([
       { severity: 'error', message: 'port 5000 on r2 is taken by docker-proxy (docker.service)' },
     ])
   })
 
   it("warns where the registry's uid is a person's", async () => {
-    const estate = createBareEstate(topology)
-    editStepState(estate, 'r1').users['ann'] = {
+    const simulation = createBareSimulation(topology)
+    editStepState(simulation, 'r1').users['ann'] = {
       uid: 5000,
       group: 'ann',
       groups: [],
       shell: '/bin/bash',
       home: '/home/ann',
     }
-    expect(await findingsOf(topology, estate, 'RB1056')).toMatchObject([{ host: 'r1' }])
+    expect(await findingsOf(topology, simulation, 'RB1056')).toMatchObject([{ host: 'r1' }])
     expect(await findingsOf(topology, whole, 'RB1056')).toEqual([])
   })
 
@@ -220,13 +224,13 @@ describe('the status of the registry', () => {
   })
 
   it('is not healthy while the balancers have no member', async () => {
-    const estate = structuredClone(whole)
+    const simulation = structuredClone(whole)
     for (const host of ['lb1', 'lb2']) {
       const admin = { 'registry/r1': 'drain', 'registry/r2': 'drain', 'registry/r3': 'drain' }
-      const balancer = getSimulatedBalancer(estate, host)
-      if (balancer) setSimulatedBalancer(estate, host, { ...balancer, admin })
+      const balancer = getSimulatedBalancer(simulation, host)
+      if (balancer) setSimulatedBalancer(simulation, host, { ...balancer, admin })
     }
-    const { rows, health } = await statusOf(topology, estate)
+    const { rows, health } = await statusOf(topology, simulation)
     expect(rows.at(-1)?.detail).toContain('pull fails')
     expect(health.state).toBe('degraded')
   })

@@ -2,9 +2,9 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   markersFact,
-  askMarkers,
+  storageMarkersQuery,
   storageToolsFact,
-  askStorageTools,
+  storageToolsQuery,
 } from '../../../src/catalog/storage/facts.ts'
 import { checkSharedStorage } from '../../../src/catalog/storage/findings.ts'
 import { markerText, parseMarkerListing } from '../../../src/catalog/storage/markers.ts'
@@ -59,7 +59,7 @@ describe('which storage is proved from the hosts', () => {
   })
 
   it('a curl that cannot sign leaves S3 to the registry; unknown is taken as able', () => {
-    const old = new Map([[factKey(askStorageTools('d2')), { nfs: false, curl: true, sigv4: false }]])
+    const old = new Map([[factKey(storageToolsQuery('d2')), { nfs: false, curl: true, sigv4: false }]])
     expect(play(with_(s3), old)).toEqual([])
     expect(checkSharedStorage(with_(s3), old).map(one => one.code)).toEqual(['RB0870'])
   })
@@ -93,13 +93,16 @@ describe('answers', () => {
     const target = findDirectStorage(topology.storage)
     if (!target) throw new Error('NFS can be asked directly')
     const refused = [
-      factKey(askMarkers(topology, target, 'd1')),
+      factKey(storageMarkersQuery(topology, target, 'd1')),
       { unreadable: 'mount.nfs: Connection refused' },
     ] as const
     const codes = (nfs: boolean): readonly string[] =>
       checkSharedStorage(
         topology,
-        new Map<string, Json>([refused, [factKey(askStorageTools('d1')), { nfs, curl: true, sigv4: true }]]),
+        new Map<string, Json>([
+          refused,
+          [factKey(storageToolsQuery('d1')), { nfs, curl: true, sigv4: true }],
+        ]),
       ).map(one => one.code)
     expect(codes(true)).toEqual(['RB0871'])
     expect(codes(false)).toEqual([])
@@ -109,7 +112,9 @@ describe('answers', () => {
     const topology = with_({ kind: 'nfs', url: 'nfs://n/x' })
     const target = findDirectStorage(topology.storage)
     if (!target) throw new Error('NFS can be asked directly')
-    const seen = new Map([[factKey(askMarkers(topology, target, 'd1')), { marks: {}, others: ['prod'] }]])
+    const seen = new Map([
+      [factKey(storageMarkersQuery(topology, target, 'd1')), { marks: {}, others: ['prod'] }],
+    ])
     expect(checkSharedStorage(topology, seen)).toMatchObject([{ code: 'RB0872', severity: 'error' }])
     const accepts = [{ code: 'RB0872', reason: 'read only' }]
     expect(checkSharedStorage({ ...topology, accepts }, seen)).toMatchObject([

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
 import { checkSwarmRestore } from '../../../src/catalog/backup/restoreFindings.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
@@ -15,7 +15,7 @@ it('keeps a swarm without UCP in a set of two parts, and brings it back on bare 
   const topology = backedUp(whole)
   const { plan, stage } = await example('swarm-ha')
   const built = await simulateRun(plan, stage, {})
-  const standing: SimulationSetup = { ...stage, estate: built.estate }
+  const standing: SimulationSetup = { ...stage, simulation: built.simulation }
   const create = await planned(topology, standing, creating('swarm-ha'))
   expect(create.findings.filter(({ severity }) => severity === 'error')).toEqual([])
   expect(create.plan.steps.map(({ id }) => id)).toEqual([
@@ -27,16 +27,16 @@ it('keeps a swarm without UCP in a set of two parts, and brings it back on bare 
   const made = await simulateRun(create.plan, standing, {})
   expect(made.run.outcome).toBe('done')
 
-  const gone: SimulationSetup = { ...stage, estate: wiped(topology, made.estate) }
-  const restore = await planned(topology, gone, restoring(made.estate))
+  const gone: SimulationSetup = { ...stage, simulation: wiped(topology, made.simulation) }
+  const restore = await planned(topology, gone, restoring(made.simulation))
   expect(restore.findings.filter(({ severity }) => severity === 'error')).toEqual([])
   expect(
     restore.plan.steps.map(({ id }) => id).filter(id => /^(restore|swarm\.(init|join))/.test(id)),
   ).toEqual(['restore.swarm@m3', 'swarm.join@m1', 'swarm.join@m2', 'swarm.join@w1', 'swarm.join@w2'])
   const back = await simulateRun(restore.plan, gone, {})
   expect(back.events.filter(({ kind }) => kind === 'step-failed')).toEqual([])
-  expect(findSwarmOfHost(back.estate, 'm1')?.id).toBe(findSwarmOfHost(made.estate, 'm1')?.id)
-  const apply = await planned(topology, { ...stage, estate: back.estate }, products)
+  expect(findSwarmOfHost(back.simulation, 'm1')?.id).toBe(findSwarmOfHost(made.simulation, 'm1')?.id)
+  const apply = await planned(topology, { ...stage, simulation: back.simulation }, products)
   expect(forecastPlan(apply.plan, apply.facts).filter(({ will }) => will !== 'hold')).toEqual([])
 })
 

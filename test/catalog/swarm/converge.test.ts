@@ -1,21 +1,25 @@
 import { describe, expect, it } from 'vitest'
-import { ensureEngineState, startSwarm, type TwinSwarm } from '../../../src/catalog/docker/estate.ts'
-import { createBareEstate, getOsState } from '../../../src/catalog/os/bareHost.ts'
+import {
+  ensureEngineState,
+  startSwarm,
+  type SimulatedSwarm,
+} from '../../../src/catalog/docker/simulatedState.ts'
+import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { standing } from '../ucp/onTwin.ts'
 import { applied, refused } from './onTwin.ts'
 import { plainSwarm } from './topology.ts'
 
-function swarm(estate: Estate): TwinSwarm {
-  const [one] = Object.values(estate.shared['swarms'] as unknown as { [id: string]: TwinSwarm })
+function swarm(simulation: Simulation): SimulatedSwarm {
+  const [one] = Object.values(simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm })
   if (!one) throw new Error('no swarm')
   return one
 }
 
-const members = (estate: Estate): string =>
-  Object.values(swarm(estate).nodes)
+const members = (simulation: Simulation): string =>
+  Object.values(swarm(simulation).nodes)
     .map(({ hostname, role }) => `${hostname} ${role}`)
     .sort()
     .join(', ')
@@ -23,7 +27,10 @@ const members = (estate: Estate): string =>
 describe('a swarm of plain engines', () => {
   it('begins on the first manager, takes managers one by one and workers together, and is whole then', async () => {
     const topology = plainSwarm({ nodes: { w1: { labels: { disk: 'ssd', zone: 'a' } } } })
-    const { plan, stage, estate, failures, second } = await applied(topology, createBareEstate(topology))
+    const { plan, stage, simulation, failures, second } = await applied(
+      topology,
+      createBareSimulation(topology),
+    )
     expect(failures).toEqual([])
     const own = plan.steps.filter(({ kind }) => kind.startsWith('swarm.'))
     expect(own.map(({ id, needs }) => [id, needs.filter(need => need.startsWith('swarm.'))])).toEqual([
@@ -34,7 +41,7 @@ describe('a swarm of plain engines', () => {
       ['swarm.join@w2', ['swarm.join@m3']],
       ['swarm.node@w1', ['swarm.join@w1']],
     ])
-    expect(members(estate)).toBe('m1 manager, m2 manager, m3 manager, w1 worker, w2 worker')
+    expect(members(simulation)).toBe('m1 manager, m2 manager, m3 manager, w1 worker, w2 worker')
     expect(second).toEqual([])
     const swept = await rehearse(plan, stage, ({ at }) => at % 5 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
@@ -44,7 +51,7 @@ describe('a swarm of plain engines', () => {
   it('is started with the interfaces, ranges and port of the playbook, which nothing changes later', async () => {
     const spec = { advertiseAddr: 'eth1', defaultAddrPool: ['10.20.0.0/16'], dataPathPort: 7789 }
     const topology = plainSwarm(spec)
-    const { plan, estate } = await applied(topology, createBareEstate(topology))
+    const { plan, simulation } = await applied(topology, createBareSimulation(topology))
     expect(JSON.stringify(plan.steps.find(({ id }) => id === 'swarm.init@m1')?.run)).toContain(
       JSON.stringify(
         JSON.stringify({
@@ -56,9 +63,9 @@ describe('a swarm of plain engines', () => {
         }),
       ),
     )
-    expect(await refused(topology, estate)).toEqual([])
+    expect(await refused(topology, simulation)).toEqual([])
     expect(
-      await refused(plainSwarm({ ...spec, dataPathPort: 4789, defaultAddrPool: ['10.0.0.0/8'] }), estate),
+      await refused(plainSwarm({ ...spec, dataPathPort: 4789, defaultAddrPool: ['10.0.0.0/8'] }), simulation),
     ).toEqual([
       'RB0813 the swarm was created with the setting defaultAddrPool = [10.20.0.0/16], but the playbook says [10.0.0.0/8]',
       'RB0813 the swarm was created with the setting dataPathPort = 7789, but the playbook says 4789',
@@ -67,18 +74,18 @@ describe('a swarm of plain engines', () => {
 
   it('changes roles: promotes first, demotes while all others are there', async () => {
     const topology = plainSwarm({ managers: ['m1', 'm2', 'w1'], workers: ['m3', 'w2'] })
-    const { did, failures, estate, second } = await applied(topology, await standing(plainSwarm()))
+    const { did, failures, simulation, second } = await applied(topology, await standing(plainSwarm()))
     expect(failures).toEqual([])
     expect(did).toEqual(['swarm.promote@w1', 'swarm.demote@m1'])
-    expect(members(estate)).toBe('m1 manager, m2 manager, m3 worker, w1 manager, w2 worker')
+    expect(members(simulation)).toBe('m1 manager, m2 manager, m3 worker, w1 manager, w2 worker')
     expect(second).toEqual([])
   })
 
   it('replaces a manager whose machine was built anew under its old name', async () => {
-    const estate = await standing(plainSwarm())
-    const fresh = createBareEstate(plainSwarm()).hosts['m3']
-    if (fresh) estate.hosts['m3'] = fresh
-    const { did, failures, second } = await applied(plainSwarm(), estate)
+    const simulation = await standing(plainSwarm())
+    const fresh = createBareSimulation(plainSwarm()).hosts['m3']
+    if (fresh) simulation.hosts['m3'] = fresh
+    const { did, failures, second } = await applied(plainSwarm(), simulation)
     expect(failures).toEqual([])
     expect(did).toEqual(['docker.install@m3', 'swarm.demote@m1', 'swarm.strike@m1', 'swarm.joinManager@m3'])
     expect(second).toEqual([])
@@ -86,7 +93,7 @@ describe('a swarm of plain engines', () => {
 
   it('lets go who is absent: a live manager last, and leaves nothing of UCP to be swept', async () => {
     const topology = plainSwarm({ managers: ['m1', 'm2', 'm4'] }, { absent: { replicas: [], nodes: ['m3'] } })
-    const { did, plan, failures, estate, second } = await applied(topology, await standing(plainSwarm()))
+    const { did, plan, failures, simulation, second } = await applied(topology, await standing(plainSwarm()))
     expect(failures).toEqual([])
     expect(plan.steps.filter(({ kind }) => kind.startsWith('ucp.'))).toEqual([])
     expect(did).toEqual([
@@ -97,15 +104,15 @@ describe('a swarm of plain engines', () => {
       'swarm.leave@m3',
       'swarm.strikeLeft@m3',
     ])
-    expect(members(estate)).toBe('m1 manager, m2 manager, m4 manager, w1 worker, w2 worker')
+    expect(members(simulation)).toBe('m1 manager, m2 manager, m4 manager, w1 worker, w2 worker')
     expect(second).toEqual([])
   })
 
   it('takes a swarm that is there as it is, whoever of its managers began it', async () => {
-    const bare = createBareEstate(plainSwarm())
+    const bare = createBareSimulation(plainSwarm())
     const installed = await applied({ ...plainSwarm(), swarm: undefined } as unknown as Topology, bare)
-    startSwarm(installed.estate, 'm2', '10.0.0.12')
-    const { did, failures } = await applied(plainSwarm(), installed.estate)
+    startSwarm(installed.simulation, 'm2', '10.0.0.12')
+    const { did, failures } = await applied(plainSwarm(), installed.simulation)
     expect(failures).toEqual([])
     expect(did).toEqual([
       'swarm.joinManager@m1',
@@ -116,10 +123,10 @@ describe('a swarm of plain engines', () => {
   })
 
   it('refuses hosts of another swarm by name, and a playbook that keeps no manager', async () => {
-    const estate = await standing(plainSwarm())
-    ensureEngineState(estate, 'w2').swarm = null
-    startSwarm(estate, 'w2', '10.0.0.15')
-    expect(await refused(plainSwarm(), estate)).toEqual([
+    const simulation = await standing(plainSwarm())
+    ensureEngineState(simulation, 'w2').swarm = null
+    startSwarm(simulation, 'w2', '10.0.0.15')
+    expect(await refused(plainSwarm(), simulation)).toEqual([
       'RB0840 host w2 belongs to another swarm (managers: 10.0.0.15:2377), not to the swarm of manager m1',
     ])
     const turned = plainSwarm({ managers: ['w1'], workers: ['m1', 'm2', 'm3'] })
@@ -129,10 +136,10 @@ describe('a swarm of plain engines', () => {
   })
 
   it('waits for its managers after all engines were off, and starts no second one', async () => {
-    const estate = await standing(plainSwarm())
+    const simulation = await standing(plainSwarm())
     for (const host of ['m1', 'm2', 'm3', 'w1', 'w2'])
-      getOsState(estate, host).services['docker'] = { active: false, enabled: true }
-    const { failures, estate: after } = await applied(plainSwarm(), estate)
+      getOsState(simulation, host).services['docker'] = { active: false, enabled: true }
+    const { failures, simulation: after } = await applied(plainSwarm(), simulation)
     expect(failures).toEqual([])
     expect(Object.keys(after.shared['swarms'] as object)).toHaveLength(1)
   })

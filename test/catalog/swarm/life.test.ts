@@ -1,23 +1,27 @@
 import { describe, expect, it } from 'vitest'
-import { findNodeOfHost, peekEngine, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import {
+  findNodeOfHost,
+  readEngineState,
+  findSwarmOfHost,
+} from '../../../src/catalog/docker/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { resetProducts } from '../../../src/catalog/reset/index.ts'
 import { swarm } from '../../../src/catalog/swarm/index.ts'
 import { compilePlan } from '../../../src/catalog/compile.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { look, stageOf, standing } from '../ucp/onTwin.ts'
 import { applied } from './onTwin.ts'
 import { plainSwarm } from './topology.ts'
 
-const off = (estate: Estate, ...hosts: readonly string[]): Estate => {
-  for (const name of hosts) Object.assign(estate.hosts[name] ?? {}, { up: false })
-  estate.clockMs += 60_000
-  return estate
+const off = (simulation: Simulation, ...hosts: readonly string[]): Simulation => {
+  for (const name of hosts) Object.assign(simulation.hosts[name] ?? {}, { up: false })
+  simulation.clockMs += 60_000
+  return simulation
 }
 
-async function seen(estate: Estate, topology = plainSwarm()) {
-  const facts = await look(topology, stageOf(topology, estate))
+async function seen(simulation: Simulation, topology = plainSwarm()) {
+  const facts = await look(topology, stageOf(topology, simulation))
   return { health: swarm.health?.(topology, facts), rows: swarm.status(topology, facts) }
 }
 
@@ -52,29 +56,29 @@ describe('autolock', () => {
   it('is turned on and off, its key in no word and no leak', async () => {
     const on = await applied(plainSwarm({ autolock: true }), await standing(plainSwarm()))
     expect([on.failures, on.did, on.second]).toEqual([[], ['swarm.autolock@m1'], []])
-    const key = findSwarmOfHost(on.estate, 'm1')?.swarm.unlockKey ?? ''
+    const key = findSwarmOfHost(on.simulation, 'm1')?.swarm.unlockKey ?? ''
     expect(key).toMatch(/^SWMKEY-1-/)
     expect(on.argv.join('\n')).not.toContain(key)
     expect(on.leaks).toEqual([])
-    const back = await applied(plainSwarm({ autolock: false }), on.estate)
+    const back = await applied(plainSwarm({ autolock: false }), on.simulation)
     expect([back.failures, back.did, back.second]).toEqual([[], ['swarm.autolock@m1'], []])
-    expect(findSwarmOfHost(back.estate, 'm1')?.swarm.unlockKey).toBeUndefined()
+    expect(findSwarmOfHost(back.simulation, 'm1')?.swarm.unlockKey).toBeUndefined()
   })
 })
 
 describe('an upgrade of engines', () => {
   it('takes managers first, one at a time, and leaves each unlocked and as available as the playbook wants it', async () => {
     const topology = plainSwarm({ autolock: true, nodes: { m1: { availability: 'drain' } } })
-    const estate = await standing(topology)
+    const simulation = await standing(topology)
     for (const host of ['w1', 'm1', 'm2', 'm3'])
-      getOsState(estate, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
-    const { did, failures, second, estate: after, plan } = await applied(topology, estate)
+      getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
+    const { did, failures, second, simulation: after, plan } = await applied(topology, simulation)
     expect(failures).toEqual([])
     expect(did).toEqual(['m1', 'm2', 'm3', 'w1'].map(host => `docker.upgrade@${host}`))
     expect(JSON.stringify(plan)).not.toContain('ucp')
     const m1 = plan.steps.find(({ id }) => id === 'docker.upgrade@m1')
     expect(JSON.stringify(m1?.run.at(-1))).toContain('"--availability","drain"')
-    expect(['m1', 'm2', 'm3'].filter(host => peekEngine(after, host).halted)).toEqual([])
+    expect(['m1', 'm2', 'm3'].filter(host => readEngineState(after, host).halted)).toEqual([])
     expect(['m1', 'm2'].map(host => findNodeOfHost(after, host)?.node.availability)).toEqual([
       'drain',
       'active',
@@ -93,6 +97,6 @@ describe('reset', () => {
     )
     const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(findSwarmOfHost(done.estate, 'm1')).toBeUndefined()
+    expect(findSwarmOfHost(done.simulation, 'm1')).toBeUndefined()
   })
 })

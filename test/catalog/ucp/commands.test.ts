@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import {
   buildWriteCertificateCommand,
-  COMMANDS,
+  ucpVendorCommands,
   buildSetConfigCommand,
   buildInstallCommand,
   buildUninstallCommand,
@@ -17,7 +17,7 @@ if (!ucp) throw new Error('the platform has UCP')
 
 describe('vendor commands', () => {
   it('each names its source and its versions', () => {
-    expect(COMMANDS.map(({ name }) => name)).toEqual([
+    expect(ucpVendorCommands.map(({ name }) => name)).toEqual([
       'install',
       'upgrade',
       'release',
@@ -29,7 +29,7 @@ describe('vendor commands', () => {
       'license',
       'certificates',
     ])
-    for (const { source, versions } of COMMANDS) {
+    for (const { source, versions } of ucpVendorCommands) {
       expect(source).toMatch(/^docker\/docs |public install scripts/)
       expect(versions).not.toBe('')
     }

@@ -11,10 +11,10 @@ async function built() {
   const topology = platform()
   const stage = stageOf(topology)
   const plan = planOf(topology, await look(topology, stage))
-  const { estate } = await simulateRun(plan, stage, {})
+  const { simulation } = await simulateRun(plan, stage, {})
   // Names of jobs belong to that run: the next one is another.
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
-  return { topology, plan, estate }
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  return { topology, plan, simulation }
 }
 
 describe('converge', () => {
@@ -62,8 +62,8 @@ describe('converge', () => {
   })
 
   it('works through another manager when the first has lost its place', async () => {
-    const { topology, estate } = await built()
-    const stage = stageOf(topology, estate)
+    const { topology, simulation } = await built()
+    const stage = stageOf(topology, simulation)
     const facts = new Map(await look(topology, stage))
     facts.delete(factKey({ fact: 'docker.swarm', host: 'm1' }))
     expect(planOf(topology, facts).steps.map(({ id }) => id)).toContain('ucp.install@m2')
@@ -86,9 +86,9 @@ describe('converge', () => {
   })
 
   it('starts an engine that stands still, and nothing else', async () => {
-    const { topology, estate } = await built()
-    getOsState(estate, 'w1').services['docker'] = { active: false, enabled: false }
-    const stage = stageOf(topology, estate)
+    const { topology, simulation } = await built()
+    getOsState(simulation, 'w1').services['docker'] = { active: false, enabled: false }
+    const stage = stageOf(topology, simulation)
     const again = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(again.events.flatMap(event => (event.kind === 'op-started' ? [event.shown] : []))).toEqual([
       'systemctl enable docker',
@@ -98,28 +98,28 @@ describe('converge', () => {
   })
 
   it.each(['m3', 'w1'])('can be undone for %s', async host => {
-    const { topology, plan, estate } = await built()
+    const { topology, plan, simulation } = await built()
     const step = plan.steps.find(({ id }) => id === `ucp.join@${host}`)
     if (!step?.undo) throw new Error('nothing undoes the join')
     const back: Step = { ...step, ...step.undo, id: `undo@${host}`, needs: [], requires: [] }
     const undo: Plan = { ...plan, steps: [back] }
-    const done = await simulateRun(undo, stageOf(topology, estate), { guardProbes: true })
+    const done = await simulateRun(undo, stageOf(topology, simulation), { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    const facts = await look(topology, stageOf(topology, done.estate))
+    const facts = await look(topology, stageOf(topology, done.simulation))
     expect(facts.get(factKey({ fact: 'docker.swarm', host }))).toMatchObject({ state: 'inactive' })
     expect(facts.get(factKey({ fact: 'docker.nodes', host: 'm1' }))).toHaveLength(4)
   })
 
   it('shows in the status what is there', async () => {
-    const { topology, estate } = await built()
+    const { topology, simulation } = await built()
     const rows = async () => {
-      const facts = await look(topology, stageOf(topology, estate))
+      const facts = await look(topology, stageOf(topology, simulation))
       return products
         .flatMap(product => product.status(topology, facts))
         .filter(({ state }) => state !== 'ok')
     }
     expect(await rows()).toEqual([])
-    const host = estate.hosts['m3']
+    const host = simulation.hosts['m3']
     if (host) host.up = false
     expect((await rows()).map(({ host, item, state }) => `${item} ${host ?? ''}: ${state}`)).toEqual([
       'Docker Engine m3: unknown',

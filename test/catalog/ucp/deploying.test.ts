@@ -6,13 +6,13 @@ it('waits for an installation that goes on without its bootstrapper, and begins 
   const topology = example('dtr-ha')
   const stage = stageOf(topology)
   const plan = planOf(topology, await look(topology, stage))
-  stage.estate.shared['ucpTrouble'] = 'leaves'
+  stage.simulation.shared['ucpTrouble'] = 'leaves'
   const broken = await simulateRun(plan, stage, { guardProbes: true })
   expect(broken.run.steps.get('ucp.install@m1')?.failure?.why).toBe('exit')
 
-  const estate = structuredClone(broken.estate)
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
-  const done = await simulateRun(plan, stageOf(topology, estate), { guardProbes: true })
+  const simulation = structuredClone(broken.simulation)
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  const done = await simulateRun(plan, stageOf(topology, simulation), { guardProbes: true })
   expect(done.run.outcome).toBe('done')
   const ran = done.events.filter(one => one.kind === 'op-started' && one.step === 'ucp.install@m1')
   expect(ran).toEqual([])

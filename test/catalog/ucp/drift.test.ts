@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
-import { findNodeOfHost } from '../../../src/catalog/docker/estate.ts'
+import { findNodeOfHost } from '../../../src/catalog/docker/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { look, planOf, products, stageOf, standing } from './onTwin.ts'
 import { platform } from './topology.ts'
 
-async function refused(topology: Topology, estate: Estate): Promise<readonly string[]> {
-  const facts = await look(topology, stageOf(topology, estate))
+async function refused(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
+  const facts = await look(topology, stageOf(topology, simulation))
   return collectFindings(topology, products, facts)
     .filter(({ severity }) => severity === 'error')
     .map(({ code, message }) => `${code} ${message}`)
@@ -20,10 +20,10 @@ async function refused(topology: Topology, estate: Estate): Promise<readonly str
 it('does not install UCP once more where only its port is another than the playbook says', async () => {
   const topology = platform()
   const { ucp } = topology
-  const estate = await standing(topology)
-  expect(await refused(topology, estate)).toEqual([])
+  const simulation = await standing(topology)
+  expect(await refused(topology, simulation)).toEqual([])
   expect(
-    await refused({ ...topology, ...(ucp && { ucp: { ...ucp, controllerPort: 8444 } }) }, estate),
+    await refused({ ...topology, ...(ucp && { ucp: { ...ucp, controllerPort: 8444 } }) }, simulation),
   ).toEqual([
     'RB0838 UCP is running on m1, m2, m3, but does not listen on port 8444, which the playbook names',
   ])
@@ -33,12 +33,12 @@ it('says that nothing moves the pods to another range, with and without a regist
   const topology = platform()
   const { ucp, dtr: _, ...more } = topology
   if (!ucp) throw new Error('the platform is not what it was')
-  const estate = await standing(topology)
+  const simulation = await standing(topology)
   const moved = { ...more, ucp: { ...ucp, podCidr: '172.20.0.0/16' } }
   const said =
     'RB0829 UCP was installed with the pod address range 192.168.0.0/16, but the playbook says 172.20.0.0/16'
-  expect(await refused(moved, estate)).toEqual([said])
-  expect(await refused({ ...moved, ucp: { ...moved.ucp, config: { auth: { a: 1 } } } }, estate)).toEqual([
+  expect(await refused(moved, simulation)).toEqual([said])
+  expect(await refused({ ...moved, ucp: { ...moved.ucp, config: { auth: { a: 1 } } } }, simulation)).toEqual([
     said,
   ])
 })
@@ -55,14 +55,15 @@ describe('a manager with another address than the swarm knows', () => {
       .map(({ severity, message }) => `${severity}: ${message}`)
 
   it('is named, since no step changes it; an error where the others do not reach it', async () => {
-    const estate = await standing(platform())
-    const seen = async (topology: Topology) => said(topology, await look(topology, stageOf(topology, estate)))
+    const simulation = await standing(platform())
+    const seen = async (topology: Topology) =>
+      said(topology, await look(topology, stageOf(topology, simulation)))
     const message = 'the manager m2 has the address 10.0.0.12 in the swarm, but 10.0.0.99 in the playbook'
     expect(await seen(moved('m2', '10.0.0.99'))).toEqual([`warning: ${message}`])
     expect(await seen(moved('m2', 'm2.example.com'))).toEqual([])
     expect(await seen(moved('w1', '10.0.0.99'))).toEqual([])
     const topology = moved('m2', '10.0.0.99')
-    const facts = new Map(await look(topology, stageOf(topology, estate)))
+    const facts = new Map(await look(topology, stageOf(topology, simulation)))
     const key = factKey({ fact: 'docker.nodes', host: 'm1' })
     const nodes = facts.get(key) as readonly { readonly hostname: string }[]
     facts.set(
@@ -76,21 +77,21 @@ describe('a manager with another address than the swarm knows', () => {
     const topology = moved('m2', '10.0.0.99')
     const { ucp } = topology
     if (!ucp) throw new Error('the platform is not what it was')
-    let estate = await standing(platform())
+    let simulation = await standing(platform())
     const without: Topology = {
       ...topology,
       ucp: { ...ucp, managers: ['m1', 'm3'] },
       absent: { nodes: ['m2'], replicas: [] },
     }
     for (const wanted of [without, topology]) {
-      const stage = stageOf(wanted, estate)
+      const stage = stageOf(wanted, simulation)
       const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, {})
       expect(done.run.outcome).toBe('done')
-      estate = done.estate
-      for (const host of Object.values(estate.hosts)) host.jobs = {}
+      simulation = done.simulation
+      for (const host of Object.values(simulation.hosts)) host.jobs = {}
     }
-    expect(findNodeOfHost(estate, 'm2')?.node).toMatchObject({ role: 'manager', addr: '10.0.0.99' })
-    expect(said(topology, await look(topology, stageOf(topology, estate)))).toEqual([])
+    expect(findNodeOfHost(simulation, 'm2')?.node).toMatchObject({ role: 'manager', addr: '10.0.0.99' })
+    expect(said(topology, await look(topology, stageOf(topology, simulation)))).toEqual([])
   })
 })
 
@@ -99,21 +100,21 @@ it('takes a range that was installed with host bits for the range that it is, an
   const { ucp, dtr: _, ...more } = topology
   if (!ucp) throw new Error('the platform is not what it was')
   const says = { ...more, ucp: { ...ucp, podCidr: '172.20.0.0/16' } }
-  const estate = await standing(says)
-  const own = getSimulatedUcp(estate)
+  const simulation = await standing(says)
+  const own = getSimulatedUcp(simulation)
   if (!own) throw new Error('there is no UCP')
   const { toml } = own
   for (const told of ['172.20.1.0/16', '']) {
     own.toml = toml.replace('172.20.0.0/16', told)
-    expect(await refused(says, estate)).toEqual([])
+    expect(await refused(says, simulation)).toEqual([])
   }
 })
 
 it('does not join a host again that was renamed', async () => {
   const topology = platform()
-  const estate = await standing(topology)
+  const simulation = await standing(topology)
   const { w2, ...hosts } = topology.hosts
-  const { w2: renamed, ...others } = estate.hosts
+  const { w2: renamed, ...others } = simulation.hosts
   if (!topology.ucp || !w2 || !renamed) throw new Error('the platform is not what it was')
   const anew: Topology = {
     ...topology,
@@ -121,7 +122,7 @@ it('does not join a host again that was renamed', async () => {
     docker: { ...topology.docker, hosts: ['m1', 'm2', 'm3', 'w1', 'web'] },
     ucp: { ...topology.ucp, workers: ['w1', 'web'] },
   }
-  const now = { ...estate, hosts: { ...others, web: renamed } }
+  const now = { ...simulation, hosts: { ...others, web: renamed } }
   getOsState(now, 'web').hostname = 'web'
   expect(await refused(anew, now)).toEqual(['RB0837 the swarm knows web as w2'])
   // It is the playbook that calls it otherwise: no host is to be renamed, nor its engine restarted.

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest'
-import { listContainersOnHost, ensureEngineState } from '../../../src/catalog/docker/estate.ts'
+import { listContainersOnHost, ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { assessUcpHealth } from '../../../src/catalog/ucp/health.ts'
 import { buildUcpStatusRows } from '../../../src/catalog/ucp/status.ts'
@@ -13,14 +13,14 @@ beforeAll(async () => {
 
 /** What `status` says of UCP after containers of it have ended on managers whose engines run. */
 async function afterStop(hosts: readonly string[], names: readonly string[]) {
-  const estate = structuredClone(cluster.stage.estate)
+  const simulation = structuredClone(cluster.stage.simulation)
   for (const host of hosts)
     for (const name of names) {
-      const found = listContainersOnHost(estate, host)[name]
+      const found = listContainersOnHost(simulation, host)[name]
       if (found)
-        ensureEngineState(estate, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
+        ensureEngineState(simulation, host).containers[name] = { ...structuredClone(found), exitCode: 137 }
     }
-  const { facts } = await cluster.look(estate, products)
+  const { facts } = await cluster.look(simulation, products)
   return assessUcpHealth(cluster.topology, facts)
 }
 
@@ -40,7 +40,7 @@ it('names what stands still on a manager that is not well, but for what always e
 })
 
 it('does not say that a worker lacks UCP if its engine could not be asked', async () => {
-  const { facts } = await cluster.look(structuredClone(cluster.stage.estate), products)
+  const { facts } = await cluster.look(structuredClone(cluster.stage.simulation), products)
   const rowWith = (changed: Facts) =>
     buildUcpStatusRows(cluster.topology, changed).find(({ host }) => host === 'w1')
   const unknown = new Map([...facts].filter(([key]) => key !== 'ucp.node@w1'))

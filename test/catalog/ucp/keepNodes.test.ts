@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { checkForeignSwarms } from '../../../src/catalog/swarm/foreign.ts'
-import { findNodesToRemove } from '../../../src/catalog/ucp/leavers.ts'
+import { findNodesToRemove } from '../../../src/catalog/ucp/nodesToRemove.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { askEngine } from '../../../src/catalog/docker/preflight.ts'
+import { engineQuery } from '../../../src/catalog/docker/preflight.ts'
 import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/joinQuorum.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
@@ -34,7 +34,7 @@ function said(
     ...answering
       .split(' ')
       .filter(Boolean)
-      .map((host): [string, Json] => [factKey(askEngine(topology, host)), { running: false }]),
+      .map((host): [string, Json] => [factKey(engineQuery(topology, host)), { running: false }]),
   ])
   return checkJoinKeepsQuorum(topology, ucp, facts).map(({ message }) => message)
 }

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
-import { ensureEngineState, findNodeOfHost } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState, findNodeOfHost } from '../../../src/catalog/docker/simulatedState.ts'
 import { swarmStateFact } from '../../../src/catalog/docker/swarmFacts.ts'
 import { getSwarmQuorums } from '../../../src/catalog/docker/quorums.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { checkHolds } from '../../../src/plan/check.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { computeMargins } from '../../../src/plan/quorum.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { CANCEL_JOIN_SCRIPT } from '../../../src/catalog/swarm/plays/join.ts'
 import { bench } from '../sh.ts'
@@ -18,8 +18,8 @@ import { platform } from './topology.ts'
 
 const topology = platform()
 
-async function seen(estate: Estate) {
-  const stage = stageOf(topology, estate)
+async function seen(simulation: Simulation) {
+  const stage = stageOf(topology, simulation)
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
   const running = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
@@ -67,15 +67,17 @@ describe('a host whose engine is pending', () => {
     ['w1', 'worker'],
     ['m3', 'manager'],
   ])('joins on the next apply where its join never came through: %s', async (host, role) => {
-    const estate = await standing(topology)
-    const own = findNodeOfHost(estate, host)
-    for (const one of Object.values(estate.shared['swarms'] as unknown as Record<string, { nodes: object }>))
+    const simulation = await standing(topology)
+    const own = findNodeOfHost(simulation, host)
+    for (const one of Object.values(
+      simulation.shared['swarms'] as unknown as Record<string, { nodes: object }>,
+    ))
       Reflect.deleteProperty(one.nodes, own?.id ?? '')
-    const bare = createBareEstate(topology).hosts[host]
-    if (bare) estate.hosts[host] = bare
-    const first = await seen(estate)
+    const bare = createBareSimulation(topology).hosts[host]
+    if (bare) simulation.hosts[host] = bare
+    const first = await seen(simulation)
     expect(first.running).toContain(`ucp.join@${host}`)
-    const built = (await simulateRun(first.plan, first.stage, {})).estate
+    const built = (await simulateRun(first.plan, first.stage, {})).simulation
     // The same once more, with an engine that is there and still asks.
     const again = structuredClone(built)
     for (const one of Object.values(again.shared['swarms'] as unknown as Record<string, { nodes: object }>))
@@ -97,17 +99,17 @@ describe('a host whose engine is pending', () => {
     expect(join?.title).toContain('after ending its last attempt')
     const done = await simulateRun(plan, stage, {})
     expect(done.run.outcome).toBe('done')
-    expect(findNodeOfHost(done.estate, host)?.node.role).toBe(role)
+    expect(findNodeOfHost(done.simulation, host)?.node.role).toBe(role)
   })
 
   it.each(['locked', 'error', 'pending'] as const)(
     'is given no step that its state forbids: %s',
     async state => {
       for (const host of ['m2', 'w1']) {
-        const estate = await standing(topology)
-        ensureEngineState(estate, host).halted = { state, said: state }
-        estate.clockMs += 60_000
-        const { plan, facts, running } = await seen(estate)
+        const simulation = await standing(topology)
+        ensureEngineState(simulation, host).halted = { state, said: state }
+        simulation.clockMs += 60_000
+        const { plan, facts, running } = await seen(simulation)
         const begins = plan.steps.filter(
           ({ id, needs }) => running.includes(id) && !needs.some(need => running.includes(need)),
         )
@@ -120,10 +122,10 @@ describe('a host whose engine is pending', () => {
   )
 
   it('is a member on its way back where the managers list it, and nothing is planned for it', async () => {
-    const estate = await standing(topology)
-    ensureEngineState(estate, 'm2').halted = { state: 'pending', said: '' }
-    estate.clockMs += 60_000
-    const { facts, refused, running, recipes } = await seen(estate)
+    const simulation = await standing(topology)
+    ensureEngineState(simulation, 'm2').halted = { state: 'pending', said: '' }
+    simulation.clockMs += 60_000
+    const { facts, refused, running, recipes } = await seen(simulation)
     expect(refused).toEqual([['RB0812', 'm2']])
     expect(running).toEqual([])
     expect(recipes).toEqual([])

@@ -29,7 +29,7 @@ describe('the platform on the twin', () => {
     const topology = platform()
     const stage = stageOf(topology)
     const first = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
-    const again = stageOf(topology, first.estate)
+    const again = stageOf(topology, first.simulation)
     const facts = await look(topology, again)
     const plan = planOf(topology, facts)
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])

@@ -6,23 +6,23 @@ import {
   findNodeOfHost,
   startSwarm,
   findSwarmOfHost,
-} from '../../../src/catalog/docker/estate.ts'
-import { createBareEstate, type BareHostOptions, getOsState } from '../../../src/catalog/os/bareHost.ts'
+} from '../../../src/catalog/docker/simulatedState.ts'
+import { createBareSimulation, type BareHostOptions, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { look, planOf, products, stageOf } from './onTwin.ts'
 import { platform, withEngines } from './topology.ts'
 
-/** Codes, severities and hosts of what is said about an estate. */
-async function said(topology: Topology, estate: Estate): Promise<readonly string[]> {
-  const facts = await look(topology, stageOf(topology, estate))
+/** Codes, severities and hosts of what is said about a simulation. */
+async function said(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
+  const facts = await look(topology, stageOf(topology, simulation))
   const preflight = collectFindings(topology, products, facts).filter(({ code }) => code.startsWith('RB08'))
   return preflight.map(({ code, host, severity }) => `${code} ${severity} ${host ?? ''}`)
 }
 
-const bare = (options: { readonly [host: string]: BareHostOptions } = {}): Estate =>
-  createBareEstate(platform(), options)
+const bare = (options: { readonly [host: string]: BareHostOptions } = {}): Simulation =>
+  createBareSimulation(platform(), options)
 
 describe('preflight', () => {
   it('has nothing to say of good bare hosts', async () => {
@@ -80,49 +80,49 @@ describe('preflight', () => {
   ])('holds a running manager to what it needs: less than %s', async (_, machine, expected) => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
-    Object.assign(getOsState(estate, 'm2'), machine)
-    expect(await said(topology, estate)).toEqual(expected)
+    const { simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    Object.assign(getOsState(simulation, 'm2'), machine)
+    expect(await said(topology, simulation)).toEqual(expected)
   })
 
   it('says that there is no engine and no way to get one', async () => {
     const topology = withEngines()
-    const estate = createBareEstate(topology)
-    getOsState(estate, 'w2').packages = {}
-    expect(await said(topology, estate)).toEqual(['RB0821 error w2'])
+    const simulation = createBareSimulation(topology)
+    getOsState(simulation, 'w2').packages = {}
+    expect(await said(topology, simulation)).toEqual(['RB0821 error w2'])
   })
 
   it('names a host of another swarm, and the plan stops before it does anything to it', async () => {
     const topology = platform()
-    const estate = bare({ w1: { engine: '19.03.15' } })
-    startSwarm(estate, 'w1', '10.0.0.14')
-    expect(await said(topology, estate)).toEqual(['RB0840 error w1'])
-    const stage = stageOf(topology, estate)
+    const simulation = bare({ w1: { engine: '19.03.15' } })
+    startSwarm(simulation, 'w1', '10.0.0.14')
+    expect(await said(topology, simulation)).toEqual(['RB0840 error w1'])
+    const stage = stageOf(topology, simulation)
     const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.steps.get('ucp.join@w1')).toMatchObject({ state: 'failed', failure: { why: 'diverged' } })
-    expect(ensureEngineState(done.estate, 'w1').swarm).toBe(ensureEngineState(estate, 'w1').swarm)
+    expect(ensureEngineState(done.simulation, 'w1').swarm).toBe(ensureEngineState(simulation, 'w1').swarm)
   })
 
   it('knows another swarm also beside one of ours, from its worker too', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
-    expect(await said(topology, estate)).toEqual([])
-    const own = ensureEngineState(estate, 'w2').swarm
-    startSwarm(estate, 'w2', '10.0.0.15')
-    expect(ensureEngineState(estate, 'w2').swarm).not.toBe(own)
-    expect(await said(topology, estate)).toContain('RB0840 error w2')
+    const { simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    expect(await said(topology, simulation)).toEqual([])
+    const own = ensureEngineState(simulation, 'w2').swarm
+    startSwarm(simulation, 'w2', '10.0.0.15')
+    expect(ensureEngineState(simulation, 'w2').swarm).not.toBe(own)
+    expect(await said(topology, simulation)).toContain('RB0840 error w2')
   })
 
   it('knows a node that was removed from the swarm while it was away, and names the way back', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
-    const own = findNodeOfHost(estate, 'w2')
-    const nodes = findSwarmOfHost(estate, 'w2')?.swarm.nodes
+    const { simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const own = findNodeOfHost(simulation, 'w2')
+    const nodes = findSwarmOfHost(simulation, 'w2')?.swarm.nodes
     if (!own || !nodes) throw new Error('w2 is a node')
     Reflect.deleteProperty(nodes, own.id)
-    const found = collectFindings(topology, products, await look(topology, stageOf(topology, estate)))
+    const found = collectFindings(topology, products, await look(topology, stageOf(topology, simulation)))
     expect(found.find(({ code }) => code === 'RB0840')).toMatchObject({
       host: 'w2',
       help: expect.stringContaining('recover site-rejoin') as string,
@@ -132,10 +132,10 @@ describe('preflight', () => {
   it('does not advise to clear what is left of a cluster whose managers were built anew', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const { simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     const anew = bare()
-    for (const host of ['m1', 'm2']) estate.hosts[host] = anew.hosts[host] as Estate['hosts'][string]
-    const found = collectFindings(topology, products, await look(topology, stageOf(topology, estate)))
+    for (const host of ['m1', 'm2']) simulation.hosts[host] = anew.hosts[host] as Simulation['hosts'][string]
+    const found = collectFindings(topology, products, await look(topology, stageOf(topology, simulation)))
     const foreign = found.filter(({ code }) => code === 'RB0840')
     expect(foreign.map(({ host }) => host)).toEqual(['m3', 'w1', 'w2'])
     expect(foreign[0]).toMatchObject({
@@ -148,27 +148,27 @@ describe('preflight', () => {
 
   it('refuses to install UCP on nodes that nobody named', async () => {
     const topology = platform()
-    const estate = bare({ m1: { engine: '19.03.15' } })
-    estate.hosts['other'] = structuredClone(
+    const simulation = bare({ m1: { engine: '19.03.15' } })
+    simulation.hosts['other'] = structuredClone(
       bare({ w1: { engine: '19.03.15', hostname: 'other' } }).hosts['w1'],
-    ) as Estate['hosts'][string]
-    const id = startSwarm(estate, 'm1', '10.0.0.11')
-    addNode(estate, 'other', id, 'worker', '10.0.0.99')
-    expect(await said(topology, estate)).toEqual(['RB0846 error m1'])
+    ) as Simulation['hosts'][string]
+    const id = startSwarm(simulation, 'm1', '10.0.0.11')
+    addNode(simulation, 'other', id, 'worker', '10.0.0.99')
+    expect(await said(topology, simulation)).toEqual(['RB0846 error m1'])
   })
 
   it('names a leftover bootstrapper, and the plan stops before a second one', async () => {
     const topology = platform()
-    const estate = bare({ m1: { engine: '19.03.15' } })
-    ensureEngineState(estate, 'm1').containers['ucp'] = {
+    const simulation = bare({ m1: { engine: '19.03.15' } })
+    ensureEngineState(simulation, 'm1').containers['ucp'] = {
       image: 'docker/ucp:3.2.6',
       startsMs: 0,
       healthyMs: null,
       exitCode: 1,
       labels: {},
     }
-    expect(await said(topology, estate)).toEqual(['RB0842 error m1'])
-    const stage = stageOf(topology, estate)
+    expect(await said(topology, simulation)).toEqual(['RB0842 error m1'])
+    const stage = stageOf(topology, simulation)
     const done = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     expect(done.run.steps.get('ucp.install@m1')).toMatchObject({ failure: { why: 'diverged' } })
   })
@@ -176,13 +176,13 @@ describe('preflight', () => {
   it('names another version of UCP and a password that is not taken', async () => {
     const topology = platform()
     const stage = stageOf(topology)
-    const { estate } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
+    const { simulation } = await simulateRun(planOf(topology, await look(topology, stage)), stage, {})
     const { ucp } = topology
     if (!ucp) throw new Error('the platform has UCP')
     expect(
-      await said({ ...topology, ucp: { ...ucp, version: '3.2.5', image: 'docker/ucp:3.2.5' } }, estate),
+      await said({ ...topology, ucp: { ...ucp, version: '3.2.5', image: 'docker/ucp:3.2.5' } }, simulation),
     ).toHaveLength(5)
-    const facts = await look(topology, { ...stageOf(topology, estate), secret: () => 'another' })
+    const facts = await look(topology, { ...stageOf(topology, simulation), secret: () => 'another' })
     expect(collectFindings(topology, products, facts).map(({ code }) => code)).toContain('RB0845')
   })
 

@@ -13,11 +13,11 @@ import {
 } from '../../../src/catalog/ucp/ownCertificate.ts'
 import { findManagersWithOtherCa } from '../../../src/catalog/ucp/plays/recertify.ts'
 import { checkUcp } from '../../../src/catalog/ucp/preflight.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { bench } from '../sh.ts'
@@ -36,21 +36,24 @@ function wearing(cert: string, ca = 'ca'): Topology {
   const certificates = { ca: pinned(ca), cert: pinned(cert), key: { secret: 'file:key.pem' } }
   return { ...topology, ucp: { ...topology.ucp, certificates } }
 }
-const stage = (topology: Topology, estate: Estate) => ({ ...stageOf(topology, estate), file: fileOf })
+const stage = (topology: Topology, simulation: Simulation) => ({
+  ...stageOf(topology, simulation),
+  file: fileOf,
+})
 
-async function standing(topology: Topology): Promise<Estate> {
-  const bare = stage(topology, createBareEstate(topology))
-  const { run, estate } = await simulateRun(planOf(topology, await look(topology, bare)), bare, {})
+async function standing(topology: Topology): Promise<Simulation> {
+  const bare = stage(topology, createBareSimulation(topology))
+  const { run, simulation } = await simulateRun(planOf(topology, await look(topology, bare)), bare, {})
   expect(run.outcome).toBe('done')
-  for (const host of Object.values(estate.hosts)) host.jobs = {}
-  return estate
+  for (const host of Object.values(simulation.hosts)) host.jobs = {}
+  return simulation
 }
 
 describe('a new certificate of the same authority', () => {
   it('comes into force on one manager after another, and a second plan does nothing', async () => {
-    const estate = await standing(wearing('old'))
+    const simulation = await standing(wearing('old'))
     const after = wearing('new')
-    const facts = await look(after, stage(after, structuredClone(estate)))
+    const facts = await look(after, stage(after, structuredClone(simulation)))
     const plan = planOf(after, facts)
     const steps = plan.steps.filter(step => step.kind === 'ucp.recertify')
     const managers = after.ucp?.managers ?? []
@@ -61,42 +64,46 @@ describe('a new certificate of the same authority', () => {
         expect(step.requires).toContainEqual(expect.objectContaining({ fact: 'ucp.ping', host }))
     expect(forecastPlan(plan, facts).filter(one => one.will !== 'hold')).toHaveLength(managers.length)
     expect(checkUcp(after, facts).filter(one => one.severity === 'error')).toEqual([])
-    const done = await simulateRun(plan, stage(after, estate), { guardProbes: true })
+    const done = await simulateRun(plan, stage(after, simulation), { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(JSON.stringify(done.estate.hosts['m1'])).not.toContain('"OLD"}')
-    const again = await look(after, stage(after, structuredClone(done.estate)))
+    expect(JSON.stringify(done.simulation.hosts['m1'])).not.toContain('"OLD"}')
+    const again = await look(after, stage(after, structuredClone(done.simulation)))
     expect(forecastPlan(planOf(after, again), again).filter(one => one.will !== 'hold')).toEqual([])
   })
 
   it('can be undone, to the certificate that was seen in force', async () => {
     const before = wearing('old')
     const after = wearing('new')
-    const estate = await standing(before)
-    const plan = planOf(after, await look(after, stage(after, structuredClone(estate))))
-    const done = await simulateRun(plan, stage(after, estate), {})
-    for (const host of Object.values(done.estate.hosts)) host.jobs = {}
+    const simulation = await standing(before)
+    const plan = planOf(after, await look(after, stage(after, structuredClone(simulation))))
+    const done = await simulateRun(plan, stage(after, simulation), {})
+    for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
     const steps = plan.steps
       .filter(step => step.kind === 'ucp.recertify')
       .map(({ undo, ...step }) => ({ ...step, ...undo, needs: [] }))
-    const back = await simulateRun({ ...plan, steps }, stage(before, done.estate), {})
+    const back = await simulateRun({ ...plan, steps }, stage(before, done.simulation), {})
     expect(back.run.outcome).toBe('done')
-    const facts = await look(before, stage(before, structuredClone(back.estate)))
+    const facts = await look(before, stage(before, structuredClone(back.simulation)))
     expect(forecastPlan(planOf(before, facts), facts).filter(one => one.will !== 'hold')).toEqual([])
   })
 
   it('survives a failure at any point', async () => {
-    const estate = await standing(wearing('old'))
+    const simulation = await standing(wearing('old'))
     const after = wearing('new')
-    const plan = planOf(after, await look(after, stage(after, structuredClone(estate))))
-    const { stuck, diverged, cases } = await rehearse(plan, stage(after, estate), fault => fault.at % 3 === 0)
+    const plan = planOf(after, await look(after, stage(after, structuredClone(simulation))))
+    const { stuck, diverged, cases } = await rehearse(
+      plan,
+      stage(after, simulation),
+      fault => fault.at % 3 === 0,
+    )
     expect(cases).toBeGreaterThan(20)
     expect({ stuck, diverged }).toEqual({ stuck: [], diverged: [] })
   })
 
   it('of another authority is left to the registry that trusts the old one, and made at once where there is none', async () => {
-    const estate = await standing(wearing('old'))
+    const simulation = await standing(wearing('old'))
     const made = async (topology: Topology): Promise<readonly (string | undefined)[]> => {
-      const facts = await look(topology, stage(topology, structuredClone(estate)))
+      const facts = await look(topology, stage(topology, structuredClone(simulation)))
       expect(findManagersWithOtherCa(topology.ucp ?? expect.fail(), facts)).toEqual(['m1', 'm2', 'm3'])
       return planOf(topology, facts)
         .steps.filter(step => step.kind === 'ucp.recertify')

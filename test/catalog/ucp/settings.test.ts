@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ucp as product } from '../../../src/catalog/ucp/index.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
-import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology, UcpSpec } from '../../../src/playbook/topology.ts'
 import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
@@ -16,8 +16,8 @@ function having(more: Partial<UcpSpec>): Topology {
 
 describe('settings of a UCP that runs', () => {
   it('adds names to the certificate of every manager, and keeps names a person added', async () => {
-    const estate = await standing(platform())
-    const swarms = estate.shared['swarms'] as {
+    const simulation = await standing(platform())
+    const swarms = simulation.shared['swarms'] as {
       [id: string]: { nodes: { [id: string]: { hostname: string; labels: { [key: string]: string } } } }
     }
     const m2 = Object.values(swarms)
@@ -25,7 +25,7 @@ describe('settings of a UCP that runs', () => {
       .find(({ hostname }) => hostname === 'm2')
     if (m2) m2.labels['com.docker.ucp.SANs'] = 'byhand.example.com'
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
-    const stage = stageOf(wanted, estate)
+    const stage = stageOf(wanted, simulation)
     const facts = await look(wanted, stage)
     const plan = planOf(wanted, facts)
     expect(
@@ -40,7 +40,7 @@ describe('settings of a UCP that runs', () => {
     const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(done.argv.find(line => line.includes('SANs=byhand.example.com,ucp.example.com'))).toBeDefined()
-    const after = await look(wanted, stageOf(wanted, done.estate))
+    const after = await look(wanted, stageOf(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, stage, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
@@ -49,14 +49,14 @@ describe('settings of a UCP that runs', () => {
   it('gives a manager that is built anew the names that others have by their label', async () => {
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
     const first = stageOf(wanted, await standing(platform()))
-    const { estate } = await simulateRun(planOf(wanted, await look(wanted, first)), first, {})
-    const anew = createBareEstate(wanted).hosts['m3']
-    if (anew) estate.hosts['m3'] = anew
-    for (const host of Object.values(estate.hosts)) host.jobs = {}
-    const stage = stageOf(wanted, estate)
+    const { simulation } = await simulateRun(planOf(wanted, await look(wanted, first)), first, {})
+    const anew = createBareSimulation(wanted).hosts['m3']
+    if (anew) simulation.hosts['m3'] = anew
+    for (const host of Object.values(simulation.hosts)) host.jobs = {}
+    const stage = stageOf(wanted, simulation)
     const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, {})
     expect(done.run.outcome).toBe('done')
-    const after = await look(wanted, stageOf(wanted, done.estate))
+    const after = await look(wanted, stageOf(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
@@ -77,34 +77,34 @@ describe('settings of a UCP that runs', () => {
       const moving = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
       return { plan, moving: moving.map(({ step }) => titles.get(step)) }
     }
-    const estate = await standing(platform())
-    const [swarm] = Object.values(estate.shared['swarms'] as { [id: string]: { configs: object } })
+    const simulation = await standing(platform())
+    const [swarm] = Object.values(simulation.shared['swarms'] as { [id: string]: { configs: object } })
     Object.assign(swarm?.configs ?? {}, { 'com.docker.license-0': old })
-    const stage = { ...stageOf(read(renewed), estate), file: () => renewed }
+    const stage = { ...stageOf(read(renewed), simulation), file: () => renewed }
     const { plan, moving } = await moves(read(renewed), stage)
     expect(moving).toEqual(['Give UCP the renewed licence, which ends 2027-01-31'])
     const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    const after = { ...stage, estate: done.estate }
+    const after = { ...stage, simulation: done.simulation }
     expect((await moves(read(renewed), after)).moving).toEqual([])
     expect((await moves(read(old), after)).moving).toEqual([])
   })
 
   it('edits only the keys the playbook names', async () => {
-    const estate = await standing(platform())
-    const before = getSimulatedUcp(estate)?.toml ?? ''
+    const simulation = await standing(platform())
+    const before = getSimulatedUcp(simulation)?.toml ?? ''
     const wanted = having({
       config: { 'auth.sessions': { lifetime_minutes: 60 }, auth: { default_new_user_role: 'none' } },
     })
-    const stage = stageOf(wanted, estate)
+    const stage = stageOf(wanted, simulation)
     const facts = await look(wanted, stage)
     const plan = planOf(wanted, facts)
     const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(getSimulatedUcp(done.estate)?.toml).toBe(
+    expect(getSimulatedUcp(done.simulation)?.toml).toBe(
       `${before.replace('"restrictedcontrol"', '"none"')}[auth.sessions]\n  lifetime_minutes = 60\n`,
     )
-    const after = await look(wanted, stageOf(wanted, done.estate))
+    const after = await look(wanted, stageOf(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 })

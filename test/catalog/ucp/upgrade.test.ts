@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
-import { listContainersOnHost } from '../../../src/catalog/docker/estate.ts'
+import { listContainersOnHost } from '../../../src/catalog/docker/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
-import { readTomlSetting, getSimulatedUcp, withTomlSetting } from '../../../src/catalog/ucp/estate.ts'
+import { readTomlSetting, getSimulatedUcp, withTomlSetting } from '../../../src/catalog/ucp/simulatedState.ts'
 import { findQuorumBreakingSteps } from '../../../src/plan/majority.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology, UcpSpec } from '../../../src/playbook/topology.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { look, PASSWORD, planOf, products, stageOf, standing } from './onTwin.ts'
@@ -21,22 +21,22 @@ function at(version: string, repository = 'docker', more: Partial<UcpSpec> = {})
 }
 
 const believed = { upgrade: { forceRecentBackup: true } }
-const codes = async (topology: Topology, estate: Estate): Promise<readonly string[]> =>
-  collectFindings(topology, products, await look(topology, stageOf(topology, estate)))
+const codes = async (topology: Topology, simulation: Simulation): Promise<readonly string[]> =>
+  collectFindings(topology, products, await look(topology, stageOf(topology, simulation)))
     .filter(({ severity }) => severity === 'error')
     .map(({ code }) => code)
-const versionsOn = (estate: Estate): { readonly [host: string]: string } =>
+const versionsOn = (simulation: Simulation): { readonly [host: string]: string } =>
   Object.fromEntries(
-    Object.keys(estate.hosts).map(host => [
+    Object.keys(simulation.hosts).map(host => [
       host,
-      listContainersOnHost(estate, host)['ucp-proxy']?.image.replace(/.*:/, '') ?? '',
+      listContainersOnHost(simulation, host)['ucp-proxy']?.image.replace(/.*:/, '') ?? '',
     ]),
   )
 
 describe('an upgrade of UCP', () => {
   it('is not begun while a dead manager that the playbook does not name still counts', async () => {
-    const estate = await standing(at('3.1.7'))
-    const m3 = estate.hosts['m3']
+    const simulation = await standing(at('3.1.7'))
+    const m3 = simulation.hosts['m3']
     const { ucp, docker, hosts, ...more } = at('3.2.8')
     const { m3: _, ...others } = hosts
     if (!m3 || !ucp) throw new Error('the platform is not what it was')
@@ -47,26 +47,26 @@ describe('an upgrade of UCP', () => {
       ucp: { ...ucp, managers: ['m1', 'm2'] },
     }
     const command = async (topology: Topology): Promise<string> => {
-      const { steps } = planOf(topology, await look(topology, stageOf(topology, estate)))
+      const { steps } = planOf(topology, await look(topology, stageOf(topology, simulation)))
       return JSON.stringify(steps.find(({ kind }) => kind === 'ucp.upgrade')?.run)
     }
     // No step fetches the images of a node that is not named.
     expect(await command(at('3.2.8'))).toContain('"--pull","never"')
     expect(await command(wanted)).not.toContain('"--pull"')
     const would = async (): Promise<readonly string[]> => {
-      const facts = await look(wanted, stageOf(wanted, estate))
+      const facts = await look(wanted, stageOf(wanted, simulation))
       return findQuorumBreakingSteps(planOf(wanted, facts), facts).map(({ step }) => step)
     }
     expect(await would()).toEqual([])
     m3.up = false
-    estate.clockMs += 60_000
+    simulation.clockMs += 60_000
     expect(await would()).toEqual(['ucp.upgrade@m1:3.2.8'])
   })
 
   it('hops from minor to minor with the images of each, and a second apply does nothing', async () => {
-    const estate = await standing(at('3.1.7'))
+    const simulation = await standing(at('3.1.7'))
     const wanted = at('3.3.4', 'mirantis', believed)
-    const stage = stageOf(wanted, estate)
+    const stage = stageOf(wanted, simulation)
     const facts = await look(wanted, stage)
     const plan = planOf(wanted, facts)
     const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
@@ -80,9 +80,9 @@ describe('an upgrade of UCP', () => {
     expect(Math.min(...run.flatMap(({ lowest }) => Object.values(lowest).map(({ spare }) => spare)))).toBe(0)
     const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(getSimulatedUcp(done.estate)?.version).toBe('3.3.4')
+    expect(getSimulatedUcp(done.simulation)?.version).toBe('3.3.4')
     expect(JSON.stringify([plan, done.events, done.argv])).not.toContain(PASSWORD)
-    const after = await look(wanted, stageOf(wanted, done.estate))
+    const after = await look(wanted, stageOf(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, stage, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful, swept.leaks]).toEqual([
@@ -95,9 +95,9 @@ describe('an upgrade of UCP', () => {
   })
 
   it('wants a backup acknowledged, and says so in one finding', async () => {
-    const estate = await standing(at('3.2.5'))
+    const simulation = await standing(at('3.2.5'))
     const seen = async (topology: Topology) => {
-      const facts = await look(topology, stageOf(topology, estate))
+      const facts = await look(topology, stageOf(topology, simulation))
       return collectFindings(topology, products, facts)
         .filter(({ code }) => /^RB08[34]/.test(code))
         .map(({ code, severity }) => `${code} ${severity}`)
@@ -121,28 +121,28 @@ describe('an upgrade of UCP', () => {
   })
 
   it('does not begin while a manager is not healthy', async () => {
-    const estate = await standing(at('3.2.5'))
-    const host = estate.hosts['m2']
+    const simulation = await standing(at('3.2.5'))
+    const host = simulation.hosts['m2']
     if (host) host.up = false
     const wanted = at('3.2.6')
-    const stage = stageOf(wanted, estate)
+    const stage = stageOf(wanted, simulation)
     const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, {})
     expect(done.run.outcome).not.toBe('done')
-    expect(getSimulatedUcp(done.estate)?.version).toBe('3.2.5')
+    expect(getSimulatedUcp(done.simulation)?.version).toBe('3.2.5')
   })
 
   it('waits for a manager that is started before it, and takes that one along', async () => {
-    const estate = await standing(at('3.2.5'))
-    const unit = getOsState(estate, 'm3').services['docker']
+    const simulation = await standing(at('3.2.5'))
+    const unit = getOsState(simulation, 'm3').services['docker']
     if (unit) unit.active = false
     const wanted = at('3.2.6')
-    const stage = stageOf(wanted, estate)
+    const stage = stageOf(wanted, simulation)
     const done = await simulateRun(planOf(wanted, await look(wanted, stage)), stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     const order = done.events.flatMap(event => (event.kind === 'step-done' ? [event.step] : []))
     const awaited = ['docker.engine@m3', 'ucp.nodesBack@m1', 'ucp.upgrade@m1:3.2.6']
     expect(order.filter(step => awaited.includes(step))).toEqual(awaited)
-    expect(versionsOn(done.estate)['m3']).toBe('3.2.6')
+    expect(versionsOn(done.simulation)['m3']).toBe('3.2.6')
   })
 
   it('holds workers back only from 3.2 on, which brought the flag for it', async () => {
@@ -160,9 +160,9 @@ describe('an upgrade of UCP', () => {
   })
 
   it('holds workers back and lets them come in waves, hosts of replicas last', async () => {
-    const estate = await standing(at('3.1.7'))
+    const simulation = await standing(at('3.1.7'))
     const wanted = at('3.2.8', 'mirantis', { upgrade: { workersAtOnce: 1 } })
-    const stage = stageOf(wanted, estate)
+    const stage = stageOf(wanted, simulation)
     const facts = await look(wanted, stage)
     const plan = planOf(wanted, facts)
     expect(
@@ -186,7 +186,7 @@ describe('an upgrade of UCP', () => {
       stage,
       {},
     )
-    expect(versionsOn(managers.estate)).toEqual({
+    expect(versionsOn(managers.simulation)).toEqual({
       m1: '3.2.8',
       m2: '3.2.8',
       m3: '3.2.8',
@@ -195,34 +195,34 @@ describe('an upgrade of UCP', () => {
     })
     const done = await simulateRun(plan, stage, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
-    expect(new Set(Object.values(versionsOn(done.estate)))).toEqual(new Set(['3.2.8']))
-    const after = await look(wanted, stageOf(wanted, done.estate))
+    expect(new Set(Object.values(versionsOn(done.simulation)))).toEqual(new Set(['3.2.8']))
+    const after = await look(wanted, stageOf(wanted, done.simulation))
     expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
     const swept = await rehearse(plan, stage, ({ at: call }) => call % 7 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
 
   it('from 3.3 on finds a backup of its own, is told of another, or refuses', async () => {
-    const estate = await standing(at('3.2.8', 'mirantis'))
-    const ends = async (topology: Topology, from: Estate): Promise<string> => {
+    const simulation = await standing(at('3.2.8', 'mirantis'))
+    const ends = async (topology: Topology, from: Simulation): Promise<string> => {
       const stage = stageOf(topology, from)
       return (await simulateRun(planOf(topology, await look(topology, stage)), stage, {})).run.outcome ?? ''
     }
-    expect(await ends(at('3.3.4', 'mirantis'), estate)).toBe('failed')
-    expect(await ends(at('3.3.4', 'mirantis', believed), estate)).toBe('done')
-    const backedUp = structuredClone(estate)
+    expect(await ends(at('3.3.4', 'mirantis'), simulation)).toBe('failed')
+    expect(await ends(at('3.3.4', 'mirantis', believed), simulation)).toBe('done')
+    const backedUp = structuredClone(simulation)
     Object.assign(getSimulatedUcp(backedUp) ?? {}, { backedUpMs: 1 })
     expect(await ends(at('3.3.4', 'mirantis'), backedUp)).toBe('done')
   })
 
   it('is refused while content trust is enforced, or switches it off first where the playbook says so', async () => {
-    const estate = await standing(at('3.2.5'))
-    const ucp = getSimulatedUcp(estate)
+    const simulation = await standing(at('3.2.5'))
+    const ucp = getSimulatedUcp(simulation)
     if (ucp) ucp.toml = withTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
-    expect(await codes(at('3.2.6'), estate)).toEqual(['RB0832', 'RB0830'])
+    expect(await codes(at('3.2.6'), simulation)).toEqual(['RB0832', 'RB0830'])
     const off = at('3.2.6', 'docker', { config: { trust_configuration: { require_content_trust: false } } })
-    expect(await codes(off, estate)).toEqual(['RB0830'])
-    const stage = stageOf(off, estate)
+    expect(await codes(off, simulation)).toEqual(['RB0830'])
+    const stage = stageOf(off, simulation)
     const facts = await look(off, stage)
     const plan = planOf(off, facts)
     expect(
@@ -235,24 +235,24 @@ describe('an upgrade of UCP', () => {
     expect(done.run.outcome).toBe('done')
     expect(
       readTomlSetting(
-        getSimulatedUcp(done.estate)?.toml ?? '',
+        getSimulatedUcp(done.simulation)?.toml ?? '',
         'trust_configuration',
         'require_content_trust',
       ),
     ).toBe('false')
-    const after = await look(off, stageOf(off, done.estate))
+    const after = await look(off, stageOf(off, done.simulation))
     expect(forecastPlan(planOf(off, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('does not begin when content trust is switched on after the plan was made', async () => {
-    const estate = await standing(at('3.2.5'))
+    const simulation = await standing(at('3.2.5'))
     const wanted = at('3.2.6')
-    const plan = planOf(wanted, await look(wanted, stageOf(wanted, estate)))
-    const ucp = getSimulatedUcp(estate)
+    const plan = planOf(wanted, await look(wanted, stageOf(wanted, simulation)))
+    const ucp = getSimulatedUcp(simulation)
     if (ucp) ucp.toml = withTomlSetting(ucp.toml, 'trust_configuration', 'require_content_trust', 'true')
-    const done = await simulateRun(plan, stageOf(wanted, estate), {})
+    const done = await simulateRun(plan, stageOf(wanted, simulation), {})
     expect(done.run.outcome).not.toBe('done')
-    expect(versionsOn(done.estate)['m1']).toBe('3.2.5')
+    expect(versionsOn(done.simulation)['m1']).toBe('3.2.5')
   })
 
   it('lets newcomers join in the new version', async () => {
@@ -261,8 +261,8 @@ describe('an upgrade of UCP', () => {
       docker: { ...all.docker, hosts: ['m1', 'm2', 'm3', 'w1'] },
       ...(all.ucp && { ucp: { ...all.ucp, version: '3.2.5', image: 'docker/ucp:3.2.5', workers: ['w1'] } }),
     })
-    const estate = await standing(small)
-    const stage = stageOf(all, estate)
+    const simulation = await standing(small)
+    const stage = stageOf(all, simulation)
     const done = await simulateRun(planOf(all, await look(all, stage)), stage, {})
     const order = done.events.flatMap(event => (event.kind === 'step-started' ? [event.step] : []))
     expect(order.indexOf('ucp.upgrade@m1:3.2.6')).toBeLessThan(order.indexOf('ucp.join@w2'))

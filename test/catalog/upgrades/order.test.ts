@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { dtrUpgradePath } from '../../../src/catalog/dtr/upgradePath.ts'
-import { findUcpUpgradePath } from '../../../src/catalog/ucp/hops.ts'
+import { findDtrUpgradePath } from '../../../src/catalog/dtr/upgradePath.ts'
+import { findUcpUpgradePath } from '../../../src/catalog/ucp/upgradePath.ts'
 import { followsPreferredUpgradeOrder, searchUpgradeOrder } from '../../../src/catalog/upgrades/order.ts'
 import {
   findViolatedCompatibilityRules,
@@ -34,7 +34,7 @@ function order(from: VersionCombination, to: VersionCombination, through: readon
   return searchUpgradeOrder(from, {
     engine: from.engine === to.engine ? [] : [...through, to.engine],
     ucp: hops(findUcpUpgradePath(from.ucp, to.ucp)),
-    dtr: from.dtr === undefined || to.dtr === undefined ? [] : hops(dtrUpgradePath(from.dtr, to.dtr)),
+    dtr: from.dtr === undefined || to.dtr === undefined ? [] : hops(findDtrUpgradePath(from.dtr, to.dtr)),
   })
 }
 

@@ -14,7 +14,7 @@ import { createMarkerScanner } from '../../../src/hosts/protocol/scan.ts'
 import { type AgentCall, encodeCall } from '../../../src/hosts/protocol/calls.ts'
 import { interpretLease } from '../../../src/run/leaseState.ts'
 import { applyLeaseAction } from '../../../src/twin/lease.ts'
-import type { HostLeaseState } from '../../../src/twin/estate.ts'
+import type { HostLeaseState } from '../../../src/twin/simulation.ts'
 import { SHELLS } from '../localShell.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'runbook-custody-'))

@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { splitPathResults, toCombinablePathQuery } from '../../../src/hosts/protocol/pathAnswers.ts'
 import { createRemoteSession } from '../../../src/hosts/protocol/remote.ts'
-import { buildPathProbe, type PathQuestion } from '../../../src/plan/pathProbe.ts'
+import { buildPathProbe, type PathProbeType } from '../../../src/plan/pathProbe.ts'
 import { localLink, SHELLS } from '../localShell.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-paths-'))
 const names = ['file', 'empty', 'folder', 'link', 'dangling', 'nothing', 'file/below', 'a b', "it's", 'b\\c']
-const questions: readonly PathQuestion[] = ['there', 'path', 'file']
-const line = (asks: PathQuestion, name: string) => ({
+const questions: readonly PathProbeType[] = ['there', 'path', 'file']
+const line = (asks: PathProbeType, name: string) => ({
   argv: buildPathProbe(asks, join(folder, name)),
   env: {},
 })
@@ -41,7 +41,7 @@ describe.each(SHELLS)('under %s', (_, command) => {
 })
 
 it('what is not said for certain is left open', () => {
-  const asked = (asks: PathQuestion) => ({ asks, path: '/x' })
+  const asked = (asks: PathProbeType) => ({ asks, path: '/x' })
   const all = questions.map(asked)
   const open = [undefined, undefined, undefined]
   expect(splitPathResults(all, { stdout: '', stderr: '' })).toEqual(open)

@@ -4,10 +4,10 @@ import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { getPlanReport, buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { surveyOffline } from '../../../src/workflow/reach/survey.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { renderPlanHtml } from '../../../src/views/html.ts'
 import { changes, planOf } from '../../changes/changes.ts'
 
@@ -39,8 +39,8 @@ export async function pages(): Promise<readonly Page[]> {
     page('leaves', await change('shrink-5-to-3'), ['cannot be undone', 'Quorum timeline']),
     page(
       'ill',
-      await found(estate => {
-        stopReplica(estate, replicaOn(estate, 'd2'))
+      await found(simulation => {
+        stopReplica(simulation, replicaOn(simulation, 'd2'))
       }),
       ['only if still needed after'],
     ),
@@ -48,19 +48,21 @@ export async function pages(): Promise<readonly Page[]> {
   ]
 }
 
-function replicaOn(estate: Estate, host: string): string {
-  return Object.entries(twinDtr(estate)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
+function replicaOn(simulation: Simulation, host: string): string {
+  return (
+    Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
+  )
 }
 
 /** The plan of a cluster that something happened to. */
 async function found(
-  happens: (estate: Estate) => void,
+  happens: (simulation: Simulation) => void,
   present: SavedPlan['present'] = {},
 ): Promise<SavedPlan> {
   const playbook = await loadValidPlaybook('playbooks/dtr-ha.yml', io)
-  const { estate } = await createSimulatedHosts(playbook, playbook)
-  happens(estate)
-  return buildSavedPlan(playbook, await surveySimulated(playbook, estate), 'live', {
+  const { simulation } = await createSimulatedHosts(playbook, playbook)
+  happens(simulation)
+  return buildSavedPlan(playbook, await surveySimulated(playbook, simulation), 'live', {
     present,
     at: '2026-01-01T00:00:00.000Z',
   })
@@ -69,8 +71,8 @@ async function found(
 /** Somebody wrote into the balancer's configuration: a diff, with what looks like a secret hidden. */
 async function edited(): Promise<SavedPlan> {
   let now = ''
-  const saved = await found(estate => {
-    const config = estate.hosts['lb1']?.files[haproxyPaths.config]
+  const saved = await found(simulation => {
+    const config = simulation.hosts['lb1']?.files[haproxyPaths.config]
     if (config === undefined) throw new Error('the example has lost its balancer')
     now = config.content = `${config.content}# by hand, password = hunter2\n`
   })

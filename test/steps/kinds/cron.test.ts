@@ -73,7 +73,7 @@ describe('a command at set times', () => {
     expect((await stage.apply()).how).toEqual({ 'step.cron@m1:try-it': 'already' })
     const gone = stageOf(
       topologyOf([step({ kind: 'cron', name: 'backup', state: 'absent', user: 'root' })]),
-      stage.estate,
+      stage.simulation,
     )
     expect((await gone.apply()).how).toEqual({ 'step.cron@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.cron@m1:try-it': 'already' })

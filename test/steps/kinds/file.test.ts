@@ -114,7 +114,7 @@ describe('a file', () => {
       step(file({ path: '/etc/old/x', state: 'absent' }), { name: 'gone' }),
     ])
     const stage = stageOf(topology)
-    const files = stage.estate.hosts['m1']?.files ?? {}
+    const files = stage.simulation.hosts['m1']?.files ?? {}
     files['/etc/old/x/'] = { content: '', mode: '0755' }
     files['/etc/old/x/y'] = { content: 'z', mode: '0644' }
     const first = await stage.apply()

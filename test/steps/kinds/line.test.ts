@@ -15,7 +15,7 @@ import { dirname, join } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { applyEdit, editedFact, lineFact } from '../../../src/steps/kinds/editFile.ts'
-import { nameUndoNote } from '../../../src/steps/kinds/undoNote.ts'
+import { nameUndoRecord } from '../../../src/steps/kinds/undoRecord.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 import { showValue } from '../../../src/plan/show.ts'
@@ -37,7 +37,7 @@ describe('lines of a file', () => {
     rmSync(folder, { recursive: true })
     for (const name of ['file', 'link', 'new/file'])
       for (const base of ['/var/lib/runbook', join(homedir(), '.runbook')]) {
-        const notes = join(base, 'undo', dirname(nameUndoNote('try-it', `${folder}/${name}`, null)))
+        const notes = join(base, 'undo', dirname(nameUndoRecord('try-it', `${folder}/${name}`, null)))
         if (existsSync(notes)) rmSync(notes, { recursive: true })
       }
   })
@@ -259,6 +259,6 @@ describe('lines of a file', () => {
     const stage = stageOf(topologyOf([step(line('a', { path: '/etc/a', create: true }))]))
     expect((await stage.apply()).how).toEqual({ 'step.line@m1:try-it': 'changed' })
     expect((await stage.apply()).how).toEqual({ 'step.line@m1:try-it': 'already' })
-    expect(stage.estate.hosts['m1']?.files['/etc/a']?.content).toBe('a\n')
+    expect(stage.simulation.hosts['m1']?.files['/etc/a']?.content).toBe('a\n')
   })
 })

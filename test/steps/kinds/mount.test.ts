@@ -82,14 +82,14 @@ describe('a mount', () => {
 
   it('comes and goes once, and other lines of the table stay', async () => {
     const stage = stageOf(topologyOf([step(mount())]))
-    const files = stage.estate.hosts['m1']?.files ?? {}
+    const files = stage.simulation.hosts['m1']?.files ?? {}
     files['/etc/fstab'] = { content: '/dev/sda1 / ext4 defaults 0 1\n', mode: '0644' }
     expect((await stage.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
     expect((await stage.apply()).how).toEqual({ 'step.mount@m1:try-it': 'already' })
     expect(files['/etc/fstab'].content).toBe(
       '/dev/sda1 / ext4 defaults 0 1\nnas:/export/data /mnt/data nfs rw,nfsvers=4 0 0\n',
     )
-    const gone = stageOf(topologyOf([step(mount({ state: 'absent' }))]), stage.estate)
+    const gone = stageOf(topologyOf([step(mount({ state: 'absent' }))]), stage.simulation)
     expect((await gone.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.mount@m1:try-it': 'already' })
   })
@@ -123,7 +123,7 @@ describe('a mount', () => {
   it('with other options is remounted, and does not hold before', async () => {
     const stage = stageOf(topologyOf([step(mount())]))
     await stage.apply()
-    const after = stageOf(topologyOf([step(mount({ options: 'ro,noexec' }))]), stage.estate)
+    const after = stageOf(topologyOf([step(mount({ options: 'ro,noexec' }))]), stage.simulation)
     expect((await after.apply()).how).toEqual({ 'step.mount@m1:try-it': 'changed' })
     const [check] = made(mount({ options: 'ro,noexec' })).goal
     const see = (options: string) =>
@@ -142,7 +142,7 @@ describe('a mount', () => {
   it('over another one is a failure that says so', async () => {
     const stage = stageOf(topologyOf([step(mount({ source: 'old:/x' }))]))
     await stage.apply()
-    const { run } = await stageOf(topologyOf([step(mount())]), stage.estate).apply()
+    const { run } = await stageOf(topologyOf([step(mount())]), stage.simulation).apply()
     expect([...run.steps.values()][0]?.failure).toMatchObject({
       why: 'exit',
       lastLines: ['/mnt/data is the mount of old:/x already; unmount that first'],

@@ -58,9 +58,9 @@ describe('packages', () => {
         step(packages(['curl'], 'absent'), { name: 'gone' }),
       ]),
     )
-    getOsState(stage.estate, 'm1').packages['curl'] = '7'
+    getOsState(stage.simulation, 'm1').packages['curl'] = '7'
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['changed']))
-    expect(getOsState(stage.estate, 'm1').packages).toEqual({
+    expect(getOsState(stage.simulation, 'm1').packages).toEqual({
       haproxy: '1.8.8-1ubuntu0.13',
       nginx: '1.14.0-0ubuntu1.11',
     })
@@ -86,7 +86,7 @@ describe('packages', () => {
 
   it('that no source has are a failure with the reason', async () => {
     const stage = stageOf(topologyOf([step(packages(['no-such']))]))
-    getOsState(stage.estate, 'm1').lacks = ['no-such']
+    getOsState(stage.simulation, 'm1').lacks = ['no-such']
     const { run } = await stage.apply()
     expect([...run.steps.values()][0]?.failure).toMatchObject({
       why: 'exit',

@@ -74,7 +74,7 @@ describe('a package source', () => {
     const open = stageOf(topologyOf([step(keyless)]))
     expect((await open.apply()).how).toEqual({ 'step.packageSource@m1:try-it': 'changed' })
     expect((await open.apply()).how).toEqual({ 'step.packageSource@m1:try-it': 'already' })
-    const gone = stageOf(topologyOf([step({ ...keyless, state: 'absent' })]), open.estate)
+    const gone = stageOf(topologyOf([step({ ...keyless, state: 'absent' })]), open.simulation)
     expect((await gone.apply()).how).toEqual({ 'step.packageSource@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.packageSource@m1:try-it': 'already' })
   })

@@ -33,7 +33,7 @@ describe('a pause', () => {
     expect(stage.asked).toEqual(['Is m1 in the rack?'])
     const other = stageOf(
       topologyOf([step(pause({ message: 'Still?' }), { hosts: names })], {}, names),
-      stage.estate,
+      stage.simulation,
     )
     expect((await other.apply()).how).toEqual({ 'step.pause@m1:try-it': 'changed' })
   })

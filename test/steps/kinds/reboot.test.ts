@@ -16,18 +16,18 @@ const settings = (content: string): StepSpec =>
 describe('a reboot', () => {
   beforeAll(loadStepTools)
   const boots = (stage: ReturnType<typeof stageOf>, host = 'm1'): number =>
-    readStepState(stage.estate, host).boots ?? 0
+    readStepState(stage.simulation, host).boots ?? 0
 
   it('comes when the system asks for it, and once', async () => {
     const stage = stageOf(topologyOf([step(reboot)]))
-    const files = stage.estate.hosts['m1']?.files ?? {}
-    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: true }
+    const files = stage.simulation.hosts['m1']?.files ?? {}
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: true }
     expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
     files['/run/reboot-required'] = { content: '', mode: '0644' }
     expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'changed' })
     expect((await stage.apply()).how).toEqual({ 'step.reboot@m1:try-it': 'already' })
     expect([boots(stage), Object.keys(files)]).toEqual([1, []])
-    expect(getOsState(stage.estate, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
+    expect(getOsState(stage.simulation, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
   })
 
   it('follows a change, and any other reboot settles it', async () => {
@@ -40,12 +40,12 @@ describe('a reboot', () => {
       'step.file@m1:settings': 'changed',
       'step.reboot@m1:restart': 'changed',
     })
-    expect([boots(stage), Object.keys(stage.estate.hosts['m1']?.files ?? {})]).toEqual([
+    expect([boots(stage), Object.keys(stage.simulation.hosts['m1']?.files ?? {})]).toEqual([
       1,
       ['/etc/default/grub'],
     ])
     const note = '/run/runbook/owed/toy/restart@m1+boot/settings'
-    Object.assign(stage.estate.hosts['m1']?.files ?? {}, { [note]: { content: 'R2\n', mode: '0600' } })
+    Object.assign(stage.simulation.hosts['m1']?.files ?? {}, { [note]: { content: 'R2\n', mode: '0600' } })
     expect((await stage.apply()).how['step.reboot@m1:restart']).toBe('changed')
     expect(boots(stage)).toBe(2)
   })

@@ -45,7 +45,9 @@ describe('steps that delete data', () => {
     )
     const pruneRisk = async () => (await stage.plan()).plan.steps.find(one => one.kind === 'step.file')?.risk
     expect(await pruneRisk()).toBe('none')
-    Object.assign(stage.estate.hosts['m1']?.files ?? {}, { '/srv/site/old': { content: '', mode: '0644' } })
+    Object.assign(stage.simulation.hosts['m1']?.files ?? {}, {
+      '/srv/site/old': { content: '', mode: '0644' },
+    })
     expect(await pruneRisk()).toBe('irreversible')
   })
 })

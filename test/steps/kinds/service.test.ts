@@ -51,27 +51,31 @@ describe('a service', () => {
   it('is refused where it cannot be enabled, and runs where that is not wanted', async () => {
     const topology = topologyOf([step(service('running', true))])
     const stage = stageOf(topology)
-    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
     const said = checkStepsAgainstFacts(topology, (await stage.plan()).facts)
     expect(said.map(({ code, path, host }) => [code, path.join('.'), host])).toEqual([
       ['RB0915', 'steps.0.service', 'm1'],
     ])
-    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'generated' }
+    getOsState(stage.simulation, 'm1').services['chrony'] = {
+      active: false,
+      enabled: false,
+      fixed: 'generated',
+    }
     expect(checkStepsAgainstFacts(topology, (await stage.plan()).facts)[0]?.help).toMatch(
       /^write one for it; /,
     )
-    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false, fixed: 'static' }
     // A package may have brought the unit in the same run.
     expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'fatal-line' })
-    const without = stageOf(topologyOf([step(service('running', false))]), stage.estate)
+    const without = stageOf(topologyOf([step(service('running', false))]), stage.simulation)
     expect((await without.apply()).how).toEqual({ 'step.service@m1:try-it': 'changed' })
   })
 
   it('is started once', async () => {
     const stage = stageOf(topologyOf([step(service('running', true))]))
-    getOsState(stage.estate, 'm1').services['chrony'] = { active: false, enabled: false }
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: false, enabled: false }
     expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'changed' })
     expect((await stage.apply()).how).toEqual({ 'step.service@m1:try-it': 'already' })
-    expect(getOsState(stage.estate, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
+    expect(getOsState(stage.simulation, 'm1').services['chrony']).toEqual({ active: true, enabled: true })
   })
 })

@@ -46,7 +46,7 @@ describe('a template', () => {
   it('is put in place once, and again when the host drifted', async () => {
     const stage = stageOf(topologyOf([step(template('cpus {{ machine.cpus }}\n'))]))
     expect((await stage.apply()).how).toEqual({ 'step.template@m1:try-it': 'changed' })
-    const files = stage.estate.hosts['m1']?.files ?? {}
+    const files = stage.simulation.hosts['m1']?.files ?? {}
     expect(files['/etc/x']?.content).toBe('cpus 4\n')
     expect((await stage.apply()).how).toEqual({ 'step.template@m1:try-it': 'already' })
     files['/etc/x'] = { content: 'edited', mode: '0644' }

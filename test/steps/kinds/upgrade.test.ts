@@ -149,7 +149,7 @@ exit 100`
 
   it('come once on a pretended host, which is asked once after that', async () => {
     const stage = stageOf(topologyOf([step(packages({ upgrade: 'all' }))]))
-    getOsState(stage.estate, 'm1').packages['chrony'] = '1.0'
+    getOsState(stage.simulation, 'm1').packages['chrony'] = '1.0'
     expect((await stage.apply()).how).toEqual({ 'step.package@m1:try-it': 'changed' })
     const before = stage.probes.length
     expect((await stage.apply()).how).toEqual({ 'step.package@m1:try-it': 'already' })
@@ -162,7 +162,7 @@ exit 100`
     const spec = { name: 'Tools ${{ item.names[0] }}', hosts: ['m1'], forEach: items, actions: [], whole }
     const topology = topologyOf([spec])
     const stage = stageOf(topology)
-    const os = getOsState(stage.estate, 'm1')
+    const os = getOsState(stage.simulation, 'm1')
     os.packages['bash'] = '5.1'
     os.archive['bash'] = { version: '5.2' }
     const { plan, facts } = await stage.plan()

@@ -64,12 +64,15 @@ describe('a user', () => {
     const stage = stageOf(topology)
     expect((await stage.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
     expect((await stage.apply()).how).toEqual({ 'step.user@m1:try-it': 'already' })
-    const changed = stageOf(topologyOf([step(user({ groups: ['adm'], shell: '/bin/bash' }))]), stage.estate)
+    const changed = stageOf(
+      topologyOf([step(user({ groups: ['adm'], shell: '/bin/bash' }))]),
+      stage.simulation,
+    )
     expect((await changed.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
-    expect(stage.estate.hosts['m1']?.state['steps']).toMatchObject({
+    expect(stage.simulation.hosts['m1']?.state['steps']).toMatchObject({
       users: { deploy: { groups: ['deploy', 'docker', 'adm'], shell: '/bin/bash' } },
     })
-    const gone = stageOf(topologyOf([step(user({ state: 'absent' }))]), stage.estate)
+    const gone = stageOf(topologyOf([step(user({ state: 'absent' }))]), stage.simulation)
     expect((await gone.apply()).how).toEqual({ 'step.user@m1:try-it': 'changed' })
     expect((await gone.apply()).how).toEqual({ 'step.user@m1:try-it': 'already' })
   })

@@ -83,7 +83,7 @@ describe('waiting', () => {
 
   it('ends when it is so, and fails when it never is', async () => {
     const stage = stageOf(topologyOf([step(wait({ command: { argv: ['cat', '/up'], output: 'yes' } }))]))
-    const files = stage.estate.hosts['m1']?.files ?? {}
+    const files = stage.simulation.hosts['m1']?.files ?? {}
     expect((await stage.apply()).how).toEqual({ 'step.waitFor@m1:try-it': 'goal-not-met' })
     files['/up'] = { content: 'yes\n', mode: '0644' }
     expect((await stage.apply()).how).toEqual({ 'step.waitFor@m1:try-it': 'already' })

@@ -40,8 +40,8 @@ hosts:
     const drain = { on: ['lb'], haproxy: 'app' }
     const stage = stageOf(topologyOf([release('r1', drain)], {}, hosts))
     for (const host of hosts)
-      getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
-    const files = stage.estate.hosts['w2']?.files ?? {}
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
+    const files = stage.simulation.hosts['w2']?.files ?? {}
     files['/srv/release'] = { content: 'r1', mode: '0644' }
     const { plan, facts } = await stage.plan()
     expect(plan.steps.map(({ title }, i) => [title, forecastPlan(plan, facts)[i]?.will])).toEqual([
@@ -68,45 +68,45 @@ hosts:
       'step.service@w1:application',
       'steps.drain@w1:new-release-back',
     ])
-    expect(readStepState(stage.estate, 'lb').drained).toEqual([])
-    expect(JSON.stringify(stage.estate.hosts)).not.toContain('/owed/')
+    expect(readStepState(stage.simulation, 'lb').drained).toEqual([])
+    expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
   })
 
   it('leaves a host out that failed, and brings it back when the rest was done', async () => {
     const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
-    getOsState(stage.estate, 'w2').services['chrony'] = { active: true, enabled: true }
-    getOsState(stage.estate, 'w1').services['chrony'] = { active: true, enabled: true, fixed: 'static' }
+    getOsState(stage.simulation, 'w2').services['chrony'] = { active: true, enabled: true }
+    getOsState(stage.simulation, 'w1').services['chrony'] = { active: true, enabled: true, fixed: 'static' }
     expect((await stage.apply()).run.outcome).toBe('failed')
-    expect(readStepState(stage.estate, 'lb').drained).toEqual(['app/w1'])
-    expect(stage.estate.hosts['w2']?.files).toEqual({})
-    getOsState(stage.estate, 'w1').services['chrony'] = { active: true, enabled: true }
+    expect(readStepState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
+    expect(stage.simulation.hosts['w2']?.files).toEqual({})
+    getOsState(stage.simulation, 'w1').services['chrony'] = { active: true, enabled: true }
     expect((await stage.apply()).run.outcome).toBe('done')
-    expect(readStepState(stage.estate, 'lb').drained).toEqual([])
+    expect(readStepState(stage.simulation, 'lb').drained).toEqual([])
   })
 
   it('leaves a host out that somebody had taken out before', async () => {
     const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
     for (const host of hosts)
-      getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
-    editStepState(stage.estate, 'lb').drained = ['app/w1']
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
+    editStepState(stage.simulation, 'lb').drained = ['app/w1']
     expect((await stage.apply()).run.outcome).toBe('done')
-    expect(readStepState(stage.estate, 'lb').drained).toEqual(['app/w1'])
+    expect(readStepState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
   })
 
   it('brings a host back that a run had left out, though nothing else is to be done', async () => {
     const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
     for (const host of hosts)
-      getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
     await stage.apply()
     const note = '/var/lib/runbook/owed/toy/new-release-back@w1/out'
-    Object.assign(stage.estate.hosts['w1']?.files ?? {}, { [note]: { content: 'R1\n', mode: '0600' } })
-    editStepState(stage.estate, 'lb').drained = ['app/w1']
+    Object.assign(stage.simulation.hosts['w1']?.files ?? {}, { [note]: { content: 'R1\n', mode: '0600' } })
+    editStepState(stage.simulation, 'lb').drained = ['app/w1']
     const { how } = await stage.apply()
     expect(Object.entries(how).filter(([, one]) => one !== 'already')).toEqual([
       ['steps.drain@w1:new-release-back', 'changed'],
     ])
-    expect(readStepState(stage.estate, 'lb').drained).toEqual([])
+    expect(readStepState(stage.simulation, 'lb').drained).toEqual([])
   })
 
   it('runs commands of the playbook on the balancer', async () => {
@@ -115,11 +115,13 @@ hosts:
       topologyOf([release('r1', { on: ['lb'], out: line('out'), back: line('back') })], {}, hosts),
     )
     for (const host of hosts)
-      getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
     expect((await stage.apply()).run.outcome).toBe('done')
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
-    expect(stage.estate.hosts['lb']?.files['/srv/log']?.content).toBe('out w1\nback w1\nout w2\nback w2\n')
-    expect(JSON.stringify(stage.estate.hosts)).not.toContain('/owed/')
+    expect(stage.simulation.hosts['lb']?.files['/srv/log']?.content).toBe(
+      'out w1\nback w1\nout w2\nback w2\n',
+    )
+    expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
   })
 
   it('has a name of its own among those that drain', async () => {

@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { reportOrphanedNotes } from '../../../src/steps/placing/orphanedNotes.ts'
+import { reportOrphanedMarkers } from '../../../src/steps/placing/orphanedMarkers.ts'
 import { validatePlaybookSteps } from '../../../src/steps/rules.ts'
 import { VALIDATE_SCRIPT_NAME } from '../../../src/steps/kinds/validatedWrite.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
-import { WRITE_NOTE_SCRIPT_NAME } from '../../../src/plan/owed.ts'
+import { WRITE_MARKERS_SCRIPT_NAME } from '../../../src/plan/markers.ts'
 import { planDigest } from '../../../src/plan/canonical.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
@@ -45,7 +45,7 @@ describe('onChange', () => {
 
   it('restarts once when a cause has changed something, and says why', async () => {
     const stage = stageOf(topologyOf([servers(), restart()]))
-    getOsState(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
     const first = await stage.plan()
     expect(lines(first.plan, first.facts)).toEqual([
       '+ Its servers',
@@ -57,13 +57,13 @@ describe('onChange', () => {
     })
     const second = await stage.apply()
     expect(new Set(Object.values(second.how))).toEqual(new Set(['already']))
-    expect(Object.keys(stage.estate.hosts['m1']?.files ?? {})).toEqual(['/etc/chrony.conf'])
+    expect(Object.keys(stage.simulation.hosts['m1']?.files ?? {})).toEqual(['/etc/chrony.conf'])
   })
 
   it('is owed until it is done, whoever comes next, and says since when', async () => {
     const stage = stageOf(topologyOf([servers(), restart()]))
-    getOsState(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
-    const files = stage.estate.hosts['m1']?.files ?? {}
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
+    const files = stage.simulation.hosts['m1']?.files ?? {}
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await stage.plan()
@@ -98,8 +98,8 @@ describe('onChange', () => {
     const here = servers('one\n', { hosts: ['m1', 'm2'] })
     const stage = stageOf(topologyOf([here, restart({ hosts })], {}, hosts))
     for (const host of hosts)
-      getOsState(stage.estate, host).services['chrony'] = { active: true, enabled: true }
-    Object.assign(stage.estate.hosts['m2']?.files ?? {}, {
+      getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
+    Object.assign(stage.simulation.hosts['m2']?.files ?? {}, {
       '/etc/chrony.conf': { content: 'one\n', mode: '0644' },
     })
     expect((await stage.apply()).how).toEqual({
@@ -109,7 +109,7 @@ describe('onChange', () => {
       'step.service@m2:time-service': 'already',
       'step.service@m3:time-service': 'changed',
     })
-    expect(JSON.stringify(stage.estate.hosts)).not.toContain('/owed/')
+    expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
   })
 
@@ -128,7 +128,7 @@ describe('onChange', () => {
     const act = restart({}, { kind: 'command', shell: 'echo x >> /srv/log', timeoutSeconds: 600 })
     const stage = stageOf(topologyOf([servers(), act]))
     expect(validatePlaybookSteps(topologyOf([servers(), act]))).toEqual([])
-    const log = (): string | undefined => stage.estate.hosts['m1']?.files['/srv/log']?.content
+    const log = (): string | undefined => stage.simulation.hosts['m1']?.files['/srv/log']?.content
     await stage.apply()
     await stage.apply()
     expect(log()).toBe('x\n')
@@ -139,7 +139,7 @@ describe('onChange', () => {
     const { plan } = await plain.apply()
     expect(JSON.stringify(plan)).not.toMatch(/owed|leaves/)
     const due = stageOf(topologyOf([servers(), restart()]))
-    getOsState(due.estate, 'm1').services['chrony'] = { active: true, enabled: true }
+    getOsState(due.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
     const cause = (await due.apply()).plan.steps[0]
     expect(cause?.run.length).toBe((plan.steps[0]?.run.length ?? 0) + 1)
   })
@@ -176,7 +176,7 @@ describe('onChange', () => {
       emit: () => undefined,
     })
     expect(undone.outcome).toBe('done')
-    expect(Object.entries(stage.estate.hosts['m1']?.files ?? {})).toEqual([
+    expect(Object.entries(stage.simulation.hosts['m1']?.files ?? {})).toEqual([
       ['/srv/log', { content: 'x\nx\n', mode: '0644' }],
     ])
   })
@@ -184,12 +184,12 @@ describe('onChange', () => {
   it('is forgotten with a warning when it was renamed or deleted while it was owed', async () => {
     const topology = topologyOf([servers(), restart({ name: 'Clock' })])
     const stage = stageOf(topology)
-    getOsState(stage.estate, 'm1').services['chrony'] = { active: true, enabled: true }
-    const files = stage.estate.hosts['m1']?.files ?? {}
+    getOsState(stage.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
+    const files = stage.simulation.hosts['m1']?.files ?? {}
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await stage.plan()
-    expect(reportOrphanedNotes(topology, facts)).toMatchObject([
+    expect(reportOrphanedMarkers(topology, facts)).toMatchObject([
       {
         code: 'RB0918',
         host: 'm1',
@@ -206,12 +206,12 @@ describe('onChange', () => {
   it('is forgotten also where no step follows a change any more, and changes no other plan', async () => {
     const topology = topologyOf([servers()])
     const stage = stageOf(topology)
-    const files = stage.estate.hosts['m1']?.files ?? {}
+    const files = stage.simulation.hosts['m1']?.files ?? {}
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     const before = await stage.plan()
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await stage.plan()
-    expect(reportOrphanedNotes(topology, facts)).toMatchObject([{ code: 'RB0918', host: 'm1' }])
+    expect(reportOrphanedMarkers(topology, facts)).toMatchObject([{ code: 'RB0918', host: 'm1' }])
     expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
     await stage.apply()
     expect((await stage.plan()).plan).toEqual(before.plan)
@@ -224,7 +224,7 @@ describe('onChange', () => {
     })
     const { plan } = await stageOf(topologyOf([tried, restart()])).plan()
     const names = plan.steps[0]?.run.map(op => ('exec' in op ? op.exec.argv[3] : 'write'))
-    expect(names).toEqual(['write', VALIDATE_SCRIPT_NAME, WRITE_NOTE_SCRIPT_NAME, 'runbook-step-tested'])
+    expect(names).toEqual(['write', VALIDATE_SCRIPT_NAME, WRITE_MARKERS_SCRIPT_NAME, 'runbook-step-tested'])
   })
 
   it('is refused with what would help', () => {

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
-import { guardQuorums } from '../../../src/workflow/reach/quorumGuard.ts'
+import { addSafetyFindings } from '../../../src/workflow/reach/quorumGuard.ts'
 import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
@@ -10,7 +10,7 @@ import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { renderRunSummary } from '../../../src/views/summary.ts'
 import { changes, playbooksOf } from '../../changes/changes.ts'
@@ -25,19 +25,19 @@ beforeAll(async () => {
   if (!change) throw new Error('the change is gone')
   topology = (await playbooksOf(change)).after.topology
   const made = await example(change.name)
-  const estate: Estate = structuredClone(made.stage.estate)
-  const dead = estate.hosts['m3']
+  const simulation: Simulation = structuredClone(made.stage.simulation)
+  const dead = simulation.hosts['m3']
   if (dead) dead.up = false
-  stage = { ...made.stage, estate }
+  stage = { ...made.stage, simulation }
 })
 
 async function planned(of: Topology) {
-  const clock = createVirtualClock(stage.estate.clockMs)
-  const connect = connectTwin(structuredClone(stage.estate), stage.models, clock, { guardProbes: true })
+  const clock = createVirtualClock(stage.simulation.clockMs)
+  const connect = connectTwin(structuredClone(stage.simulation), stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const seen = await surveyHosts(of, 'playbook', products, world, openSessions(of.hosts, connect), ['m3'])
-  return guardQuorums(seen, ['m3'], of)
+  return addSafetyFindings(seen, ['m3'], of)
 }
 
 describe('a step that would cost a group its majority', () => {

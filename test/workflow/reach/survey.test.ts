@@ -13,11 +13,11 @@ test.each(['dtr-ha', 'minimal', 'dtr-5-s3', 'multi-site'])(
   'a second apply of %s asks every host once, runs nothing and asks no more',
   async name => {
     const { plan, stage } = await example(name)
-    const { estate } = await simulateRun(plan, stage, {})
+    const { simulation } = await simulateRun(plan, stage, {})
     const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
     if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
-    const clock = createVirtualClock(estate.clockMs)
-    const connect = connectTwin(estate, stage.models, clock)
+    const clock = createVirtualClock(simulation.clockMs)
+    const connect = connectTwin(simulation, stage.models, clock)
     const ask = () => Promise.reject(new Error('nobody is there'))
     const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
     const { done, asked } = await secondRun(topology, digest, world)

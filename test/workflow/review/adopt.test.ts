@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
-import { ensureEngineState, findNodeOfHost } from '../../../src/catalog/docker/estate.ts'
-import { createBareEstate } from '../../../src/catalog/os/bareHost.ts'
+import { ensureEngineState, findNodeOfHost } from '../../../src/catalog/docker/simulatedState.ts'
+import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
-import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import { adoptCluster, type WorldFactory } from '../../../src/workflow/review/adopt.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
@@ -18,8 +18,8 @@ import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
-import { normalizeEstate } from '../../../src/twin/outcomes.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
+import { normalizeSimulation } from '../../../src/twin/outcomes.ts'
 import { simulateRun, type SimulationSetup } from '../../../src/twin/play.ts'
 import { apply, contained } from '../../catalog/registry/applied.ts'
 import { canary } from '../../sweep/canary.ts'
@@ -28,11 +28,11 @@ import { example } from '../../sweep/examples.ts'
 const io = { env: { UCP_ADMIN_PASSWORD: 'x', MKE_ADMIN_PASSWORD: 'x' } } as unknown as Io
 
 /** The twin as hosts that can only be looked at. A host that is named by its address is the one that has it. */
-function looking(estate: Estate, stage: SimulationSetup): WorldFactory {
-  const clock = createVirtualClock(estate.clockMs)
-  const twin = connectTwin(estate, stage.models, clock, { guardProbes: true })
+function looking(simulation: Simulation, stage: SimulationSetup): WorldFactory {
+  const clock = createVirtualClock(simulation.clockMs)
+  const twin = connectTwin(simulation, stage.models, clock, { guardProbes: true })
   const addresses = new Map<string, string>()
-  for (const [name, host] of Object.entries(estate.hosts)) {
+  for (const [name, host] of Object.entries(simulation.hosts)) {
     const { address } = host.state['os'] as { readonly address?: string }
     addresses.set(address ?? name, name)
   }
@@ -40,7 +40,7 @@ function looking(estate: Estate, stage: SimulationSetup): WorldFactory {
     ...stage,
     hosts: topology.hosts,
     connect: connectReadOnly(host =>
-      twin(estate.hosts[host.name] ? host : { ...host, name: addresses.get(host.address) ?? host.name }),
+      twin(simulation.hosts[host.name] ? host : { ...host, name: addresses.get(host.address) ?? host.name }),
     ),
     clock,
     ask: () => Promise.reject(new Error('adopting asks nobody')),
@@ -53,7 +53,7 @@ const copied = createLocalReader(fileURLToPath(new URL('../../../playbooks', imp
 
 async function adopted(
   name: string,
-  change: (estate: Estate) => void = () => undefined,
+  change: (simulation: Simulation) => void = () => undefined,
   env: NodeJS.ProcessEnv = io.env,
   balancers: { readonly [name: string]: string } = {},
 ): Promise<{
@@ -65,12 +65,12 @@ async function adopted(
   said: string
 }> {
   const { plan, stage } = await example(name)
-  const { estate } = await simulateRun(plan, stage, {})
-  change(estate)
+  const { simulation } = await simulateRun(plan, stage, {})
+  change(simulation)
   // Asked for its audit log, a pretend host makes an empty one.
-  for (const host of Object.values(estate.hosts)) host.custody ??= { leases: [], audit: [], kept: {} }
-  const before = normalizeEstate(estate)
-  const make = looking(estate, stage)
+  for (const host of Object.values(simulation.hosts)) host.custody ??= { leases: [], audit: [], kept: {} }
+  const before = normalizeSimulation(simulation)
+  const make = looking(simulation, stage)
   const manager =
     plan.hosts[
       plan.steps.find(step => ['ucp.install', 'swarm.init', 'registry.install'].includes(step.kind))?.host ??
@@ -103,7 +103,7 @@ async function adopted(
     world,
     openSessions(topology.hosts, world.connect),
   )
-  expect(normalizeEstate(estate) === before).toBe(true)
+  expect(normalizeSimulation(simulation) === before).toBe(true)
   return {
     draft,
     text,
@@ -158,8 +158,8 @@ describe('adopt', () => {
   })
 
   it('writes the range that the pods have, of which the plan would say else that it is another one', async () => {
-    const { topology, run } = await adopted('dtr-ha', estate => {
-      const found = getSimulatedUcp(estate)
+    const { topology, run } = await adopted('dtr-ha', simulation => {
+      const found = getSimulatedUcp(simulation)
       if (found) found.toml = found.toml.replace('192.168.0.0/16', '172.20.0.0/16')
     })
     expect(topology?.ucp?.podCidr).toBe('172.20.0.0/16')
@@ -179,8 +179,8 @@ describe('adopt', () => {
     expect(todo).toEqual([])
     const foreign = await adopted(
       'dtr-ha',
-      estate => {
-        const file = estate.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']
+      simulation => {
+        const file = simulation.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']
         if (file) file.content = 'global\n'
       },
       io.env,
@@ -202,10 +202,10 @@ describe('adopt', () => {
 
   it('of an open registry in containers names their image', async () => {
     const { inContainer } = contained()
-    const { estate: other } = await apply(inContainer, createBareEstate(inContainer), canary)
+    const { simulation: other } = await apply(inContainer, createBareSimulation(inContainer), canary)
     const { topology, run, text } = await adopted(
       'registry-ha',
-      estate => Object.assign(estate, structuredClone(other)),
+      simulation => Object.assign(simulation, structuredClone(other)),
       {},
       { lb1: '198.51.100.8', lb2: '198.51.100.9' },
     )
@@ -214,8 +214,8 @@ describe('adopt', () => {
   })
 
   it('says of a registry whose configuration cannot be read that there is one', async () => {
-    const broken = adopted('registry-ha', estate => {
-      const config = estate.hosts['r1']?.files['/etc/docker/registry/config.yml']
+    const broken = adopted('registry-ha', simulation => {
+      const config = simulation.hosts['r1']?.files['/etc/docker/registry/config.yml']
       if (config) config.content = 'storage: {\n'
     })
     await expect(broken).rejects.toMatchObject({
@@ -224,8 +224,8 @@ describe('adopt', () => {
   })
 
   it('says of a host that cannot be asked that nothing is known of it, and does not leave it out', async () => {
-    const { text, todo } = await adopted('dtr-ha', estate => {
-      const host = estate.hosts['d3']
+    const { text, todo } = await adopted('dtr-ha', simulation => {
+      const host = simulation.hosts['d3']
       if (host) host.up = false
     })
     expect(text).toContain('d3: { address: 198.51.100.23 }')
@@ -246,7 +246,9 @@ describe('adopt', () => {
     const { plan, stage } = await example('minimal')
     const seed = { address: '198.51.100.21', ssh: {}, folder: '/', head: [] }
     const admin = { username: 'admin', password: { secret: 'env:UCP_ADMIN_PASSWORD' } }
-    await expect(adoptCluster({ ...seed, admin }, looking(stage.estate, stage), io)).rejects.toMatchObject({
+    await expect(
+      adoptCluster({ ...seed, admin }, looking(stage.simulation, stage), io),
+    ).rejects.toMatchObject({
       exit: 'usage',
       message: expect.stringMatching(/no manager of a swarm/) as string,
     })
@@ -254,10 +256,10 @@ describe('adopt', () => {
   })
 
   it('of a manager that is locked says so, and what to type', async () => {
-    const lock = (estate: Estate): void => {
-      for (const host of Object.keys(estate.hosts))
-        if (findNodeOfHost(estate, host))
-          ensureEngineState(estate, host).halted = { state: 'locked', said: 'locked' }
+    const lock = (simulation: Simulation): void => {
+      for (const host of Object.keys(simulation.hosts))
+        if (findNodeOfHost(simulation, host))
+          ensureEngineState(simulation, host).halted = { state: 'locked', said: 'locked' }
     }
     await expect(adopted('minimal', lock)).rejects.toMatchObject({
       message: expect.stringMatching(/^the swarm on .* is locked/) as string,

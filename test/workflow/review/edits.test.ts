@@ -3,7 +3,7 @@ import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { listFileChanges } from '../../../src/views/fileChange.ts'
 import { listChangeDetails } from '../../../src/views/stepDetails.ts'
-import { readCurrentFiles } from '../../../src/workflow/review/presentFiles.ts'
+import { readCurrentFiles } from '../../../src/workflow/review/currentFiles.ts'
 import { stageOf, step, topologyOf } from '../../steps/toy.ts'
 
 beforeAll(loadStepTools)
@@ -16,7 +16,7 @@ it.each<[string, string, string]>([
     step({ kind: 'line', path: '/etc/a', line: 'new', match: '^old', state: 'present', create: false }),
   ])
   const stage = stageOf(topology)
-  const host = stage.estate.hosts['m1']
+  const host = stage.simulation.hosts['m1']
   if (host) host.files['/etc/a'] = { content: 'a\npassword hunter3\nold\nb\n', mode }
   const { plan, facts } = await stage.plan()
   const sessions = openSessions(topology.hosts, stage.world.connect)
@@ -30,7 +30,7 @@ it.each<[string, string, string]>([
 it('a plan shows the commit that a checkout leaves', async () => {
   const topology = topologyOf([step({ kind: 'git', url: '/srv/origin', path: '/srv/a', version: 'v2' })])
   const stage = stageOf(topology)
-  const host = stage.estate.hosts['m1']
+  const host = stage.simulation.hosts['m1']
   if (host) host.files['/srv/a/.git/HEAD'] = { content: `/srv/origin ${'ab'.repeat(20)}\n`, mode: '0644' }
   const { plan, facts } = await stage.plan()
   const sessions = openSessions(topology.hosts, stage.world.connect)

@@ -39,7 +39,7 @@ async function rehearsed(lines: readonly string[], most = 8) {
   writeFileSync(file, `${lines.join('\n')}\n`)
   const playbook = await loadValidPlaybook(file, io)
   const hosts = await createSimulatedHosts(playbook)
-  const seen = await surveySimulated(playbook, hosts.estate)
+  const seen = await surveySimulated(playbook, hosts.simulation)
   return rehearsePlan(playbook, { ...seen, level: 'live' }, hosts, { most, seed: 1 })
 }
 

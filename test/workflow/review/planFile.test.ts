@@ -26,7 +26,7 @@ it('a plan does not show the secret that stands in a file by now, also where a g
       steps: [{ name: 'Key', hosts: ['h1'], file: { path: '/etc/app.conf', mode: '0640', content } }],
     }),
   )
-  const { io, close, estate } = await simulateCluster(
+  const { io, close, simulation } = await simulateCluster(
     (await loadValidPlaybook('site.yml', person.io)).topology,
     person.io,
     {
@@ -36,7 +36,7 @@ it('a plan does not show the secret that stands in a file by now, also where a g
   try {
     const args = { file: 'site.yml', output: 'plain', parallel: 1, runsDir: 'runs' } as const
     expect(await apply({ ...args, dryRun: false, yes: true }, io)).toBe(0)
-    expect(JSON.stringify(estate.hosts)).toContain('first-hunter2')
+    expect(JSON.stringify(simulation.hosts)).toContain('first-hunter2')
     person.clear()
     env['KEY'] = 'second-hunter3'
     const asked = { file: 'site.yml', format: 'text', offline: false, detailedExitcode: false } as const
@@ -126,7 +126,7 @@ it('a plan that cannot even be looked for where it shall lie is no fault of ours
 it('shows what goes of a configuration that takes its place only once it was tested, and no password of others', async () => {
   const cluster = await standing('dtr-ha')
   try {
-    const file = cluster.estate.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']
+    const file = cluster.simulation.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']
     if (file === undefined) throw new Error('the balancer has no configuration')
     file.content += 'frontend shop\n    bind *:8080\n    stats auth admin:hunter2\n'
     const args = { file: 'dtr-ha.yml', format: 'text', offline: false, detailedExitcode: false } as const

@@ -80,7 +80,7 @@ describe('plan --rehearse', () => {
     const silent = { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as Io
     const playbook = await loadValidPlaybook(join(playbooks, 'minimal.yml'), silent)
     const built = await createSimulatedHosts(playbook, playbook)
-    const seen = await surveySimulated(playbook, built.estate)
+    const seen = await surveySimulated(playbook, built.simulation)
     const bare = await createSimulatedHosts(playbook)
     const refused = rehearsePlan(playbook, { ...seen, level: 'live' }, bare, { most: 1, seed: 1 })
     await expect(refused).rejects.toThrow(Quit)

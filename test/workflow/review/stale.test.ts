@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { addNode, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
-import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { addNode, findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
+import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
 import { createBareHost, getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import type { Io } from '../../../src/workflow/terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
@@ -12,27 +12,27 @@ import { createSimulatedHosts, surveySimulated } from '../../../src/workflow/rev
 import { buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { requireSamePlan } from '../../../src/workflow/review/stale.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 
 /** A plan is saved, something moves, and the plan is refused with what moved. That nothing is done then: verbs.test.ts. */
 
 const file = join(findPackageRoot(), 'playbooks/dtr-ha.yml')
 let good: ValidPlaybook
-let estate: Estate
+let simulation: Simulation
 let saved: SavedPlan
-const seenOf = async (now: Estate): Promise<SavedPlan> =>
+const seenOf = async (now: Simulation): Promise<SavedPlan> =>
   buildSavedPlan(good, await surveySimulated(good, now), 'live', { at: '2026-01-01T00:00:00.000Z' })
 
 beforeAll(async () => {
   good = await loadValidPlaybook(file, { cwd: process.cwd(), env: {}, err: () => undefined } as unknown as Io)
-  estate = (await createSimulatedHosts(good, good)).estate
-  saved = await seenOf(estate)
+  simulation = (await createSimulatedHosts(good, good)).simulation
+  saved = await seenOf(simulation)
 })
 
-const replica = (now: Estate, host: string): string =>
-  Object.entries(twinDtr(now)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
+const replica = (now: Simulation, host: string): string =>
+  Object.entries(getSimulatedDtr(now)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
 
-const drifts: readonly (readonly [what: string, change: (now: Estate) => void, says: RegExp])[] = [
+const drifts: readonly (readonly [what: string, change: (now: Simulation) => void, says: RegExp])[] = [
   [
     'a host: its service was switched off at boot',
     e => {
@@ -53,7 +53,7 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
   [
     'membership: a replica was taken out',
     e => {
-      Reflect.deleteProperty(twinDtr(e)?.members ?? {}, replica(e, 'd3'))
+      Reflect.deleteProperty(getSimulatedDtr(e)?.members ?? {}, replica(e, 'd3'))
     },
     /moved since: .*d1/,
   ],
@@ -82,7 +82,7 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
   [
     'a setting: the name of the registry',
     e => {
-      const dtr = twinDtr(e)
+      const dtr = getSimulatedDtr(e)
       if (dtr) dtr.externalHost = 'other.example.com'
     },
     /was "dtr\.example\.com", is "other\.example\.com"/,
@@ -90,7 +90,7 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
   [
     "a certificate: somebody gave the registry's web another one",
     e => {
-      Object.assign(twinDtr(e) ?? {}, {
+      Object.assign(getSimulatedDtr(e) ?? {}, {
         webCertificate: '-----BEGIN CERTIFICATE-----\nother\n-----END CERTIFICATE-----\n',
       })
     },
@@ -116,15 +116,15 @@ const drifts: readonly (readonly [what: string, change: (now: Estate) => void, s
 
 describe('a saved plan is stale when something moved', () => {
   it('and is not, when nothing did', async () => {
-    const now = await seenOf(structuredClone(estate))
+    const now = await seenOf(structuredClone(simulation))
     expect(() => {
       requireSamePlan(saved, now)
     }).not.toThrow()
-    expect([getSimulatedUcp(estate), getSimulatedBalancer(estate, 'lb1')]).not.toContain(undefined)
+    expect([getSimulatedUcp(simulation), getSimulatedBalancer(simulation, 'lb1')]).not.toContain(undefined)
   })
 
   it.each(drifts)('%s', async (_, change, says) => {
-    const drifted = structuredClone(estate)
+    const drifted = structuredClone(simulation)
     change(drifted)
     const now = await seenOf(drifted)
     expect(() => {
@@ -136,7 +136,7 @@ describe('a saved plan is stale when something moved', () => {
 
   it('the playbook', async () => {
     const other = { ...good, digest: 'f'.repeat(64) }
-    const now = buildSavedPlan(other, await surveySimulated(other, estate), 'live')
+    const now = buildSavedPlan(other, await surveySimulated(other, simulation), 'live')
     expect(() => {
       requireSamePlan(saved, now)
     }).toThrow(/the playbook was changed since/)

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
-import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/estate.ts'
+import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 import { suggestNextCommands } from '../../../src/workflow/review/nextCommands.ts'
@@ -14,23 +14,23 @@ import { createRedact } from '../../../src/run/redact.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { createVirtualClock } from '../../../src/twin/clock.ts'
 import { connectTwin } from '../../../src/twin/connect.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { renderStatusJson, type StatusReport, renderStatusText } from '../../../src/views/status.ts'
 import { built, playbook, stageOf } from '../../matrix/pairs.ts'
 import { starts } from '../../matrix/starts.ts'
 import { LOCKED } from '../../catalog/ucp/onTwin.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
-let whole: Estate
+let whole: Simulation
 
 beforeAll(async () => {
   whole = await built('three')
 })
 
-async function reported(estate: Estate, of: Topology = topology): Promise<StatusReport> {
-  const stage = stageOf(estate)
-  const clock = createVirtualClock(estate.clockMs)
-  const connect = connectTwin(estate, stage.models, clock, { guardProbes: true })
+async function reported(simulation: Simulation, of: Topology = topology): Promise<StatusReport> {
+  const stage = stageOf(simulation)
+  const clock = createVirtualClock(simulation.clockMs)
+  const connect = connectTwin(simulation, stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
   const world = { ...stage, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
   const sessions = openSessions(of.hosts, connect)
@@ -47,10 +47,10 @@ async function reported(estate: Estate, of: Topology = topology): Promise<Status
 async function after(name: string, seconds = 300): Promise<StatusReport> {
   const start = starts.find(one => one.name === name)
   if (!start || start.from !== 'three') throw new Error(`no start is called ${name}`)
-  const estate = structuredClone(whole)
-  start.change?.(estate)
-  estate.clockMs += seconds * 1000
-  return await reported(estate)
+  const simulation = structuredClone(whole)
+  start.change?.(simulation)
+  simulation.clockMs += seconds * 1000
+  return await reported(simulation)
 }
 
 const validate = new Ajv2020({ strict: true, strictRequired: false }).compile(
@@ -160,11 +160,11 @@ describe('reportOf', () => {
   })
 
   it('is never well beside an error', async () => {
-    const estate = structuredClone(whole)
+    const simulation = structuredClone(whole)
     const [host = ''] = topology.ucp?.managers ?? []
-    getOsState(estate, host).freeDiskMb = 0
-    estate.clockMs += 40_000
-    const report = await reported(estate)
+    getOsState(simulation, host).freeDiskMb = 0
+    simulation.clockMs += 40_000
+    const report = await reported(simulation)
     expect(report.findings.filter(one => one.code !== 'RB0818')).toMatchObject([{ severity: 'error', host }])
     expect(renderStatusText(report)).toMatch(/^\S+: degraded\n/)
     expect(statusExitCode(report)).toBe(18)
@@ -173,11 +173,11 @@ describe('reportOf', () => {
   describe('where managers are locked after a restart, or in error', () => {
     const EXPIRED = 'x509: certificate has expired or is not yet valid'
     const halted = async (state: 'locked' | 'error', hosts: readonly string[]): Promise<StatusReport> => {
-      const estate = structuredClone(whole)
+      const simulation = structuredClone(whole)
       const said = state === 'locked' ? LOCKED : EXPIRED
-      for (const host of hosts) ensureEngineState(estate, host).halted = { state, said }
-      estate.clockMs += 60_000
-      return await reported(estate)
+      for (const host of hosts) ensureEngineState(simulation, host).halted = { state, said }
+      simulation.clockMs += 60_000
+      return await reported(simulation)
     }
 
     it.each([
@@ -215,12 +215,12 @@ describe('reportOf', () => {
     )
 
     it('founds no second swarm on a manager that was built anew beside them', async () => {
-      const estate = structuredClone(whole)
+      const simulation = structuredClone(whole)
       const bare = await built('bare')
-      Object.assign(estate.hosts, { m1: structuredClone(bare.hosts['m1']) })
+      Object.assign(simulation.hosts, { m1: structuredClone(bare.hosts['m1']) })
       for (const host of ['m2', 'm3'])
-        ensureEngineState(estate, host).halted = { state: 'locked', said: LOCKED }
-      const report = await reported(estate)
+        ensureEngineState(simulation, host).halted = { state: 'locked', said: LOCKED }
+      const report = await reported(simulation)
       expect(report.drift.filter(({ step }) => step.startsWith('ucp.'))).toEqual([])
       expect(report.recipes).toEqual(['ucp-locked'])
       expect(report.findings.map(({ help }) => help).join()).not.toContain('leave --force')
@@ -260,10 +260,10 @@ describe('reportOf', () => {
       .map(part => Buffer.from(part).toString('base64url'))
       .join('.')
     const row = async (license: string): Promise<StatusReport['rows'][number] | undefined> => {
-      const estate = structuredClone(whole)
-      const swarm = findSwarmOfHost(estate, 'm1')?.swarm
+      const simulation = structuredClone(whole)
+      const swarm = findSwarmOfHost(simulation, 'm1')?.swarm
       if (swarm) swarm.configs['com.docker.license-0'] = license
-      return (await reported(estate)).rows.find(one => one.item === 'UCP licence')
+      return (await reported(simulation)).rows.find(one => one.item === 'UCP licence')
     }
     const file = JSON.stringify({ key_id: 'k', private_key: 'p', authorization: signed })
     for (const license of [file, token])

@@ -22,12 +22,12 @@ import { findPackageRoot } from '../../../src/workflow/terminal/package.ts'
 it('names what goes on with a run, and what goes on with a drill', async () => {
   const io = { ...createProcessIo(false, true), err: () => undefined }
   const playbook = await loadValidPlaybook(join(findPackageRoot(), 'playbooks', 'minimal.yml'), io)
-  const { estate } = await createSimulatedHosts(playbook)
-  const { plan } = await surveySimulated(playbook, estate)
+  const { simulation } = await createSimulatedHosts(playbook)
+  const { plan } = await surveySimulated(playbook, simulation)
   const connect = connectTwin(
-    estate,
-    createSimulationStage(playbook, estate).models,
-    createVirtualClock(estate.clockMs),
+    simulation,
+    createSimulationStage(playbook, simulation).models,
+    createVirtualClock(simulation.clockMs),
   )
   const sessions = openSessions(playbook.topology.hosts, connect)
   const left = async (run: string, more: { readonly drill?: true }): Promise<void> => {
@@ -46,7 +46,7 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
     help: expect.stringContaining('runbook resume a-run |') as string,
   })
   // One that was killed here a moment ago: there is nothing to wait for.
-  const last = estate.hosts['m1']?.custody?.leases.at(-1)
+  const last = simulation.hosts['m1']?.custody?.leases.at(-1)
   if (last === undefined) throw new Error('m1 has no lease')
   const killed = { table: identifyController({}).process.table, pid: spawnSync('true').pid }
   last.record = JSON.stringify({ ...(JSON.parse(last.record) as object), process: killed })

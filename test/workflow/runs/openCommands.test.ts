@@ -64,7 +64,7 @@ async function cluster(
   const person = heard(folder, { clock: { now: () => Date.now(), sleep } })
   const ran: string[] = []
   const jobs = new Map<string, Promise<Exit>>()
-  const { io, close, estate } = await simulateCluster(
+  const { io, close, simulation } = await simulateCluster(
     (await loadValidPlaybook('site.yml', person.io)).topology,
     person.io,
     {
@@ -107,12 +107,12 @@ async function cluster(
       const lines = readFileSync(path, 'utf8').split('\n')
       writeFileSync(path, `${lines.slice(0, lines.findIndex(line => last.test(line)) + 1).join('\n')}\n`)
       // A sign of life from before the host's start.
-      for (const { custody } of Object.values(estate.hosts))
+      for (const { custody } of Object.values(simulation.hosts))
         for (const lease of custody?.leases ?? []) lease.beatSeconds = Number.MAX_SAFE_INTEGER
     },
     /** The host heard nothing of the end of the newest run, and was started anew since. */
     untell(host: string) {
-      const lease = estate.hosts[host]?.custody?.leases.at(-1)
+      const lease = simulation.hosts[host]?.custody?.leases.at(-1)
       if (lease) Object.assign(lease, { ended: undefined, beatSeconds: Number.MAX_SAFE_INTEGER })
     },
     async locks() {

@@ -56,7 +56,7 @@ it.each([
   expect(hosts.checks).toBe(1)
   hosts.isBroken = false
   expect(await site.type(APPLY)).toMatchObject({ code: 0 })
-  expect(site.estate.hosts['h1']?.files['/etc/a']?.content).toContain('right')
+  expect(site.simulation.hosts['h1']?.files['/etc/a']?.content).toContain('right')
 })
 
 it('resumes after a new comment, and without the playbook', async () => {

@@ -9,7 +9,7 @@ import { simulateCluster } from '../../../src/workflow/review/simulated.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { resume } from '../../../src/cli/verbs/resume.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { cluster as toyCluster, controller, go } from '../../faults/cluster.ts'
 import { heard } from '../../cli/heard.ts'
 
@@ -31,8 +31,8 @@ afterEach(async () => {
 
 /** Applies it; `between` happens while the person reads the plan. Answers how often the host was asked something afterwards. */
 async function applied(
-  between: (estate: Estate) => void,
-  before: (estate: Estate) => void = () => undefined,
+  between: (simulation: Simulation) => void,
+  before: (simulation: Simulation) => void = () => undefined,
 ): Promise<{ readonly code: number; readonly asked: number; readonly said: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-undertake-'))
   ends.push(() => rmSync(folder, { recursive: true }))
@@ -63,9 +63,9 @@ async function applied(
     },
   })
   ends.push(() => cluster.close())
-  before(cluster.estate)
+  before(cluster.simulation)
   change = () => {
-    between(cluster.estate)
+    between(cluster.simulation)
   }
   const args = {
     file: 'site.yml',
@@ -83,8 +83,8 @@ async function applied(
 }
 
 /** What a run leaves that came and went; or that is at work yet. */
-function heldBetween(estate: Estate, isOver = true, name = 'h1'): void {
-  const host = estate.hosts[name]
+function heldBetween(simulation: Simulation, isOver = true, name = 'h1'): void {
+  const host = simulation.hosts[name]
   if (host === undefined) throw new Error(`no ${name}`)
   const process = { table: '', pid: 1 }
   const record = JSON.stringify({
@@ -105,8 +105,8 @@ function heldBetween(estate: Estate, isOver = true, name = 'h1'): void {
   }
 }
 
-const moreCpus = (estate: Estate): void => {
-  const os = estate.hosts['h1']?.state['os'] as { cpus: number }
+const moreCpus = (simulation: Simulation): void => {
+  const os = simulation.hosts['h1']?.state['os'] as { cpus: number }
   os.cpus = 8
 }
 
@@ -118,14 +118,14 @@ it('where nobody was at work since the plan was made, its questions are not aske
 })
 
 it('where another run came and went, they are, and a plan that does not fit any more is refused', async () => {
-  const same = await applied(estate => {
-    heldBetween(estate)
+  const same = await applied(simulation => {
+    heldBetween(simulation)
   })
   expect(same.code).toBe(0)
   expect(same.asked).toBeGreaterThan(2)
-  const end = await applied(estate => {
-    heldBetween(estate)
-    moreCpus(estate)
+  const end = await applied(simulation => {
+    heldBetween(simulation)
+    moreCpus(simulation)
   })
   expect(end.code).toBe(13)
   expect(end.said).toMatch(
@@ -134,18 +134,18 @@ it('where another run came and went, they are, and a plan that does not fit any 
 })
 
 it('a step that was told to hold and would run by now is not run: nobody agreed to it', async () => {
-  const two = (content: string) => (estate: Estate) => {
-    const host = estate.hosts['h1']
+  const two = (content: string) => (simulation: Simulation) => {
+    const host = simulation.hosts['h1']
     if (host) host.files['/srv/two'] = { content, mode: '0644' }
   }
   const { code, said } = await applied(
-    estate => {
-      heldBetween(estate)
-      two('something else\n')(estate)
+    simulation => {
+      heldBetween(simulation)
+      two('something else\n')(simulation)
     },
-    estate => {
-      moreCpus(estate)
-      two('two\n')(estate)
+    simulation => {
+      moreCpus(simulation)
+      two('two\n')(simulation)
     },
   )
   expect(code).toBe(13)
@@ -155,8 +155,8 @@ it('a step that was told to hold and would run by now is not run: nobody agreed 
 it('nobody is asked about a plan whose hosts somebody else has', async () => {
   let isAsked = false
   const ask = (): void => void (isAsked = true)
-  const { code, said } = await applied(ask, estate => {
-    heldBetween(estate, false)
+  const { code, said } = await applied(ask, simulation => {
+    heldBetween(simulation, false)
   })
   expect({ code, isAsked }).toEqual({ code: exits.locked, isAsked: false })
   expect(said).toContain('by run other')
@@ -174,7 +174,7 @@ it('a run whose host is gone is not gone on with, and the host is named', async 
   const running = { output: 'plain', parallel: 4, runsDir: 'runs' } as const
   const first = await apply({ ...running, file: 'site.yml', dryRun: false, yes: true }, cluster.io)
   expect(first).toBe(exits.failed)
-  const host = cluster.estate.hosts['h1']
+  const host = cluster.simulation.hosts['h1']
   if (host !== undefined) host.up = false
   const error: unknown = await resume(running, cluster.io).catch((thrown: unknown) => thrown)
   expect(error).toBeInstanceOf(Quit)
@@ -195,7 +195,7 @@ it('one that was killed before its first record is begun by the resume that appl
   // As it was when the run had taken its host and written nothing yet.
   const [id = ''] = readdirSync(join(folder, 'runs'))
   rmSync(join(folder, 'runs', id, 'journal.jsonl'))
-  const host = cluster.estate.hosts['h1']
+  const host = cluster.simulation.hosts['h1']
   if (host?.custody === undefined) throw new Error('h1 was never held')
   host.files = {}
   for (const lease of host.custody.leases)
@@ -231,7 +231,7 @@ describe('a run that never began', () => {
         if (host.name !== 'h1') return act()
         if (isLost) throw gone
         // Somebody else was faster on another host.
-        if (verb === 'take' && isTaken) heldBetween(where.estate, false, 'h2')
+        if (verb === 'take' && isTaken) heldBetween(where.simulation, false, 'h2')
         const answer = await act()
         isLost = verb === lostAt
         if (isLost) throw gone

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { listRequiredFacts } from '../../../src/catalog/compile.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { areFactsStable } from '../../../src/workflow/runs/stableFacts.ts'
 import { example, look, planOf, stageOf } from '../../catalog/dtr/onTwin.ts'
@@ -10,8 +10,8 @@ import { example, look, planOf, stageOf } from '../../catalog/dtr/onTwin.ts'
 const topology = example('minimal')
 const known = new Map(products.flatMap(({ facts }) => facts.map(fact => [fact.name, fact])))
 
-async function seen(estate?: Estate) {
-  const stage = stageOf(topology, estate)
+async function seen(simulation?: Simulation) {
+  const stage = stageOf(topology, simulation)
   const facts = await look(topology, stage)
   const plan = planOf(topology, facts)
   return { stage, facts, plan, refs: listRequiredFacts(topology, products, plan) }
@@ -20,7 +20,7 @@ async function seen(estate?: Estate) {
 it('a host without a cluster does not change by itself, and a cluster does', async () => {
   const { stage, facts, plan, refs } = await seen()
   expect(areFactsStable(refs, facts, known)).toBe(true)
-  const whole = await seen((await simulateRun(plan, stage, {})).estate)
+  const whole = await seen((await simulateRun(plan, stage, {})).simulation)
   expect(areFactsStable(whole.refs, whole.facts, known)).toBe(false)
 })
 

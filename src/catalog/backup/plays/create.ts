@@ -5,16 +5,16 @@ import type { UcpSpec, ReplicaSpec } from '../../../playbook/topology.ts'
 import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { createUnlockWrapper } from '../../docker/unlock.ts'
-import { engineRestartOutageChecks } from '../../docker/upgrade.ts'
+import { listExpectedOutagesDuringRestart } from '../../docker/upgrade.ts'
 import { listPassingHealthChecks } from '../../docker/voters.ts'
 import { withDtrVersion } from '../../dtr/upgradePath.ts'
 import { buildBootstrapperCommand } from '../../dtr/commands.ts'
-import { chooseHealthyManager, buildReplicaMinVersionChecks } from '../../dtr/questions.ts'
+import { chooseHealthyManager, buildReplicaMinVersionChecks } from '../../dtr/queries.ts'
 import { pullImageScript } from '../../dtr/scripts.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { getStorageFolder } from '../../registry/config.ts'
-import { askMember } from '../../registry/facts.ts'
+import { registryMemberQuery } from '../../registry/facts.ts'
 import { buildSeesLeaderCheck } from '../../swarm/plays/forceNewCluster.ts'
 import {
   buildDatabasesDownCheck,
@@ -23,12 +23,12 @@ import {
   buildAdminSchedulingCheck,
 } from '../../ucp/cluster.ts'
 import {
-  askBootstrapper,
+  bootstrapperQuery,
   buildLoginBody,
   buildInstallerRunArgs,
   buildSwarmIdRef,
 } from '../../ucp/commands.ts'
-import { ucpSpecAtVersion } from '../../ucp/hops.ts'
+import { ucpSpecAtVersion } from '../../ucp/upgradePath.ts'
 import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import type { RegistryBackup } from '../openRegistry.ts'
 import { ARCHIVE_REGISTRY_IMAGES, ARCHIVE_REGISTRY_CONFIG, NFS_CACHE_SECONDS } from '../openScripts.ts'
@@ -123,7 +123,7 @@ function describeConfigBackup(
 
 /** Checks that the registry is writable. It is read-only during garbage collection, which may delete needed layers. */
 function buildAcceptsPushesCheck({ spec, host }: RegistryBackup): Check {
-  return { ...askMember(spec, host), is: { serves: true, readOnly: false } }
+  return { ...registryMemberQuery(spec, host), is: { serves: true, readOnly: false } }
 }
 
 function buildBackUpConfigStep(backup: BackupContext, { playbook }: CreateBackupArgs): Step {
@@ -177,7 +177,7 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
             : buildNodeByNameCheck(manager, other, { reachability: 'reachable' }),
         ),
     ],
-    during: engineRestartOutageChecks(topology, host, true),
+    during: listExpectedOutagesDuringRestart(topology, host, true),
     run: [
       ...takeOutOfBalancers(topology, facts, host, ['ucp']),
       ...withUnlock([scriptOp(ARCHIVE_SWARM, 'runbook-backup-swarm', [folder], 1800)]),
@@ -199,7 +199,7 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
   const common = {
     kind: 'backup.ucp',
     title: `Let UCP ${version} make its own backup on ${host}`,
-    requires: [buildUcpHealthyCheck(ucp, host), { ...askBootstrapper(host), is: null }],
+    requires: [buildUcpHealthyCheck(ucp, host), { ...bootstrapperQuery(host), is: null }],
     takes: { p50Seconds: 120, p90Seconds: 900 },
   } as const
   if (isVersionAtLeast(version, '3.2.0')) {

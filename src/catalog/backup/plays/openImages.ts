@@ -1,11 +1,11 @@
-import { lookUpAnswer, factQuery, type Facts, type Question } from '../../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts, type TypedQuery } from '../../../plan/fact.ts'
 import type { Finding } from '../../../plan/finding.ts'
 import type { FactRef, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { scriptOp } from '../../../steps/kinds/scripts.ts'
-import type { Context, Play } from '../../product.ts'
+import type { Context, StepPlanner } from '../../product.ts'
 import { getStorageFolder } from '../../registry/config.ts'
-import { askMember } from '../../registry/facts.ts'
+import { registryMemberQuery } from '../../registry/facts.ts'
 import { folderScript } from '../../registry/scripts.ts'
 import { getClusterSpec } from '../../swarm/clusterSpec.ts'
 import { storedImagesFact } from '../facts.ts'
@@ -26,11 +26,11 @@ import { ARCHIVE_TIMEOUT_SECONDS } from './verify.ts'
  * Builds the query for whether the registry's storage has images. It runs on the first registry host by default.
  * @param set name of the backup whose restore progress to report; '' for any backup
  */
-export function queryStoredImages(
+export function storedImagesQuery(
   topology: Topology,
   set = '',
   host?: HostName,
-): Question<'some' | 'begun' | 'restored'> | undefined {
+): TypedQuery<'some' | 'begun' | 'restored'> | undefined {
   const storageFolder = getStorageFolder(topology.storage)
   const [firstHost] = topology.registry?.hosts ?? []
   if (firstHost === undefined || storageFolder === undefined) return undefined
@@ -38,7 +38,7 @@ export function queryStoredImages(
 }
 
 export function listImageRestoreQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
-  const imagesQuery = queryStoredImages(topology, source.set.set)
+  const imagesQuery = storedImagesQuery(topology, source.set.set)
   const hasRestorableImages = (source.set.images?.kind ?? 'elsewhere') !== 'elsewhere'
   return imagesQuery && hasRestorableImages ? [imagesQuery] : []
 }
@@ -46,9 +46,11 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
 /** True if a registry host is serving and its storage may hold images. Such images would be newer than the backup. */
 function isRegistryServing(topology: Topology, facts: Facts, { set }: RestoreSource): boolean {
   const { registry } = topology
-  const imagesQuery = queryStoredImages(topology, set.set)
+  const imagesQuery = storedImagesQuery(topology, set.set)
   if (imagesQuery && lookUpAnswer(imagesQuery, facts) === null) return false
-  return registry?.hosts.some(host => lookUpAnswer(askMember(registry, host), facts)?.serves) === true
+  return (
+    registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves) === true
+  )
 }
 
 /** Reports why the images in a backup cannot or will not be restored into the open-source registry. */
@@ -65,7 +67,7 @@ export function checkRegistryRestore(
     return [createFinding('RB0531', ['registry'], message, help)]
   }
   if (!registry || !topology.registry) return []
-  const imagesQuery = queryStoredImages(topology, set)
+  const imagesQuery = storedImagesQuery(topology, set)
   if (isRegistryOnly && cluster !== topology.name) {
     const message = `set ${set} is of ${cluster}, the playbook of ${topology.name}`
     return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
@@ -95,7 +97,7 @@ export function checkRegistryRestore(
 }
 
 /** Extends the registry's installation steps so that the images are restored before any registry host starts. */
-export function withImageRestore(source: RestoreSource, planSteps: Play): Play {
+export function withImageRestore(source: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context => {
     const steps = planSteps(context)
     const isRegistryStart = ({ kind }: Step): boolean => kind === 'registry.member'
@@ -120,14 +122,14 @@ function buildImageRestoreStep(
   }
   const { registry } = topology
   const imageFolder = getStorageFolder(topology.storage)
-  const imagesQuery = queryStoredImages(topology, source.set.set)
+  const imagesQuery = storedImagesQuery(topology, source.set.set)
   if (images?.kind !== 'copy' || imageFolder === undefined || !imagesQuery || !registry) return undefined
   if (lookUpAnswer(imagesQuery, facts) === 'some') return undefined
   const { host } = imagesQuery
   // Fresh hosts have not mounted the shared storage yet, so its images may turn out to be intact and need no restore.
   const mayHaveSurvived =
     topology.storage.kind !== 'local' &&
-    registry.hosts.every(member => lookUpAnswer(askMember(registry, member), facts) === null)
+    registry.hosts.every(member => lookUpAnswer(registryMemberQuery(registry, member), facts) === null)
   const progressQuery = mayHaveSurvived
     ? factQuery(storedImagesFact, host, { at: imageFolder, set: source.set.set, keepsImages: true })
     : imagesQuery

@@ -13,12 +13,12 @@ import {
 } from '../../dtr/commands.ts'
 import { buildMountOptionsCheck } from '../../dtr/mount.ts'
 import { publicStorageSettings } from '../../dtr/plays/objectStorage.ts'
-import { askSettings, chooseHealthyManager, asDtrTopology } from '../../dtr/questions.ts'
+import { dtrSettingsQuery, chooseHealthyManager, asDtrTopology } from '../../dtr/queries.ts'
 import { guardedRunScript } from '../../dtr/scripts.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context } from '../../product.ts'
 import { buildUcpManagerChecks } from '../../ucp/cluster.ts'
-import { askBootstrapper, pickExtraFlags, buildInstallerRunArgs } from '../../ucp/commands.ts'
+import { bootstrapperQuery, pickExtraFlags, buildInstallerRunArgs } from '../../ucp/commands.ts'
 import { buildArchiveUploadedCheck, BACKUP_RECORDS_DIR } from '../facts.ts'
 import {
   MARK_IMAGES_RESTORED,
@@ -132,7 +132,7 @@ export function buildRestoreUcpStep(
     requires: [
       engineRunningCheck(topology.docker, host),
       { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
-      { ...askBootstrapper(host), is: null },
+      { ...bootstrapperQuery(host), is: null },
     ],
     run: [
       scriptOp(REMOVE_STALE_UCP, 'runbook-restore-clear', survivingWorkers, 900),
@@ -328,7 +328,7 @@ export function buildAttachNfsExportSteps({ topology, facts }: Context, restored
       ],
       goal: [
         ...restored.goal,
-        { ...askSettings(dtrTopology, replica), is: { storage: publicStorageSettings(storage) } },
+        { ...dtrSettingsQuery(dtrTopology, replica), is: { storage: publicStorageSettings(storage) } },
         ...(mounted === undefined ? [] : [mounted]),
       ],
       takes: { p50Seconds: 90, p90Seconds: 900 },

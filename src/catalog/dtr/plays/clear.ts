@@ -1,6 +1,6 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import { askHelper } from '../questions.ts'
+import { dtrHelperContainerQuery } from '../queries.ts'
 import { removeHelperScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
@@ -18,10 +18,10 @@ export function buildRemoveHelperStep(
     section: DTR_SECTION,
     host: replica.host,
     needs,
-    requires: [{ ...askHelper(replica), is: { running: false } }],
+    requires: [{ ...dtrHelperContainerQuery(replica), is: { running: false } }],
     during: [],
     run: [{ exec: { argv: ['sh', '-c', removeHelperScript, 'runbook-dtr-clear'] }, timeoutSeconds: 60 }],
-    goal: [{ ...askHelper(replica), is: { running: false, left: false } }],
+    goal: [{ ...dtrHelperContainerQuery(replica), is: { running: false, left: false } }],
     withinSeconds: 10,
     risk: 'none',
     inDoubt: 'repeat',

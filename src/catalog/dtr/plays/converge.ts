@@ -2,34 +2,34 @@ import { usedHosts } from '../../usedHosts.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Check, Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import type { Play } from '../../product.ts'
+import type { StepPlanner } from '../../product.ts'
 import type { BootstrapperContext } from '../commands.ts'
 import { withDtrVersion } from '../upgradePath.ts'
 import { isEngineStopped, type ObservedMember } from '../members.ts'
 import { type DtrChanges, computeDtrChanges } from '../changes.ts'
 import {
-  askHelper,
-  askInterruptedRun,
-  chooseDonorReplica,
+  dtrHelperContainerQuery,
+  interruptedRunQuery,
+  chooseContactReplica,
   chooseHealthyManager,
   buildReplicaUpChecks,
   buildReplicaMinVersionChecks,
   getReplicaRunState,
   type DtrTopology,
   asDtrTopology,
-} from '../questions.ts'
+} from '../queries.ts'
 import { buildInstallFirstReplicaStep } from './install.ts'
 import { buildJoinReplicaStep } from './join.ts'
 import { buildMoveLoginsStep } from './login.ts'
 import { planObjectStorage } from './objectStorage.ts'
 import { buildMigrateStorageStep } from './migrate.ts'
 import { planPortChanges, planReconfiguration } from './reconfigure.ts'
-import { planUcpTrustChange } from './authority.ts'
+import { planUcpTrustChange } from './ucpTrustChange.ts'
 import { buildRemoveHelperStep } from './clear.ts'
 import { allowReplicaToRecoverByItself } from '../selfRecovery.ts'
 import { buildStartReplicaStep } from './start.ts'
 import { buildDestroyStrayStep, buildRemoveReplicaStep } from './remove.ts'
-import { planInterleavedUpgrade } from '../../upgrades/climb.ts'
+import { planInterleavedUpgrade } from '../../upgrades/interleaved.ts'
 import { planDtrUpgrade } from './upgrade.ts'
 import { buildVerifyClusterStep } from './verify.ts'
 
@@ -41,7 +41,7 @@ import { buildVerifyClusterStep } from './verify.ts'
  * 4. Remove members that left the playbook. Doing so after the joins preserves redundancy.
  * 5. Upgrade, reconfigure and verify.
  */
-export const convergeDtr: Play = ({ topology, facts: observedFacts, after }) => {
+export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after }) => {
   const facts = planInterleavedUpgrade(topology, observedFacts)?.facts ?? observedFacts
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
@@ -55,7 +55,7 @@ export const convergeDtr: Play = ({ topology, facts: observedFacts, after }) => 
     return last ? [last.id] : after
   }
   for (const host of usedHosts(topology).sort())
-    if (lookUpAnswer(askHelper({ host }), facts)?.left)
+    if (lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
       steps.push(buildRemoveHelperStep(context, { host }, needs()))
   const toStart = replicas.filter(replica => needsStartStep(context, replica))
   const loginsFail = database === 'no-login'
@@ -123,7 +123,7 @@ function needsStartStep({ topology, changes, facts }: DtrContext, replica: Repli
   if (changes.idsWithoutStorage.includes(replica.id)) return false
   const member = members.find(({ id }) => id === replica.id)
   // What an interrupted install or join left of a DTR replica is recreated, not started.
-  if (!member && lookUpAnswer(askInterruptedRun(replica), facts)?.ours) return false
+  if (!member && lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return false
   // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
   const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
   if (areMembersUnknown && isEngineStopped(topology, facts, replica.host)) return true
@@ -158,7 +158,7 @@ export function createDtrContext(
 ): DtrContext {
   const changes = computeDtrChanges(wanted, facts)
   const brokenIds = new Set(changes.unhealthyToRemove.map(member => member.id))
-  const donor = preferredReplica ?? chooseDonorReplica(wanted, facts, brokenIds)
+  const donor = preferredReplica ?? chooseContactReplica(wanted, facts, brokenIds)
   const otherReplicas = wanted.dtr.replicas.filter(replica => replica !== donor)
   // DTR's installer must have the same version as the replica that it connects to.
   const runningVersion = getRunningReplicaVersion(changes, donor) ?? changes.membership.version

@@ -1,6 +1,6 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import { buildInstallCommand, installerOpDefaults } from '../commands.ts'
-import { askReplica, buildClusterHealthyCheck, buildReplicaUpChecks } from '../questions.ts'
+import { dtrReplicaQuery, buildClusterHealthyCheck, buildReplicaUpChecks } from '../queries.ts'
 import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
 import {
   buildPullInstallerImageOp,
@@ -23,7 +23,7 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
     requires: [
       ...listInstallerPreconditions(context),
       buildNodeReadyCheck(context, donor),
-      ...otherReplicas.map(replica => ({ ...askReplica(replica), is: null })),
+      ...otherReplicas.map(replica => ({ ...dtrReplicaQuery(replica), is: null })),
     ],
     during: [],
     run: [

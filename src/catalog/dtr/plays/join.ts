@@ -4,15 +4,15 @@ import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/dra
 import { buildBackInBalancerChecks } from '../../docker/inService.ts'
 import { buildJoinCommand, buildRemoveCommand, installerOpDefaults } from '../commands.ts'
 import {
-  askInterruptedRun,
-  askMember,
-  askReplica,
+  interruptedRunQuery,
+  dtrMemberQuery,
+  dtrReplicaQuery,
   buildClusterHealthyCheck,
   buildHealthyOrAbsentCheck,
   buildReplicaUpChecks,
   buildMemberHealthyCheck,
   HEALTHY_MEMBER,
-} from '../questions.ts'
+} from '../queries.ts'
 import { removeFailedJoinScript, removeIfMemberScript, wipeScript } from '../scripts.ts'
 import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
 import {
@@ -37,11 +37,11 @@ export function buildJoinReplicaStep(
   const { donor, installer } = context
   const rejoinChecks: readonly Check[] = isReplacement
     ? [
-        { ...askMember(context, donor, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
+        { ...dtrMemberQuery(context, donor, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
         ...buildBackInBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
       ]
     : []
-  const marker = { fact: askInterruptedRun(replica), pick: 'left' } as const
+  const marker = { fact: interruptedRunQuery(replica), pick: 'left' } as const
   const guard = [removeFailedJoinScript, 'runbook-dtr-anew', marker, String(donor.httpsPort), replica.id]
   const removeFailedJoin = wrapInAdminScript(context, guard, buildRemoveCommand(installer, donor, replica.id))
   return {
@@ -91,11 +91,11 @@ export function buildJoinReplicaStep(
 /** Builds the rollback of a join: removes the replica from DTR's database if it is listed, then cleans its host. */
 function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
   const { donor, installer, topology, facts } = context
-  const notMemberCheck: Check = { ...askMember(context, donor, replica.id), is: null }
+  const notMemberCheck: Check = { ...dtrMemberQuery(context, donor, replica.id), is: null }
   const guard = [removeIfMemberScript, 'runbook-dtr-leave', String(donor.httpsPort), replica.id]
   const removeIfMember = wrapInAdminScript(context, guard, buildRemoveCommand(installer, donor, replica.id))
   return {
-    goal: [notMemberCheck, { ...askReplica(replica), is: null }],
+    goal: [notMemberCheck, { ...dtrReplicaQuery(replica), is: null }],
     run: [
       { await: [buildMemberHealthyCheck(context, donor, donor.id)], withinSeconds: 120 },
       ...takeOutOfBalancers(topology, facts, replica.host),

@@ -1,7 +1,7 @@
 import type { Check, Op, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { buildReconfigureCommand, buildRemoveCommand, BOOTSTRAPPER_TIMEOUT_SECONDS } from '../commands.ts'
-import { askCluster, askPing, getReplicaRunState } from '../questions.ts'
+import { dtrClusterQuery, dtrPingQuery, getReplicaRunState } from '../queries.ts'
 import { ignoreFailureScript, unlessLoginWorksScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import { buildPullInstallerImageOp, listInstallerPreconditions, wrapInAdminScript } from './preconditions.ts'
@@ -14,8 +14,8 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
     replica => getReplicaRunState(replica, context.facts) === 'running',
   )
   const goal: readonly Check[] = [
-    { ...askCluster(context, donor), is: { writable: true } },
-    ...runningReplicas.map(replica => ({ ...askPing(replica), is: { database: true } })),
+    { ...dtrClusterQuery(context, donor), is: { writable: true } },
+    ...runningReplicas.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
   ]
   const hasFailingManagers = context.changes.membership.failingManagers.length > 0
   const deadIds = findDeadReplicas(context)
@@ -25,7 +25,7 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
     id: `dtr.login@${donor.host}`,
     kind: 'dtr.login',
     title: `${removal || 'Make'} the registry check logins with UCP on ${installer.manager}`,
-    requires: [...listInstallerPreconditions(context), { ...askPing(donor), is: { database: true } }],
+    requires: [...listInstallerPreconditions(context), { ...dtrPingQuery(donor), is: { database: true } }],
     run: [
       buildPullInstallerImageOp(context),
       ...deadIds.map(id => buildBestEffortRemoveOp(context, id)),

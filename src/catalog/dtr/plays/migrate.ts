@@ -6,9 +6,9 @@ import { parseNfsUrl } from '../../storage/target.ts'
 import { buildNfsMigrationFlags, buildReconfigureCommand } from '../commands.ts'
 import { compareAllFilesCommand, queryStorageCopyComparison, canVerifyCopy } from '../copyComparison.ts'
 import { curlLoginConfig } from '../facts.ts'
-import { askImageIntegrity } from '../images.ts'
+import { imageIntegrityQuery } from '../images.ts'
 import { buildMountOptionsCheck } from '../mount.ts'
-import { askSettings } from '../questions.ts'
+import { dtrSettingsQuery } from '../queries.ts'
 import { switchStorageScript } from '../scripts.ts'
 import type { StorageSettings } from '../settings.ts'
 import type { DtrContext } from './converge.ts'
@@ -29,7 +29,7 @@ const COMPARE_TIMEOUT_SECONDS = 4 * 3600
 export function buildMigrateStorageStep(context: DtrContext): StepFactory {
   const { donor, topology, facts, ucp } = context
   const { storage: target } = topology
-  const settings = lookUpAnswer(askSettings(context, donor), facts)
+  const settings = lookUpAnswer(dtrSettingsQuery(context, donor), facts)
   const query = queryStorageCopyComparison(target, donor)
   const copyQuery = query && canVerifyCopy(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
   const compareAll = copyQuery && compareAllFilesCommand(target, donor)
@@ -71,7 +71,7 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
     ],
     goal: [
       {
-        ...askSettings(context, donor),
+        ...dtrSettingsQuery(context, donor),
         is: { storage: buildStorageLocationSettings(target), ...(isReadOnly ? { readOnly: false } : {}) },
       },
       imagesIntact,
@@ -82,7 +82,7 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
 
 /** Returns a check that the sample images which had all their layers at planning time still have them. */
 function buildImagesStillIntactCheck(context: DtrContext): Check {
-  const query = askImageIntegrity(context, context.donor)
+  const query = imageIntegrityQuery(context, context.donor)
   const sampledImages = lookUpAnswer(query, context.facts)?.images ?? {}
   const completeImages = Object.entries(sampledImages).filter(([, isComplete]) => isComplete === true)
   return { ...query, is: { images: Object.fromEntries(completeImages) } }

@@ -4,7 +4,7 @@ import type { StorageSpec } from '../../../playbook/topology.ts'
 import { buildJsonBody } from '../../docker/api.ts'
 import { curlLoginConfig } from '../facts.ts'
 import { isSameStorageLocation } from '../changes.ts'
-import { askSettings, buildClusterHealthyCheck, buildPingHealthyCheck } from '../questions.ts'
+import { dtrSettingsQuery, buildClusterHealthyCheck, buildPingHealthyCheck } from '../queries.ts'
 import { apiScript, awaitStableHealthScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
@@ -22,7 +22,7 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
     join: [`{"storage":{${COMMON_STORAGE_JSON},`, ...storageDriverJson(storage), '}}'],
   }
   const path = '/api/v0/admin/settings/registry/simple'
-  const settings = lookUpAnswer(askSettings(context, donor), context.facts)
+  const settings = lookUpAnswer(dtrSettingsQuery(context, donor), context.facts)
   // Once DTR holds images, its health is not part of the goal, so that a storage outage cannot trigger this step.
   const isInUse = settings?.empty === false
   const healthChecks = isInUse ? [] : [buildPingHealthyCheck(donor)]
@@ -38,7 +38,7 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
       section: DTR_SECTION,
       host: donor.host,
       needs,
-      requires: [{ ...askSettings(context, donor), is: { empty: true } }],
+      requires: [{ ...dtrSettingsQuery(context, donor), is: { empty: true } }],
       during: [],
       run: [
         {
@@ -55,7 +55,7 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
         },
         { await: [...healthChecks, buildClusterHealthyCheck(context, donor)], withinSeconds: 120 },
       ],
-      goal: [{ ...askSettings(context, donor), is: { storage: expectedStorage } }, ...healthChecks],
+      goal: [{ ...dtrSettingsQuery(context, donor), is: { storage: expectedStorage } }, ...healthChecks],
       withinSeconds: 120,
       risk: 'none',
       inDoubt: 'repeat',

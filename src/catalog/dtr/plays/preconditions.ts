@@ -2,7 +2,7 @@ import type { Check, Precondition, Op, Command, Value } from '../../../plan/step
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { buildUcpHealthyCheck, buildNodeByNameCheck, buildAdminSchedulingCheck } from '../../ucp/cluster.ts'
 import { pullImageScript } from '../scripts.ts'
-import { askHelper } from '../questions.ts'
+import { dtrHelperContainerQuery } from '../queries.ts'
 import { curlLoginConfig } from '../facts.ts'
 import type { DtrContext } from './converge.ts'
 
@@ -20,7 +20,7 @@ export function listInstallerPreconditions({ ucp, installer }: DtrContext): read
     buildAdminSchedulingCheck(ucp, installer.manager),
     // If DTR's installer is already running on a host, wait until its helper container is gone.
     ...installer.dtr.replicas.map(replica => ({
-      ...askHelper(replica),
+      ...dtrHelperContainerQuery(replica),
       is: { running: false },
       withinSeconds: HELPER_WAIT_SECONDS,
     })),

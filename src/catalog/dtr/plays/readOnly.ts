@@ -2,11 +2,11 @@ import type { Change, Step, StepId, Command } from '../../../plan/step.ts'
 import type { ReplicaSpec, UcpSpec } from '../../../playbook/topology.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { curlLoginConfig } from '../facts.ts'
-import { askSettings, type DtrTopology } from '../questions.ts'
+import { dtrSettingsQuery, type DtrTopology } from '../queries.ts'
 import { apiScript } from '../scripts.ts'
 
 /** Builds the step that switches DTR's read-only mode on or off. Pulls work in both modes. */
-export function readOnlyModeStep(
+export function buildReadOnlyModeStep(
   dtrTopology: DtrTopology,
   replica: ReplicaSpec,
   isReadOnly: boolean,
@@ -28,7 +28,7 @@ export function readOnlyModeStep(
 function setReadOnlyMode(dtrTopology: DtrTopology, replica: ReplicaSpec, isReadOnly: boolean): Change {
   return {
     run: [{ exec: buildSetReadOnlyCommand(dtrTopology.ucp, replica, isReadOnly), timeoutSeconds: 90 }],
-    goal: [{ ...askSettings(dtrTopology, replica), is: { readOnly: isReadOnly } }],
+    goal: [{ ...dtrSettingsQuery(dtrTopology, replica), is: { readOnly: isReadOnly } }],
     withinSeconds: 30,
   }
 }

@@ -15,7 +15,13 @@ import {
   buildPortFlags,
 } from '../commands.ts'
 import { externalHostName, canMigrateStorage } from '../changes.ts'
-import { askMember, askPing, askSettings, buildClusterHealthyCheck, type DtrTopology } from '../questions.ts'
+import {
+  dtrMemberQuery,
+  dtrPingQuery,
+  dtrSettingsQuery,
+  buildClusterHealthyCheck,
+  type DtrTopology,
+} from '../queries.ts'
 import { type DtrContext, buildReplicaGoalChecks, withTargetVersion } from './converge.ts'
 import { buildMigrateStorageStep, planRemounts } from './migrate.ts'
 import {
@@ -51,7 +57,7 @@ function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
     context.changes.changesCertificate && certificates ? certificates.cert.sha256 : undefined
   const goal: readonly Check[] = [
     {
-      ...askSettings(context, donor),
+      ...dtrSettingsQuery(context, donor),
       is: { host: name, ...(certificate === undefined ? {} : { certificate }) },
     },
   ]
@@ -93,13 +99,13 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
       id: `dtr.reconfigure@${replica.host}:ports`,
       title: `Move replica ${id} on ${replica.host} to ports ${replica.httpPort} and ${replica.httpsPort}`,
       host: viaReplica.host,
-      during: [{ ...askMember(context, viaReplica, id), is: { ok: false } }],
+      during: [{ ...dtrMemberQuery(context, viaReplica, id), is: { ok: false } }],
       run: [
         ...waitForPeers(topology, facts, replica.host, ['dtr']),
         ...takeOutOfBalancers(topology, facts, replica.host),
         ...buildOpsBeforeReconfigure(context),
         buildReconfigureOp(context, buildReconfigureCommand(context.installer, replica, flags)),
-        { await: [{ ...askPing(replica), is: { code: 200 } }], withinSeconds: 600 },
+        { await: [{ ...dtrPingQuery(replica), is: { code: 200 } }], withinSeconds: 600 },
         ...buildReloadAndEnableOps(interimTopology, facts, replica.host),
       ],
       // The load balancer has its final configuration only after the last port change, so only that step checks it.
@@ -172,6 +178,9 @@ export function buildReconfigureOp({ dtr }: DtrTopology, command: Command): Op {
 
 export function buildWaitForHealthyReplicasOp(context: DtrContext): Op {
   const { dtr, donor } = context
-  const pingChecks = dtr.replicas.map(replica => ({ ...askPing(replica), is: { code: 200, healthy: true } }))
+  const pingChecks = dtr.replicas.map(replica => ({
+    ...dtrPingQuery(replica),
+    is: { code: 200, healthy: true },
+  }))
   return { await: [...pingChecks, buildClusterHealthyCheck(context, donor)], withinSeconds: 1200 }
 }

@@ -6,7 +6,12 @@ import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { isEngineStopped, type ObservedMember, type StrayReplica } from '../members.ts'
 import { buildDestroyCommand, buildRemoveCommand, installerOpDefaults } from '../commands.ts'
 import { incompleteReplicaFact, curlLoginConfig } from '../facts.ts'
-import { askMember, askReplica, buildHealthyOrAbsentCheck, buildMemberHealthyCheck } from '../questions.ts'
+import {
+  dtrMemberQuery,
+  dtrReplicaQuery,
+  buildHealthyOrAbsentCheck,
+  buildMemberHealthyCheck,
+} from '../queries.ts'
 import { assertNotMemberScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
 import {
@@ -27,7 +32,7 @@ export function buildRemoveReplicaStep(
   const { donor, installer, topology, facts } = context
   const onHost = member.host === undefined ? '' : ` on ${member.host}`
   const isHealthy = member.state === 'healthy'
-  const notMemberCheck: Check = { ...askMember(context, donor, member.id), is: null }
+  const notMemberCheck: Check = { ...dtrMemberQuery(context, donor, member.id), is: null }
   const healthyChecks = (isHealthy ? remainingIds : [donor.id]).map(id =>
     buildMemberHealthyCheck(context, donor, id),
   )
@@ -79,7 +84,7 @@ export function buildDestroyStrayStep(
     needs,
     requires: [
       ...listInstallerPreconditions(context),
-      { ...askMember(context, donor, stray.id), is: null },
+      { ...dtrMemberQuery(context, donor, stray.id), is: null },
       buildMemberHealthyCheck(context, donor, donor.id),
     ],
     during: [],
@@ -123,5 +128,5 @@ function buildReplicaRemovedChecks(
   const hasOtherReplica = changes.membership.installed.some(
     replica => replica.host === host && replica.id !== id,
   )
-  return hasOtherReplica ? [] : [{ ...askReplica({ host }), is: null }]
+  return hasOtherReplica ? [] : [{ ...dtrReplicaQuery({ host }), is: null }]
 }

@@ -1,7 +1,7 @@
 import type { Op, Step, StepId } from '../../../plan/step.ts'
 import { buildEmergencyRepairCommand, installerOpDefaults } from '../commands.ts'
-import { askMajority, askDatabaseWorks } from '../lossFacts.ts'
-import { askReplica, buildClusterHealthyCheck, buildReplicaUpChecks } from '../questions.ts'
+import { dtrMajorityQuery, databaseWorksQuery } from '../lossFacts.ts'
+import { dtrReplicaQuery, buildClusterHealthyCheck, buildReplicaUpChecks } from '../queries.ts'
 import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
 import { buildReconfigureIfLoginFailsOp, buildMoveLoginsStep } from './login.ts'
 import {
@@ -22,7 +22,7 @@ export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly St
     ...combinedStep,
     run: buildEmergencyRepairOps(context),
     goal: installer.dtr.replicas.map(replica => ({
-      ...askMajority(replica),
+      ...dtrMajorityQuery(replica),
       is: { seen: replica.id === survivor.id },
     })),
   }
@@ -50,16 +50,16 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
     needs,
     requires: [
       ...listInstallerPreconditions(context),
-      { ...askReplica(survivor), is: { [survivor.id]: {} } },
-      { ...askDatabaseWorks(context, survivor), is: { works: false } },
+      { ...dtrReplicaQuery(survivor), is: { [survivor.id]: {} } },
+      { ...databaseWorksQuery(context, survivor), is: { works: false } },
       // Check DTR's quorum separately, because a failing login causes the same server error as a lost quorum.
-      ...installer.dtr.replicas.map(replica => ({ ...askMajority(replica), is: { seen: false } })),
+      ...installer.dtr.replicas.map(replica => ({ ...dtrMajorityQuery(replica), is: { seen: false } })),
     ],
     during: [],
     run: [...buildEmergencyRepairOps(context), ...buildRestoreLoginOps(context)],
     goal: [
       ...buildReplicaGoalChecks(context, survivor),
-      { ...askDatabaseWorks(context, survivor), is: { works: true } },
+      { ...databaseWorksQuery(context, survivor), is: { works: true } },
     ],
     withinSeconds: 300,
     risk: 'irreversible',
@@ -75,7 +75,7 @@ function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {
   return [
     buildPullInstallerImageOp(context),
     { exec: buildEmergencyRepairCommand(installer, survivor), ...installerOpDefaults },
-    { await: [{ ...askMajority(survivor), is: { seen: true } }], withinSeconds: 600 },
+    { await: [{ ...dtrMajorityQuery(survivor), is: { seen: true } }], withinSeconds: 600 },
   ]
 }
 

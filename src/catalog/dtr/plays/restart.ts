@@ -1,6 +1,6 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import { buildPingHealthyCheck } from '../questions.ts'
+import { buildPingHealthyCheck } from '../queries.ts'
 import { restartScript } from '../scripts.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 

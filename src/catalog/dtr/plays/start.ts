@@ -1,6 +1,6 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
-import { askReplica } from '../questions.ts'
+import { dtrReplicaQuery } from '../queries.ts'
 import { startScript } from '../scripts.ts'
 import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
@@ -35,7 +35,7 @@ export function buildStartContainersStep(
     run: [
       { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', replica.id] }, timeoutSeconds: 300 },
     ],
-    goal: [{ ...askReplica(replica), is: { [replica.id]: { running: true } } }],
+    goal: [{ ...dtrReplicaQuery(replica), is: { [replica.id]: { running: true } } }],
     withinSeconds: 600,
     risk: 'none',
     inDoubt: 'repeat',

@@ -8,12 +8,12 @@ import { noSurroundingHops, type SurroundingHops, minorVersionOf } from '../../h
 import { buildBlobLinksDoneCheck } from '../blobLinks.ts'
 import { withDtrVersion } from '../upgradePath.ts'
 import {
-  askMember,
-  askPing,
+  dtrMemberQuery,
+  dtrPingQuery,
   buildClusterHealthyCheck,
   buildReplicaUpChecks,
   buildReplicaMinVersionChecks,
-} from '../questions.ts'
+} from '../queries.ts'
 import type { DtrContext } from './converge.ts'
 import { hostRestartedLast } from './reconfigure.ts'
 import {
@@ -84,12 +84,12 @@ function buildUpgradeStep(
       ...listInstallerPreconditions(stepContext),
       buildContentTrustOffCheck(ucp, context.installer.manager, context.facts),
       ...dtr.replicas.map(replica => ({
-        ...askMember(stepContext, donor, replica.id),
+        ...dtrMemberQuery(stepContext, donor, replica.id),
         is: { ok: true, fresh: true },
       })),
     ],
     // The upgrade restarts one DTR replica at a time. With fewer than three replicas an outage is unavoidable.
-    during: count < 3 ? [] : [{ ...askPing(donor), is: { code: 503, healthy: false, database: false } }],
+    during: count < 3 ? [] : [{ ...dtrPingQuery(donor), is: { code: 503, healthy: false, database: false } }],
     run: [
       { await: [buildClusterHealthyCheck(stepContext, donor)], withinSeconds: 600 },
       ...(followsUpgradeTo26

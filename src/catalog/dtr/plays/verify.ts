@@ -1,5 +1,5 @@
 import type { Step, StepId } from '../../../plan/step.ts'
-import { buildClusterHealthyCheck } from '../questions.ts'
+import { buildClusterHealthyCheck } from '../queries.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
 

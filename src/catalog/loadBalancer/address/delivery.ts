@@ -1,8 +1,8 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../../plan/fact.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
 import type { HostName } from '../../../plan/step.ts'
-import { textArg } from '../../os/text.ts'
-import { askHoldsAddress, askNetworkSurvey } from './facts.ts'
+import { requireStringArg } from '../../os/text.ts'
+import { holdsAddressQuery, networkSurveyQuery } from './facts.ts'
 import { keepalivedPaths } from './keepalivedConfig.ts'
 import type { SharedAddressSpec } from './plan.ts'
 
@@ -42,7 +42,7 @@ if arrives "$1"; then echo delivered; else echo dropped; fi`
 
 export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
   name: 'loadBalancer.delivery',
-  subject: (args, host) => `the way from ${host} to ${textArg(args, 'ip')}`,
+  subject: (args, host) => `the way from ${host} to ${requireStringArg(args, 'ip')}`,
   about:
     'Whether a connection from a balancer to the virtual address args {ip, port} is lost, although the other balancers answer on that port: {isDropped}. null: keepalived is not set up for the address.',
   scope: 'cluster',
@@ -52,7 +52,7 @@ export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
       ? `${host} reaches the other balancers, but not the shared address (${undeliveredPage.code}): ${ADVICE}`
       : undefined,
   probe(args) {
-    const [ip, port] = [textArg(args, 'ip'), textArg(args, 'port')]
+    const [ip, port] = [requireStringArg(args, 'ip'), requireStringArg(args, 'port')]
     return { argv: ['sh', '-c', deliveryScript, 'runbook-address-delivery', ip, port] }
   },
   parse({ code, stdout }) {
@@ -62,15 +62,17 @@ export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
   },
 }
 
-export function askDelivery(spec: SharedAddressSpec, host: HostName) {
+export function addressDeliveryQuery(spec: SharedAddressSpec, host: HostName) {
   const port = (spec.registry ?? spec.dtr ?? spec.ucp)?.port ?? 443
   return factQuery(deliveryFact, host, { ip: spec.address.ip, port })
 }
 
 /** Returns the balancers that cannot reach the shared (virtual) IP address although another balancer holds it. */
 export function listCutOffBalancers(spec: SharedAddressSpec, facts: Facts): readonly HostName[] {
-  const isHeld = spec.hosts.some(host => lookUpAnswer(askHoldsAddress(spec.address, host), facts)?.holds)
-  return isHeld ? spec.hosts.filter(host => lookUpAnswer(askDelivery(spec, host), facts)?.isDropped) : []
+  const isHeld = spec.hosts.some(host => lookUpAnswer(holdsAddressQuery(spec.address, host), facts)?.holds)
+  return isHeld
+    ? spec.hosts.filter(host => lookUpAnswer(addressDeliveryQuery(spec, host), facts)?.isDropped)
+    : []
 }
 
 /**
@@ -95,7 +97,7 @@ export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): r
     ]
     if (cutOff.includes(host))
       return report('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
-    const { machine = '', isRouted } = lookUpAnswer(askNetworkSurvey(spec.address, host), facts) ?? {}
+    const { machine = '', isRouted } = lookUpAnswer(networkSurveyQuery(spec.address, host), facts) ?? {}
     const cloud = CLOUDS_WITHOUT_VRRP.find(([pattern]) => pattern.test(machine))?.[1]
     if (cloud)
       return report('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)

@@ -2,7 +2,7 @@ import { factQuery, type Fact } from '../../../plan/fact.ts'
 import { parseIpBytes, isSameIp, isSameNetwork } from '../../../plan/ip.ts'
 import type { HostName, Json } from '../../../plan/step.ts'
 import type { AddressSpec } from '../../../playbook/topology.ts'
-import { getProperty, textArg, stringOrEmpty } from '../../os/text.ts'
+import { getProperty, requireStringArg, stringOrEmpty } from '../../os/text.ts'
 import { type NetworkAttachment, parseVirtualIp } from './keepalivedConfig.ts'
 import {
   listAddressesScript,
@@ -26,7 +26,7 @@ function parseIpAddressShowOutput(
 }
 
 const listAddressesCommand = (args: Json | undefined) => ({
-  argv: ['sh', '-c', listAddressesScript, 'runbook-addresses', textArg(args, 'ip')],
+  argv: ['sh', '-c', listAddressesScript, 'runbook-addresses', requireStringArg(args, 'ip')],
 })
 
 export const networkFact: Fact<{ readonly interface: string; readonly ip: string }> = {
@@ -38,7 +38,7 @@ export const networkFact: Fact<{ readonly interface: string; readonly ip: string
   parse(exit, args) {
     const lines = parseIpAddressShowOutput(exit.stdout)
     if (exit.code !== 0 || lines.length === 0) return undefined
-    const [virtual, wanted] = [textArg(args, 'ip'), interfaceArg(args)]
+    const [virtual, wanted] = [requireStringArg(args, 'ip'), interfaceArg(args)]
     const candidates = lines.filter(
       entry =>
         parseIpBytes(entry.ip)?.length === parseIpBytes(virtual)?.length &&
@@ -54,7 +54,7 @@ export const networkFact: Fact<{ readonly interface: string; readonly ip: string
 
 export const holdsAddressFact: Fact<{ readonly holds: boolean }> = {
   name: 'loadBalancer.holding',
-  subject: (args, host) => `${textArg(args, 'ip')} on ${host}`,
+  subject: (args, host) => `${requireStringArg(args, 'ip')} on ${host}`,
   about: 'Whether a host has the virtual address args {ip} now: {holds}. It moves by itself.',
   scope: 'cluster',
   volatile: true,
@@ -66,7 +66,7 @@ export const holdsAddressFact: Fact<{ readonly holds: boolean }> = {
   parse(exit, args) {
     const lines = parseIpAddressShowOutput(exit.stdout)
     if (exit.code !== 0 || lines.length === 0) return undefined
-    return { holds: lines.some(entry => isSameIp(entry.ip, textArg(args, 'ip'))) }
+    return { holds: lines.some(entry => isSameIp(entry.ip, requireStringArg(args, 'ip'))) }
   },
 }
 
@@ -120,7 +120,14 @@ export const networkSurveyFact: Fact<NetworkSurvey> = {
   scope: 'cluster',
   volatile: true,
   probe: args => ({
-    argv: ['sh', '-c', surveyNetworkScript, 'runbook-address-look', textArg(args, 'ip'), interfaceArg(args)],
+    argv: [
+      'sh',
+      '-c',
+      surveyNetworkScript,
+      'runbook-address-look',
+      requireStringArg(args, 'ip'),
+      interfaceArg(args),
+    ],
   }),
   parse(exit) {
     if (exit.code !== 0) return undefined
@@ -144,7 +151,14 @@ export const resolvedNameFact: Fact<readonly string[]> = {
   scope: 'host',
   volatile: true,
   probe: args => ({
-    argv: ['sh', '-c', resolveNameScript, 'runbook-address-name', textArg(args, 'name'), textArg(args, 'ip')],
+    argv: [
+      'sh',
+      '-c',
+      resolveNameScript,
+      'runbook-address-name',
+      requireStringArg(args, 'name'),
+      requireStringArg(args, 'ip'),
+    ],
   }),
   parse(exit) {
     // getent exits with 2 if the name is unknown.
@@ -162,22 +176,22 @@ export const sharedAddressFacts: readonly Fact[] = [
   resolvedNameFact,
 ]
 
-export function askNetwork({ ip, interface: name }: AddressSpec, host: HostName) {
+export function networkQuery({ ip, interface: name }: AddressSpec, host: HostName) {
   return factQuery(networkFact, host, { ip, ...(name !== undefined && { interface: name }) })
 }
 
-export function askHoldsAddress({ ip }: Pick<AddressSpec, 'ip'>, host: HostName) {
+export function holdsAddressQuery({ ip }: Pick<AddressSpec, 'ip'>, host: HostName) {
   return factQuery(holdsAddressFact, host, { ip })
 }
 
-export function askKeepalived(host: HostName) {
+export function keepalivedQuery(host: HostName) {
   return factQuery(keepalivedFact, host)
 }
 
-export function askNetworkSurvey({ ip, interface: name }: AddressSpec, host: HostName) {
+export function networkSurveyQuery({ ip, interface: name }: AddressSpec, host: HostName) {
   return factQuery(networkSurveyFact, host, { ip, ...(name !== undefined && { interface: name }) })
 }
 
-export function askResolvedName({ ip }: AddressSpec, host: HostName, name: string) {
+export function resolvedNameQuery({ ip }: AddressSpec, host: HostName, name: string) {
   return factQuery(resolvedNameFact, host, { name, ip })
 }

@@ -5,7 +5,13 @@ import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { findUndeliveredAddress, undeliveredPage } from './delivery.ts'
-import { askKeepalived, askHoldsAddress, askResolvedName, askNetwork, askNetworkSurvey } from './facts.ts'
+import {
+  keepalivedQuery,
+  holdsAddressQuery,
+  resolvedNameQuery,
+  networkQuery,
+  networkSurveyQuery,
+} from './facts.ts'
 import {
   listFormerBalancers,
   listFrontends,
@@ -81,14 +87,14 @@ export function listAddressFindings(topology: Topology, facts: Facts): readonly 
 function reportAddressConflictsOnHost({ address }: SharedAddressSpec, facts: Facts, host: HostName) {
   // A load balancer that did not answer may be the one that holds the shared IP address.
   const mayBeHeldByBalancer = address.members.some(
-    member => lookUpAnswer(askHoldsAddress(address, member.host), facts)?.holds !== false,
+    member => lookUpAnswer(holdsAddressQuery(address, member.host), facts)?.holds !== false,
   )
   const ownBytes = (parseIpBytes(address.ip) ?? []).join('.')
-  const survey = lookUpAnswer(askNetworkSurvey(address, host), facts)
+  const survey = lookUpAnswer(networkSurveyQuery(address, host), facts)
   const rival = survey?.routers?.find(({ id, ips }) => id === address.routerId && !ips.includes(ownBytes))
-  const config = lookUpAnswer(askKeepalived(host), facts)
+  const config = lookUpAnswer(keepalivedQuery(host), facts)
   const findings: Finding[] = []
-  if (lookUpAnswer(askNetwork(address, host), facts) === null) {
+  if (lookUpAnswer(networkQuery(address, host), facts) === null) {
     const message = `${host} has no address in a network with ${address.ip}${address.interface === undefined ? '' : ` on ${address.interface}`}`
     const help = "choose a free address in the balancers' network, or set 'interface'"
     findings.push(createFinding('RB0634', path, message, help))
@@ -99,7 +105,7 @@ function reportAddressConflictsOnHost({ address }: SharedAddressSpec, facts: Fac
       'take a free address; or wait a minute if it was given up just now, until the ARP caches expire'
     findings.push(createFinding('RB0635', path, message, help))
   }
-  if (config === null && lookUpAnswer(askHoldsAddress(address, host), facts)?.holds) {
+  if (config === null && lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds) {
     const message = `${host} has ${address.ip} as a static address, so keepalived could not move it`
     const help = `remove the address from the network configuration of ${host}, or choose a free address`
     findings.push(createFinding('RB0635', path, message, help))
@@ -138,7 +144,7 @@ function reportFormerBalancers(
 function reportNamesNotResolvingToAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const { address, hosts } = spec
   return listFrontends(spec).flatMap(({ product, name }) => {
-    const ips = lookUpAnswer(askResolvedName(address, hosts[0] ?? '', name), facts)
+    const ips = lookUpAnswer(resolvedNameQuery(address, hosts[0] ?? '', name), facts)
     if (ips === undefined || ips?.some(ip => isSameIp(ip, address.ip))) return []
     const message = `${name} resolves to ${ips?.join(', ') ?? 'nothing'}, not to the shared address ${address.ip}`
     const help = `point the name to ${address.ip} in DNS`
@@ -151,7 +157,7 @@ function reportBalancersWithUnknownIp({ address }: SharedAddressSpec, facts: Fac
   const balancerAddresses = mapBalancersToNetworkAddresses(address, facts)
   return address.members
     .filter(
-      ({ host }) => !balancerAddresses.has(host) && lookUpAnswer(askNetwork(address, host), facts) !== null,
+      ({ host }) => !balancerAddresses.has(host) && lookUpAnswer(networkQuery(address, host), facts) !== null,
     )
     .map(({ host }) =>
       createFinding(

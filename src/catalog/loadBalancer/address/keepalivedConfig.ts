@@ -90,5 +90,5 @@ ${products.map(product => `        ${product}_members\n`).join('')}    }
 }
 
 /** Renders a systemd drop-in that stops keepalived before the load balancer at shutdown, so the shared IP address moves first. */
-export const renderUnitOrder = (balancer: string): string =>
+export const renderKeepalivedDropIn = (balancer: string): string =>
   `# Written by runbook.\n[Unit]\nAfter=${balancer}.service\n`

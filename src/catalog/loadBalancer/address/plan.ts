@@ -7,14 +7,20 @@ import { fileDigestCheck, stepDefaults, serviceRunningCheck } from '../../os/ste
 import type { Context } from '../../product.ts'
 import type { ManagedSpec } from '../pools.ts'
 import { sha256Hex } from '../renderConfig.ts'
-import { renderCheckScript } from './checks.ts'
-import { askDelivery, undeliveredPage } from './delivery.ts'
-import { askKeepalived, askHoldsAddress, askResolvedName, askNetwork, askNetworkSurvey } from './facts.ts'
+import { renderKeepalivedCheckScript } from './checks.ts'
+import { addressDeliveryQuery, undeliveredPage } from './delivery.ts'
+import {
+  keepalivedQuery,
+  holdsAddressQuery,
+  resolvedNameQuery,
+  networkQuery,
+  networkSurveyQuery,
+} from './facts.ts'
 import {
   renderKeepalivedConfig,
   keepalivedPaths,
   type NetworkAttachment,
-  renderUnitOrder,
+  renderKeepalivedDropIn,
 } from './keepalivedConfig.ts'
 import { activateKeepalivedScript, removeKeepalivedScript, testKeepalivedScript } from './scripts.ts'
 
@@ -36,15 +42,15 @@ export function listSharedAddressQueries(spec: SharedAddressSpec): readonly Fact
   const { address, hosts } = spec
   return [
     ...hosts.flatMap(host => [
-      askNetwork(address, host),
-      askHoldsAddress(address, host),
-      askKeepalived(host),
-      askNetworkSurvey(address, host),
-      askDelivery(spec, host),
+      networkQuery(address, host),
+      holdsAddressQuery(address, host),
+      keepalivedQuery(host),
+      networkSurveyQuery(address, host),
+      addressDeliveryQuery(spec, host),
     ]),
     ...hosts
       .slice(0, 1)
-      .flatMap(host => listFrontends(spec).map(({ name }) => askResolvedName(address, host, name))),
+      .flatMap(host => listFrontends(spec).map(({ name }) => resolvedNameQuery(address, host, name))),
   ]
 }
 
@@ -55,7 +61,7 @@ export function mapBalancersToNetworkAddresses(
 ): ReadonlyMap<HostName, NetworkAttachment> {
   const attachments = new Map<HostName, NetworkAttachment>()
   for (const { host, address } of spec.members) {
-    const observed = lookUpAnswer(askNetwork(spec, host), facts)
+    const observed = lookUpAnswer(networkQuery(spec, host), facts)
     if (observed) attachments.set(host, observed)
     else if (parseIpBytes(address))
       attachments.set(host, { interface: spec.interface ?? 'eth0', ip: address })
@@ -82,9 +88,9 @@ interface UpdateOrder {
  * If the address or router ID changes, the holder goes first and the others are stopped.
  */
 function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): UpdateOrder {
-  const configOf = (host: HostName) => lookUpAnswer(askKeepalived(host), facts)
+  const configOf = (host: HostName) => lookUpAnswer(keepalivedQuery(host), facts)
   const holds = (host: HostName): boolean =>
-    lookUpAnswer(askHoldsAddress(address, host), facts)?.holds === true || configOf(host)?.holds === true
+    lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds === true || configOf(host)?.holds === true
   const isConfigured = (host: HostName): boolean => !!configOf(host)
   const isIncompatible = (host: HostName): boolean => {
     const current = configOf(host)
@@ -134,7 +140,7 @@ export function listFormerBalancers(
   facts: Facts,
 ): readonly HostName[] {
   const peers = hosts.flatMap(host => {
-    const config = lookUpAnswer(askKeepalived(host), facts)
+    const config = lookUpAnswer(keepalivedQuery(host), facts)
     return config?.ours ? config.peers : []
   })
   return [...new Set(peers)].filter(name => !address.members.some(({ host }) => host === name)).sort()
@@ -143,7 +149,7 @@ export function listFormerBalancers(
 /** Lists the hosts with a keepalived set up by runbook. The holder of the shared IP comes last, so the IP does not move on removal. */
 export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
   const configuredHosts = hosts.flatMap(host => {
-    const config = lookUpAnswer(askKeepalived(host), facts)
+    const config = lookUpAnswer(keepalivedQuery(host), facts)
     return config?.ours ? [{ host, holds: config.holds }] : []
   })
   return [...configuredHosts].sort((a, b) => Number(a.holds) - Number(b.holds)).map(({ host }) => host)
@@ -175,7 +181,7 @@ function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: S
     ? [...step.goal, fileDigestCheck(host, keepalivedPaths.bind, sha256Hex(text), '0644')]
     : step.goal
   const mustReleaseAddress =
-    step.risk === 'interrupts' && lookUpAnswer(askKeepalived(host), facts)?.ours === true
+    step.risk === 'interrupts' && lookUpAnswer(keepalivedQuery(host), facts)?.ours === true
   return {
     ...step,
     goal,
@@ -194,16 +200,16 @@ function buildConfigureKeepalivedStep(
   const products = listFrontends(spec).map(({ product }) => product)
   const text = renderKeepalivedConfig(topology.name, address, host, attachments, products)
   const files = [
-    { path: keepalivedPaths.check, text: renderCheckScript(spec.kind), mode: '0755' },
-    { path: keepalivedPaths.unit, text: renderUnitOrder(spec.kind), mode: '0644' },
+    { path: keepalivedPaths.check, text: renderKeepalivedCheckScript(spec.kind), mode: '0755' },
+    { path: keepalivedPaths.unit, text: renderKeepalivedDropIn(spec.kind), mode: '0644' },
   ]
   const isFirst = order.isNew && host === order.holder
   const args = [
     ...[address.ip, (parseIpBytes(address.ip) ?? []).join('.'), String(address.routerId)],
     attachments.get(host)?.interface ?? '',
   ]
-  const holdsAddress: Check = { ...askHoldsAddress(address, host), is: { holds: true } }
-  const isJoining = host !== order.holder && (order.isNew || !lookUpAnswer(askKeepalived(host), facts))
+  const holdsAddress: Check = { ...holdsAddressQuery(address, host), is: { holds: true } }
+  const isJoining = host !== order.holder && (order.isNew || !lookUpAnswer(keepalivedQuery(host), facts))
   const shouldTestDelivery = isJoining && !topology.accepts?.some(({ code }) => code === undeliveredPage.code)
   return {
     ...stepDefaults,
@@ -226,7 +232,7 @@ function buildConfigureKeepalivedStep(
       ...files.map(file => fileDigestCheck(host, file.path, sha256Hex(file.text), file.mode)),
       { fact: 'os.file', host, args: { path: keepalivedPaths.candidate }, is: null },
       serviceRunningCheck(host, 'keepalived'),
-      ...(shouldTestDelivery ? [{ ...askDelivery(spec, host), is: { isDropped: false } }] : []),
+      ...(shouldTestDelivery ? [{ ...addressDeliveryQuery(spec, host), is: { isDropped: false } }] : []),
     ],
     withinSeconds: 20,
     takes: { p50Seconds: 10, p90Seconds: 40 },

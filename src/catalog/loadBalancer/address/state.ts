@@ -1,4 +1,4 @@
-import type { Estate } from '../../../twin/estate.ts'
+import type { Simulation } from '../../../twin/simulation.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { hasBrokenHealthChecks, getSimulatedBalancer } from '../state.ts'
 
@@ -10,15 +10,15 @@ interface SimulatedKeepalived {
   heldMs?: number
 }
 
-function getKeepalived(estate: Estate, host: string): SimulatedKeepalived | undefined {
-  return estate.hosts[host]?.state['keepalived'] as unknown as SimulatedKeepalived | undefined
+function getKeepalived(simulation: Simulation, host: string): SimulatedKeepalived | undefined {
+  return simulation.hosts[host]?.state['keepalived'] as unknown as SimulatedKeepalived | undefined
 }
 
-function canHoldAddress(estate: Estate, host: string, ip: string): boolean {
-  const services = estate.hosts[host]?.up ? getOsState(estate, host).services : undefined
-  const balancer = getSimulatedBalancer(estate, host)?.kind
+function canHoldAddress(simulation: Simulation, host: string, ip: string): boolean {
+  const services = simulation.hosts[host]?.up ? getOsState(simulation, host).services : undefined
+  const balancer = getSimulatedBalancer(simulation, host)?.kind
   return (
-    getKeepalived(estate, host)?.ip === ip &&
+    getKeepalived(simulation, host)?.ip === ip &&
     services?.['keepalived']?.active === true &&
     balancer !== undefined &&
     services[balancer]?.active === true
@@ -26,16 +26,16 @@ function canHoldAddress(estate: Estate, host: string, ip: string): boolean {
 }
 
 /** Returns the hosts that hold an address: the winner of the VRRP election, plus every host that is cut off from its peers. */
-export function listAddressHolders(estate: Estate, ip: string): readonly string[] {
-  const candidates = Object.keys(estate.hosts)
+export function listAddressHolders(simulation: Simulation, ip: string): readonly string[] {
+  const candidates = Object.keys(simulation.hosts)
     .sort()
-    .filter(host => canHoldAddress(estate, host, ip))
-  const isPartitioned = (host: string): boolean => estate.hosts[host]?.state['cutOff'] === true
+    .filter(host => canHoldAddress(simulation, host, ip))
+  const isPartitioned = (host: string): boolean => simulation.hosts[host]?.state['cutOff'] === true
   // A balancer that reaches its servers wins. On a tie, the current holder keeps the address.
   const electionScore = (host: string): number => {
-    const keepalived = getKeepalived(estate, host)
+    const keepalived = getKeepalived(simulation, host)
     return (
-      (hasBrokenHealthChecks(estate, host) ? 0 : 2000) +
+      (hasBrokenHealthChecks(simulation, host) ? 0 : 2000) +
       (keepalived?.heldMs === undefined ? 0 : 1000) +
       (keepalived?.priority ?? 0)
     )
@@ -47,30 +47,33 @@ export function listAddressHolders(estate: Estate, ip: string): readonly string[
 }
 
 /** Records which simulated hosts hold a shared IP address now, since the current holder wins ties in later VRRP elections. */
-export function updateAddressHeldSince(estate: Estate): void {
-  const instances = Object.keys(estate.hosts).flatMap(host => getKeepalived(estate, host) ?? [])
-  const holderHosts = instances.flatMap(({ ip }) => listAddressHolders(estate, ip))
-  const holders = new Set(holderHosts.map(host => getKeepalived(estate, host)))
+export function updateAddressHeldSince(simulation: Simulation): void {
+  const instances = Object.keys(simulation.hosts).flatMap(host => getKeepalived(simulation, host) ?? [])
+  const holderHosts = instances.flatMap(({ ip }) => listAddressHolders(simulation, ip))
+  const holders = new Set(holderHosts.map(host => getKeepalived(simulation, host)))
   for (const keepalived of instances) {
-    if (holders.has(keepalived)) keepalived.heldMs ??= estate.clockMs
+    if (holders.has(keepalived)) keepalived.heldMs ??= simulation.clockMs
     else Reflect.deleteProperty(keepalived, 'heldMs')
   }
 }
 
 export function setSimulatedKeepalived(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   config: SimulatedKeepalived | undefined,
 ): void {
-  const state = estate.hosts[host]?.state
+  const state = simulation.hosts[host]?.state
   if (!state) return
   if (config === undefined) Reflect.deleteProperty(state, 'keepalived')
-  else state['keepalived'] = { ...getKeepalived(estate, host), ...config }
-  updateAddressHeldSince(estate)
+  else state['keepalived'] = { ...getKeepalived(simulation, host), ...config }
+  updateAddressHeldSince(simulation)
 }
 
 /** Returns the balancers that clients reach: the holders of the shared address, or all balancers if there is none. */
-export function listReachableBalancers(estate: Estate, balancers: readonly string[]): readonly string[] {
-  const ips = new Set(balancers.flatMap(host => getKeepalived(estate, host)?.ip ?? []))
-  return ips.size === 0 ? balancers : [...ips].flatMap(ip => listAddressHolders(estate, ip))
+export function listReachableBalancers(
+  simulation: Simulation,
+  balancers: readonly string[],
+): readonly string[] {
+  const ips = new Set(balancers.flatMap(host => getKeepalived(simulation, host)?.ip ?? []))
+  return ips.size === 0 ? balancers : [...ips].flatMap(ip => listAddressHolders(simulation, ip))
 }

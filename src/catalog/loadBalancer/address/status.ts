@@ -2,14 +2,14 @@ import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { StatusRow } from '../../product.ts'
 import { listCutOffBalancers } from './delivery.ts'
-import { askHoldsAddress } from './facts.ts'
+import { holdsAddressQuery } from './facts.ts'
 import type { SharedAddressSpec } from './plan.ts'
 
 /** Reports which balancer holds the shared address. Exactly one should. */
 export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): StatusRow {
   const { address, hosts } = spec
   const item = `load balancer: ${address.ip}`
-  const holdsAddress = (host: HostName) => lookUpAnswer(askHoldsAddress(address, host), facts)?.holds
+  const holdsAddress = (host: HostName) => lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds
   const holders = hosts.filter(holdsAddress)
   const unknownHosts = hosts.filter(host => holdsAddress(host) === undefined)
   if (holders.length > 1) {

@@ -5,12 +5,12 @@ import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
 import { addSharedAddressSteps } from '../address/plan.ts'
-import { askBalancer, findReplacedProgram, serversInStateCheck } from '../facts.ts'
+import { balancerQuery, findReplacedProgram, serversInStateCheck } from '../facts.ts'
 import { type ManagedSpec, type Pool, listPools } from '../pools.ts'
 import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from '../renderConfig.ts'
 import { replaceServiceScript } from '../scripts.ts'
 import type { RuntimeApi } from '../program.ts'
-import { programs } from '../programs.ts'
+import { balancerPrograms } from '../programs.ts'
 
 const section = 'Load balancer'
 
@@ -23,7 +23,7 @@ export function planManagedBalancer(context: Context, spec: ManagedSpec): readon
 }
 
 function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName): Step {
-  const { debian, redHat, forSharedAddress } = programs[spec.kind].packages
+  const { debian, redHat, forSharedAddress } = balancerPrograms[spec.kind].packages
   const extras = spec.address ? forSharedAddress : []
   const rpms = [...redHat, ...extras]
   // Only packages with the same name on all distributions can be checked.
@@ -53,7 +53,12 @@ export function activateConfigOps(
   replacedService?: string,
 ): readonly Op[] {
   const { service, files = [], candidate, config, text, test } = rendering
-  const activateCommand = ['sh', '-c', programs[service].activateScript, `runbook-${service}-activate`]
+  const activateCommand = [
+    'sh',
+    '-c',
+    balancerPrograms[service].activateScript,
+    `runbook-${service}-activate`,
+  ]
   const ops: readonly Op[] = [
     ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
     { write: candidate, content: text, mode: '0644', replaces: config },
@@ -70,7 +75,7 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   const rendering = renderBalancerConfig(context.topology, spec)
   const allPools = listPools(context.topology)
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
-  const { runtime } = programs[spec.kind]
+  const { runtime } = balancerPrograms[spec.kind]
   const up = runtime ? [serversInStateCheck(runtime, host, allPools, 'up')] : []
   const hosts = runtime ? listHostsNotUp(runtime, context.facts, host, allPools) : []
   const replaced = findReplacedProgram(spec, context.facts, host)
@@ -89,7 +94,7 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
     goal: [
       ...configLoadedChecks(host, spec, rendering),
       ...up,
-      ...(replaced ? [{ ...askBalancer(replaced, host), is: null }] : []),
+      ...(replaced ? [{ ...balancerQuery(replaced, host), is: null }] : []),
     ],
     ...(replaced && { risk: 'interrupts' }),
     ...(hosts.length > 0 && { mayFollow: { checks: up, hosts } }),

@@ -20,7 +20,7 @@ export const closedPortPage: RulePage = {
   ],
 }
 
-export function askFirewalls(topology: Topology) {
+export function listFirewallQueries(topology: Topology) {
   const addressOf = (host: HostName): string => topology.hosts[host]?.address ?? host
   const portsByHost = new Map<HostName, Record<string, readonly string[]>>()
   for (const { host, from, ports } of listNeededPorts(topology)) {
@@ -36,7 +36,7 @@ export function askFirewalls(topology: Topology) {
 /** Reports closed ports that no `firewall` step of the playbook opens. Hosts with the same ports share a finding. */
 export function findClosedPorts(topology: Topology, facts: Facts): readonly Finding[] {
   const groups = new Map<string, { by: ClosedPort['by']; ports: readonly string[]; hosts: HostName[] }>()
-  for (const query of askFirewalls(topology)) {
+  for (const query of listFirewallQueries(topology)) {
     const { host } = query
     const closed = (lookUpAnswer(query, facts)?.closed ?? []).filter(
       ({ port }) => !isPortOpenedByPlaybook(topology, host, port),

@@ -2,10 +2,10 @@ import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Context, Play } from '../../product.ts'
+import type { Context, StepPlanner } from '../../product.ts'
 import { buildFileContentCheck } from '../../../steps/kinds/paths.ts'
 import { buildRegistryConfigFile } from '../config.ts'
-import { askMember } from '../facts.ts'
+import { registryMemberQuery } from '../facts.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { balancerOpsFor, buildOtherMemberServingChecks, listMembersInRolloutOrder } from '../rollout.ts'
 import { collectInContainerScript, collectScript, registryScriptOp } from '../scripts.ts'
@@ -25,7 +25,7 @@ const LIMIT_SECONDS = 12 * 3600
 const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
 /** Plans garbage collection with all registry hosts read-only meanwhile, since it would delete the layers of running pushes. */
-export const planGarbageCollection: Play = context => {
+export const planGarbageCollection: StepPlanner = context => {
   const { registry } = context.topology
   const [first] = registry?.hosts ?? []
   if (!registry || first === undefined) return []
@@ -52,7 +52,7 @@ export function allowPushesSteps(
 }
 
 function buildModeCheck(spec: RegistrySpec, host: HostName, readOnly: boolean): Check {
-  return { ...askMember(spec, host), is: { loaded: true, readOnly, serves: true } }
+  return { ...registryMemberQuery(spec, host), is: { loaded: true, readOnly, serves: true } }
 }
 
 /** Builds the step that restarts the registry on one host in read-only mode. */

@@ -2,12 +2,12 @@ import { chainSteps } from '../../../plan/dependencies.ts'
 import { factQuery } from '../../../plan/fact.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
 import type { RegistrySpec } from '../../../playbook/topology.ts'
-import { askEngine } from '../../docker/preflight.ts'
+import { engineQuery } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Context, Play } from '../../product.ts'
+import type { Context, StepPlanner } from '../../product.ts'
 import { pulledImageFact } from '../facts.ts'
 import { describeNfsMount, findOutdatedNfsExport } from '../mount.ts'
-import { UNIT } from '../paths.ts'
+import { REGISTRY_UNIT } from '../paths.ts'
 import { listMembersInRolloutOrder } from '../rollout.ts'
 import { pullScript, registryScriptOp } from '../scripts.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
@@ -16,7 +16,7 @@ import { pruneMembers } from './remove.ts'
 const section = 'Registry'
 
 /** Plans the registry: prepares all hosts in parallel, then restarts them one at a time, so a bad configuration breaks only one. */
-export const convergeRegistry: Play = context => {
+export const convergeRegistry: StepPlanner = context => {
   const { topology, facts } = context
   const { registry } = topology
   if (!registry) return []
@@ -67,7 +67,7 @@ function buildInstallPackageStep({ after }: Context, { version }: RegistrySpec, 
     host,
     needs: after,
     run: [buildInstallOp(version)],
-    goal: [UNIT, 'curl'].map(name => ({ fact: 'os.package', host, args: { name }, is: {} })),
+    goal: [REGISTRY_UNIT, 'curl'].map(name => ({ fact: 'os.package', host, args: { name }, is: {} })),
     withinSeconds: 10,
     takes: { p50Seconds: 15, p90Seconds: 120 },
   }
@@ -89,7 +89,7 @@ function buildPullImageStep(
     section,
     host,
     needs: after,
-    requires: [{ ...askEngine(topology, host), is: { running: true } }],
+    requires: [{ ...engineQuery(topology, host), is: { running: true } }],
     run: [
       registryScriptOp(pullScript, 'pull', [image, version, users ? 'yes' : 'no'], { timeoutSeconds: 1200 }),
     ],

@@ -8,9 +8,9 @@ import type { Context } from '../../product.ts'
 import { accountScript } from '../account.ts'
 import { getStorageFolder } from '../config.ts'
 import {
-  askMember,
+  registryMemberQuery,
   passwordLines,
-  schemeOf,
+  getUrlScheme,
   buildSeesTestImageCheck,
   buildTestLoginCurlConfig,
 } from '../facts.ts'
@@ -146,7 +146,7 @@ function buildInstallFilesOps(
   host: HostName,
 ): readonly Op[] {
   const { users, version, image } = spec
-  const isOtherVersion = lookUpAnswer(askMember(spec, host), facts)?.asWanted === false
+  const isOtherVersion = lookUpAnswer(registryMemberQuery(spec, host), facts)?.asWanted === false
   return [
     ...(isOtherVersion && image === undefined ? [buildInstallOp(version)] : []),
     ...memberFiles(topology, spec, host).map(({ path, mode, content }) => ({ write: path, content, mode })),
@@ -163,7 +163,7 @@ function buildInstallFilesOps(
 function buildPushTestImageOp(topology: Topology, spec: RegistrySpec, host: HostName): Op {
   const { tag, config, configDigest, manifest } = testImage(topology.name, host)
   const { tokenServer } = spec
-  const args = [String(spec.port), schemeOf(spec), tag, config, configDigest, manifest]
+  const args = [String(spec.port), getUrlScheme(spec), tag, config, configDigest, manifest]
   const options = { stdin: buildTestLoginCurlConfig(spec), timeoutSeconds: 120 }
   return tokenServer
     ? registryScriptOp(pushByTokenScript, 'push', [...args, tokenServer.realm, tokenServer.service], options)

@@ -2,24 +2,24 @@ import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
 import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Context, Play } from '../../product.ts'
+import type { Context, StepPlanner } from '../../product.ts'
 import { getStorageFolder } from '../config.ts'
-import { askBelongs, listHostsToPrune, findFormerMembersByMarker } from '../formerMembers.ts'
+import { belongsQuery, listHostsToPrune, findFormerMembersByMarker } from '../formerMembers.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { removeScript, registryScriptOp } from '../scripts.ts'
 
 /** Plans stopping and disabling the registry on all its hosts in parallel. Packages, mounts and images are kept. */
-export const removeMembers: Play = context =>
+export const removeMembers: StepPlanner = context =>
   (context.topology.registry?.hosts ?? []).map(host => buildRemoveStep(context, host))
 
 /** With `--prune`, stops the registry on hosts that left `registry.hosts`, and deletes their marker files from the storage. */
-export const pruneMembers: Play = context => {
+export const pruneMembers: StepPlanner = context => {
   const { topology, facts } = context
   const folder = getStorageFolder(topology.storage)
   const marked = findFormerMembersByMarker(topology, facts)
   const member = topology.registry?.hosts[0]
   return listHostsToPrune(topology).flatMap(host => {
-    const belongs = lookUpAnswer(askBelongs(topology, host), facts)
+    const belongs = lookUpAnswer(belongsQuery(topology, host), facts)
     const hasMarker = folder !== undefined && member !== undefined && marked.includes(host)
     // Leave the storage marker file of an unreachable host in place, since its registry may still be running.
     if (belongs === undefined || (belongs !== true && !hasMarker)) return []

@@ -1,9 +1,9 @@
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Context, Play } from '../../product.ts'
+import type { Context, StepPlanner } from '../../product.ts'
 import { markerText } from '../markers.ts'
-import { askMarkers, seesMarkersCheck, askStorageTools } from '../facts.ts'
+import { storageMarkersQuery, buildSeesMarkersCheck, storageToolsQuery } from '../facts.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
 import { findDirectStorage, replicaHosts, type DirectStorage, writeMarkerCommand } from '../target.ts'
 
@@ -13,7 +13,7 @@ const section = 'Shared storage'
  * Tests that all registry hosts share one storage: each host writes a marker file, then each must see all markers.
  * Plans nothing if hosts cannot access the storage directly. The final test push covers that case.
  */
-export const convergeStorage: Play = context => {
+export const convergeStorage: StepPlanner = context => {
   const { topology } = context
   const target = findDirectStorage(topology.storage)
   const hosts = replicaHosts(topology)
@@ -32,7 +32,7 @@ export function canTestStorage(
 ): boolean {
   if (target.kind !== 's3') return true
   return !replicaHosts(topology).some(host => {
-    const tools = lookUpAnswer(askStorageTools(host), facts)
+    const tools = lookUpAnswer(storageToolsQuery(host), facts)
     const isCurlTooOldForS3 = tools?.curl && !tools.sigv4
     return isCurlTooOldForS3
   })
@@ -48,7 +48,7 @@ function installNfsClientStep(context: Context, host: HostName): Step {
     host,
     needs: context.after,
     run: [installByFamilyOp({ debian: ['nfs-common'], redHat: ['nfs-utils'], suse: ['nfs-client'] }, 600)],
-    goal: [{ ...askStorageTools(host), is: { nfs: true } }],
+    goal: [{ ...storageToolsQuery(host), is: { nfs: true } }],
     withinSeconds: 10,
     takes: { p50Seconds: 15, p90Seconds: 90 },
   }
@@ -72,7 +72,10 @@ function writeMarkerStep(
     needs,
     run: [{ exec: writeMarkerCommand(target, name, host, isShared), timeoutSeconds: 60 }],
     goal: [
-      { ...askMarkers(context.topology, target, host), is: { marks: { [host]: markerText(name, host) } } },
+      {
+        ...storageMarkersQuery(context.topology, target, host),
+        is: { marks: { [host]: markerText(name, host) } },
+      },
     ],
     withinSeconds: 30,
     takes: { p50Seconds: 2, p90Seconds: 10 },
@@ -85,7 +88,7 @@ function verifyMarkersStep(
   host: HostName,
   needs: readonly string[],
 ): Step {
-  const goal = [seesMarkersCheck(context.topology, target, host, replicaHosts(context.topology))]
+  const goal = [buildSeesMarkersCheck(context.topology, target, host, replicaHosts(context.topology))]
   return {
     ...stepDefaults,
     id: `storage.prove@${host}`,

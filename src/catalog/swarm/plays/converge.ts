@@ -6,14 +6,14 @@ import { hasStuckJoin } from '../../docker/preflight.ts'
 import { buildNodeIdRef, buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 import { SET_AUTOLOCK_SCRIPT } from '../../docker/unlock.ts'
 import { stepDefaults, execOp } from '../../os/steps.ts'
-import type { Play } from '../../product.ts'
+import type { StepPlanner } from '../../product.ts'
 import {
   pickPrimaryManager,
   buildSwarmManagerChecks,
   buildSwarmWorkerChecks,
   buildNodeByNameCheck,
 } from '../../ucp/cluster.ts'
-import { askSwarmSettings, SWARM_DEFAULTS } from '../facts.ts'
+import { swarmSettingsQuery, SWARM_DEFAULTS } from '../facts.ts'
 import { markIfAlreadyMember } from '../returning.ts'
 import { buildRemoveDeadNodeSteps } from './depart.ts'
 import {
@@ -30,7 +30,7 @@ const WORKERS = 'Swarm workers'
 const NODES = 'Swarm nodes'
 
 /** Builds the swarm in this order: first manager, other managers one by one, demotions, workers, settings. */
-export const convergeSwarm: Play = ({ topology, facts, after }) => {
+export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
   const swarm = topology.swarm && withoutUnavailableNodes(topology.swarm, facts)
   if (!swarm) return []
   const primary = pickPrimaryManager(swarm, facts)
@@ -123,7 +123,7 @@ function buildSetAutolockStep(enabled: boolean, host: HostName, needs: readonly 
     host,
     needs,
     requires: buildSwarmManagerChecks(host, host),
-    goal: [{ ...askSwarmSettings(host), is: { autolock: enabled } }],
+    goal: [{ ...swarmSettingsQuery(host), is: { autolock: enabled } }],
     run: [execOp(['sh', '-c', SET_AUTOLOCK_SCRIPT, 'runbook-docker-autolock', String(enabled)], 60)],
     withinSeconds: 30,
     takes: { p50Seconds: 2, p90Seconds: 10 },

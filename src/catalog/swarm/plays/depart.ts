@@ -3,9 +3,9 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { stepDefaults, execOp } from '../../os/steps.ts'
-import type { Play } from '../../product.ts'
+import type { StepPlanner } from '../../product.ts'
 import { pickPrimaryManager } from '../../ucp/cluster.ts'
-import { type NodeToRemove, findNodesToRemove } from '../../ucp/leavers.ts'
+import { type NodeToRemove, findNodesToRemove } from '../../ucp/nodesToRemove.ts'
 import { CLEANUP_SCRIPT } from '../../ucp/scripts.ts'
 import { getClusterSectionName, getClusterSpec } from '../clusterSpec.ts'
 import { buildHasQuorumCheck, buildManagersReachableChecks } from '../../docker/swarmFacts.ts'
@@ -36,7 +36,7 @@ export function buildRemoveDeadNodeSteps(
 }
 
 /** Removes live nodes one at a time, managers first: demote, drain, leave, delete from the node list. */
-export const removeLiveNodes: Play = ({ topology, facts, after }) => {
+export const removeLiveNodes: StepPlanner = ({ topology, facts, after }) => {
   const context = createNodeRemovalContext(topology, facts)
   if (!context) return []
   const liveNodes = findNodesToRemove(topology, facts).filter(({ alive }) => alive)

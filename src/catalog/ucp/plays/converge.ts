@@ -5,7 +5,7 @@ import { engineRunningCheck } from '../../docker/engine.ts'
 import { partitionImageSteps } from '../../images/ownImages.ts'
 import { hasStuckJoin, getSwarmField } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Play } from '../../product.ts'
+import type { StepPlanner } from '../../product.ts'
 import { buildRemoveDeadNodeSteps } from '../../swarm/plays/depart.ts'
 import {
   prependCancelOfStuckJoin,
@@ -20,7 +20,7 @@ import {
   buildAddCertificateNamesSteps,
   buildDisableContentTrustSteps,
 } from './settings.ts'
-import { planInterleavedUpgrade } from '../../upgrades/climb.ts'
+import { planInterleavedUpgrade } from '../../upgrades/interleaved.ts'
 import { buildUpgradeUcpSteps, planUcpUpgradePath } from './upgrade.ts'
 import {
   findManagerWithCertificate,
@@ -34,21 +34,21 @@ import {
 } from '../cluster.ts'
 import {
   runInstallerOp,
-  askBootstrapper,
+  bootstrapperQuery,
   buildSetConfigCommand,
   buildInstallCommand,
   LICENSE_PATH,
   buildUploadLicenseCommand,
   buildWriteCertificateOps,
 } from '../commands.ts'
-import { askLicense, askUcpNode } from '../facts.ts'
+import { licenseQuery, ucpNodeQuery } from '../facts.ts'
 
 const MANAGERS = 'UCP managers'
 const WORKERS = 'UCP workers'
 const SETTINGS = 'UCP settings'
 
 /** Installs or upgrades UCP, joins the managers one by one and the workers in parallel, then applies the settings. */
-export const convergeUcp: Play = ({ topology, facts: observed, after }) => {
+export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) => {
   if (!topology.ucp) return []
   const interleavedUpgrade = planInterleavedUpgrade(topology, observed)
   const facts = interleavedUpgrade?.facts ?? observed
@@ -156,7 +156,7 @@ function buildInstallUcpStep(
   needs: readonly StepId[],
   facts: Facts,
 ): Step {
-  const isMissing = lookUpAnswer(askUcpNode(host), facts) === null
+  const isMissing = lookUpAnswer(ucpNodeQuery(host), facts) === null
   const isSwarm = isMissing && getSwarmField(facts, host, 'state') === 'active'
   const swarm = isSwarm ? 'into the swarm that is there' : 'which starts the swarm'
   const license: readonly Op[] = ucp.license
@@ -184,7 +184,7 @@ function buildInstallUcpStep(
       { fact: 'ucp.deploying', host, is: { atWork: false }, withinSeconds: 900 },
       { fact: 'ucp.node', host, is: null },
       // A container left by a failed run of UCP's installer blocks the install; the operator must look at it first.
-      { ...askBootstrapper(host), is: null },
+      { ...bootstrapperQuery(host), is: null },
     ],
     goal: buildUcpManagerChecks(ucp, host, host),
     run: [...license, runInstallerOp(buildInstallCommand(topology, ucp, host))],
@@ -234,7 +234,7 @@ function buildEnsureLicenseStep(
   facts: Facts,
 ): Step {
   const renewedExpiry = getRenewedLicenseExpiry(ucp, facts, host)
-  const expiry = renewedExpiry ?? lookUpAnswer(askLicense(host), facts)?.expires
+  const expiry = renewedExpiry ?? lookUpAnswer(licenseQuery(host), facts)?.expires
   const upload = buildUploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 })
   return {
     ...stepDefaults,
@@ -250,10 +250,12 @@ function buildEnsureLicenseStep(
     requires: [buildUcpHealthyCheck(ucp, host)],
     // Check the licence's expiry date if it is known, because mere existence would also be true of the old licence.
     goal: [
-      expiry !== undefined ? { ...askLicense(host), is: { expires: expiry } } : buildLicenseStoredCheck(host),
+      expiry !== undefined
+        ? { ...licenseQuery(host), is: { expires: expiry } }
+        : buildLicenseStoredCheck(host),
     ],
     // UCP's installer is given the licence file, so only an existing UCP needs the upload through its API.
-    run: lookUpAnswer(askUcpNode(host), facts) === null ? [] : [{ exec: upload, timeoutSeconds: 120 }],
+    run: lookUpAnswer(ucpNodeQuery(host), facts) === null ? [] : [{ exec: upload, timeoutSeconds: 120 }],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 10 },
   }

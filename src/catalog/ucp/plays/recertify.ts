@@ -9,7 +9,7 @@ import { stepDefaults } from '../../os/steps.ts'
 import { buildUcpHealthyCheck } from '../cluster.ts'
 import { buildWriteCertificateOps } from '../commands.ts'
 import {
-  askOwnCertificate,
+  ownCertificateQuery,
   buildRestoreCertificateCommand,
   buildCertificateServedCheck,
   buildBackupCertificateCommand,
@@ -30,7 +30,7 @@ export function findManagersWithOtherCa(ucp: UcpSpec, facts: Facts): readonly Ho
   const { certificates } = ucp
   if (!certificates) return []
   return ucp.managers.filter(host => {
-    const ca = lookUpAnswer(askOwnCertificate(ucp, host), facts)?.ca
+    const ca = lookUpAnswer(ownCertificateQuery(ucp, host), facts)?.ca
     return isUcpOnHost(facts, host) && ca !== undefined && ca !== certificates.ca.sha256
   })
 }
@@ -108,9 +108,9 @@ function buildCertificateUndo(
   backupTag: string,
   restartOps: readonly Op[],
 ): Change | undefined {
-  const current = lookUpAnswer(askOwnCertificate(ucp, host), facts)
+  const current = lookUpAnswer(ownCertificateQuery(ucp, host), facts)
   if (!current?.cert || current.served !== true) return undefined
-  const oldCertificateCheck: Check = { ...askOwnCertificate(ucp, host), is: current }
+  const oldCertificateCheck: Check = { ...ownCertificateQuery(ucp, host), is: current }
   return {
     goal: [oldCertificateCheck, buildUcpHealthyCheck(ucp, host)],
     run: [{ exec: buildRestoreCertificateCommand(backupTag), timeoutSeconds: 60 }, ...restartOps],

@@ -2,11 +2,11 @@ import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
-import { askOwnLabels, buildNodeIdRef } from '../../docker/swarmFacts.ts'
+import { nodeLabelsQuery, buildNodeIdRef } from '../../docker/swarmFacts.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { buildUcpHealthyCheck } from '../cluster.ts'
 import { buildSetConfigCommand } from '../commands.ts'
-import { askUcpConfig, askWebCertificate } from '../facts.ts'
+import { ucpConfigQuery, ucpWebCertificateQuery } from '../facts.ts'
 import { getContentTrustSetting, getContentTrustOffConfig } from '../trust.ts'
 
 const SECTION = 'UCP settings'
@@ -37,7 +37,10 @@ export function buildSetUcpConfigSteps(
         needs: [],
         requires: [buildUcpHealthyCheck(ucp, primaryManager)],
         goal: [
-          { ...askUcpConfig(ucp, primaryManager, section), is: { login: 'ok', settings: { [key]: value } } },
+          {
+            ...ucpConfigQuery(ucp, primaryManager, section),
+            is: { login: 'ok', settings: { [key]: value } },
+          },
         ],
         run: [{ exec: command, timeoutSeconds: 120 }],
         withinSeconds: 60,
@@ -72,9 +75,9 @@ export function buildAddCertificateNamesSteps(
   after: readonly StepId[],
 ): readonly Step[] {
   if (ucp.certificates) return []
-  const certificateOf = (host: HostName) => lookUpAnswer(askWebCertificate(ucp, host), facts)
+  const certificateOf = (host: HostName) => lookUpAnswer(ucpWebCertificateQuery(ucp, host), facts)
   const addedNamesOf = (host: HostName): readonly string[] => {
-    const label = lookUpAnswer(askOwnLabels(host), facts)?.labels['com.docker.ucp.SANs']
+    const label = lookUpAnswer(nodeLabelsQuery(host), facts)?.labels['com.docker.ucp.SANs']
     return typeof label === 'string' && label !== '' ? label.split(',') : []
   }
   const lacksNames = (host: HostName): boolean => (certificateOf(host)?.missing.length ?? 0) > 0
@@ -87,7 +90,10 @@ export function buildAddCertificateNamesSteps(
   for (const host of toReissue) {
     const names = [...new Set([...addedNamesOf(host), ...ucp.sans])]
     const label = `com.docker.ucp.SANs=${names.join(',')}`
-    const goal = [{ ...askWebCertificate(ucp, host), is: { missing: [] } }, buildUcpHealthyCheck(ucp, host)]
+    const goal = [
+      { ...ucpWebCertificateQuery(ucp, host), is: { missing: [] } },
+      buildUcpHealthyCheck(ucp, host),
+    ]
     steps.push({
       ...stepDefaults,
       id: `ucp.sans@${host}`,

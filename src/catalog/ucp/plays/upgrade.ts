@@ -4,7 +4,7 @@ import { compareVersions } from '../../../plan/version.ts'
 import type { Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { noSurroundingHops, type SurroundingHops, type UpgradePath } from '../../hops.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { askEngine } from '../../docker/preflight.ts'
+import { engineQuery } from '../../docker/preflight.ts'
 import {
   buildDatabasesDownCheck,
   buildDatabasesRunningCheck,
@@ -15,13 +15,13 @@ import {
 } from '../cluster.ts'
 import {
   runInstallerOp,
-  askBootstrapper,
+  bootstrapperQuery,
   buildReleaseWorkerCommand,
   buildUpgradeCommand,
   getWorkerBatchSize,
 } from '../commands.ts'
-import { ucpSpecAtVersion, findUcpUpgradePath } from '../hops.ts'
-import { listSwarmNodes, findUnlistedVoters } from '../leavers.ts'
+import { ucpSpecAtVersion, findUcpUpgradePath } from '../upgradePath.ts'
+import { listSwarmNodes, findUnlistedVoters } from '../nodesToRemove.ts'
 import { buildContentTrustOffCheck } from '../trust.ts'
 import { getUcpVersion } from '../facts.ts'
 import { isUcpOnHost } from './recertify.ts'
@@ -49,7 +49,7 @@ function findStoppedManagers(topology: Topology, ucp: UcpSpec, facts: Facts): re
   const swarmHostnames = listSwarmNodes(ucp, facts).map(node => node.hostname)
   return ucp.managers.filter(
     host =>
-      swarmHostnames.includes(host) && lookUpAnswer(askEngine(topology, host), facts)?.running === false,
+      swarmHostnames.includes(host) && lookUpAnswer(engineQuery(topology, host), facts)?.running === false,
   )
 }
 
@@ -214,7 +214,7 @@ function buildUpgradeToVersionStep(
     host: primaryManager,
     needs,
     requires: [
-      { ...askBootstrapper(primaryManager), is: null },
+      { ...bootstrapperQuery(primaryManager), is: null },
       buildContentTrustOffCheck(ucp, primaryManager, facts),
       ...managers.flatMap(host => [
         buildManagerReachableCheck(primaryManager, host),

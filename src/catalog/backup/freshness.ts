@@ -1,8 +1,8 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askEngine, getSwarmField } from '../docker/preflight.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { asDtrTopology } from '../dtr/questions.ts'
+import { engineQuery, getSwarmField } from '../docker/preflight.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { asDtrTopology } from '../dtr/queries.ts'
 import { type BackupRecord, backupSetsFact } from './facts.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
@@ -63,9 +63,9 @@ function findOutdatedVersion(
 ): string | undefined {
   const managers = getClusterSpec(topology)?.managers ?? []
   const dtrTopology = asDtrTopology(topology)
-  const replicas = dtrTopology ? observeMembership(dtrTopology, facts).installed : []
+  const replicas = dtrTopology ? readDtrMembership(dtrTopology, facts).installed : []
   const versionsByProduct = {
-    engine: managers.map(host => lookUpAnswer(askEngine(topology, host), facts)?.version),
+    engine: managers.map(host => lookUpAnswer(engineQuery(topology, host), facts)?.version),
     UCP: managers.map(host => getUcpVersion(host, facts)),
     DTR: replicas.map(replica => replica.version),
   }

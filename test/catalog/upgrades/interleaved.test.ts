@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { stopReplica, twinDtr } from '../../../src/catalog/dtr/state.ts'
+import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { findControllerOnHost, getSimulatedUcp } from '../../../src/catalog/ucp/estate.ts'
+import { findControllerOnHost, getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import { findUpgradeBlocker } from '../../../src/catalog/ucp/modelReleases.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import type { Estate } from '../../../src/twin/estate.ts'
+import type { Simulation } from '../../../src/twin/simulation.ts'
 import { all, type Change, type Edit, planOf, set } from '../../changes/changes.ts'
 
 const released = (engine: string, ucp: string, dtr: string, through?: readonly string[]): Edit =>
@@ -98,8 +98,8 @@ describe('an upgrade of engine, UCP and registry by turns', () => {
   })
 
   it('waits until every member is well', async () => {
-    const stopped = (estate: Estate): void => {
-      stopReplica(estate, Object.keys(twinDtr(estate)?.members ?? {})[0] ?? '')
+    const stopped = (simulation: Simulation): void => {
+      stopReplica(simulation, Object.keys(getSimulatedDtr(simulation)?.members ?? {})[0] ?? '')
     }
     const saved = await planOf(change(now, later, stopped))
     expect(codes(saved)).toContain('RB0814')
@@ -115,15 +115,16 @@ describe('the simulated cluster', () => {
   })
 
   it('loses a UCP whose engine is too new for it', async () => {
-    const healthy = (estate: Estate): boolean | undefined => findControllerOnHost(estate, 'mke1')?.healthy
+    const healthy = (simulation: Simulation): boolean | undefined =>
+      findControllerOnHost(simulation, 'mke1')?.healthy
     const seen: (boolean | undefined)[] = []
-    const engine = (version: string) => (estate: Estate) => {
-      seen.push(healthy(estate))
-      getOsState(estate, 'mke1').packages['docker-ee'] = `5:${version}-1`
-      seen.push(healthy(estate))
-      const ucp = getSimulatedUcp(estate)
+    const engine = (version: string) => (simulation: Simulation) => {
+      seen.push(healthy(simulation))
+      getOsState(simulation, 'mke1').packages['docker-ee'] = `5:${version}-1`
+      seen.push(healthy(simulation))
+      const ucp = getSimulatedUcp(simulation)
       if (ucp) ucp.version = '3.8.12'
-      seen.push(healthy(estate))
+      seen.push(healthy(simulation))
     }
     await planOf(change(now, now, engine('29.2.1')))
     expect(seen).toEqual([true, false, true])

@@ -1,27 +1,27 @@
-import { lookUpAnswer, factQuery, type Facts, type Question } from '../../plan/fact.ts'
+import { lookUpAnswer, factQuery, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { clearNotesOp, noNotePendingCheck } from '../../plan/owed.ts'
+import { deleteMarkerFilesOp, markerAbsentCheck } from '../../plan/markers.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries } from '../entries.ts'
 import { expandSteps } from '../expand.ts'
-import { type PendingNotes, notesFact, leftoverNotesFact } from './noteFacts.ts'
+import { type PendingMarkers, allMarkersFact, leftoverMarkersFact } from './markerFacts.ts'
 import { stepFinding } from '../pages.ts'
 
 /** Queries each host for pending `onChange` handlers. The answers affect the plan's digest only if it uses `onChange`. */
-export function listNoteQueries({ name, steps = [] }: Topology): readonly Question<PendingNotes>[] {
+export function listMarkerQueries({ name, steps = [] }: Topology): readonly TypedQuery<PendingMarkers>[] {
   const usesOnChange = listStepEntries(steps).some(({ spec }) => spec.onChange !== undefined)
   const hosts = new Set(steps.flatMap(({ hosts }) => hosts))
   return [...hosts]
     .sort()
-    .map(host => factQuery(usesOnChange ? notesFact : leftoverNotesFact, host, { playbook: name }))
+    .map(host => factQuery(usesOnChange ? allMarkersFact : leftoverMarkersFact, host, { playbook: name }))
 }
 
 function findOrphanedMarkers(
   topology: Topology,
   facts: Facts,
 ): readonly { readonly host: HostName; readonly step: string; readonly run: string }[] {
-  const queries = listNoteQueries(topology)
+  const queries = listMarkerQueries(topology)
   if (queries.length === 0) return []
   const expectedMarkers = new Set(
     expandSteps(topology, facts).made.flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
@@ -37,14 +37,14 @@ function findOrphanedMarkers(
   )
 }
 
-export function reportOrphanedNotes(topology: Topology, facts: Facts): readonly Finding[] {
+export function reportOrphanedMarkers(topology: Topology, facts: Facts): readonly Finding[] {
   return findOrphanedMarkers(topology, facts).map(({ host, step, run }) => {
     const message = `'${step.replace('@', "' on ")} is owed since run ${run}, and no step of that name follows a change any more`
     return { ...stepFinding('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
   })
 }
 
-export function buildNoteCleanupSteps(topology: Topology, facts: Facts): readonly Step[] {
+export function buildMarkerCleanupSteps(topology: Topology, facts: Facts): readonly Step[] {
   return findOrphanedMarkers(topology, facts).map(({ host, step }): Step => {
     const markerName = `${topology.name}/${step}`
     return {
@@ -56,8 +56,8 @@ export function buildNoteCleanupSteps(topology: Topology, facts: Facts): readonl
       needs: [],
       requires: [],
       during: [],
-      goal: [noNotePendingCheck(host, markerName)],
-      run: [clearNotesOp(host, markerName)],
+      goal: [markerAbsentCheck(host, markerName)],
+      run: [deleteMarkerFilesOp(host, markerName)],
       withinSeconds: 5,
       takes: { p50Seconds: 1, p90Seconds: 1 },
       risk: 'none',

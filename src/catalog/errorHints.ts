@@ -1,4 +1,4 @@
-import { serviceErrorHints } from './serviceMeanings.ts'
+import { serviceErrorHints } from './serviceErrorHints.ts'
 
 /** A pattern in the output of a failed command, and the explanation to show for it. */
 export interface ErrorHint {
@@ -151,7 +151,7 @@ export const errorHints: readonly ErrorHint[] = [
   },
 ]
 
-export function explainOutput(lines: readonly string[]): string | undefined {
+export function findHintForErrorOutput(lines: readonly string[]): string | undefined {
   for (const line of [...lines].reverse()) {
     const knownError = errorHints.find(({ pattern }) => pattern.test(line))
     if (knownError) return knownError.hint

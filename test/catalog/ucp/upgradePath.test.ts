@@ -3,7 +3,7 @@ import {
   ucpSpecAtVersion,
   getUcpImageOrganization,
   findUcpUpgradePath,
-} from '../../../src/catalog/ucp/hops.ts'
+} from '../../../src/catalog/ucp/upgradePath.ts'
 import { getPublicRepository } from '../../../src/playbook/images.ts'
 import { platform } from './topology.ts'
 

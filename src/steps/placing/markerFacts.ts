@@ -1,19 +1,19 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
 import {
-  REBOOT_NOTES_FOLDER,
-  CLEAR_NOTES_SCRIPT_NAME,
-  WRITE_NOTE_SCRIPT_NAME,
+  REBOOT_MARKER_FOLDER,
+  CLEAR_MARKERS_SCRIPT_NAME,
+  WRITE_MARKERS_SCRIPT_NAME,
   RUN_AND_CLEAR_SCRIPT_NAME,
-  OWED_FACT,
-  SET_NOTES_FOLDER,
-} from '../../plan/owed.ts'
+  PENDING_MARKERS_FACT,
+  SET_MARKER_FOLDER,
+} from '../../plan/markers.ts'
 import type { Json } from '../../plan/step.ts'
-import type { Estate, CommandModel, PendingCommand } from '../../twin/estate.ts'
+import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { scriptProbe, parseScriptCall } from '../kinds/scripts.ts'
 
-const LIST_SCRIPT = `${SET_NOTES_FOLDER}
-case $1 in *+boot) runbook_owed=${REBOOT_NOTES_FOLDER} ;; esac
+const LIST_SCRIPT = `${SET_MARKER_FOLDER}
+case $1 in *+boot) runbook_owed=${REBOOT_MARKER_FOLDER} ;; esac
 for note in "$runbook_owed/$1"/*; do
   [ -f "$note" ] || continue
   read -r run <"$note"
@@ -33,8 +33,8 @@ function parseMarkerList({ code, stdout }: Exit): { readonly [name: string]: str
 }
 
 /** Lists the steps that have triggered one `onChange` handler, each with the id of the run in which it did so. */
-export const owedFact: Fact<{ readonly [cause: string]: string }> = {
-  name: OWED_FACT,
+export const pendingMarkersFact: Fact<{ readonly [cause: string]: string }> = {
+  name: PENDING_MARKERS_FACT,
   about:
     'Whether the step args {step} is owed on this host (PLAYBOOK/STEP@HOST): null, or the run that left the note by the name of the step that changed something.',
   scope: 'host',
@@ -45,8 +45,8 @@ export const owedFact: Fact<{ readonly [cause: string]: string }> = {
     is === null ? { holds: '0|end|*', known: ['0|*end|*', ''], quick: true } : undefined,
 }
 
-const LIST_ALL_SCRIPT = `${SET_NOTES_FOLDER}
-for note in "$runbook_owed/$1"/*/* "${REBOOT_NOTES_FOLDER}/$1"/*/*; do
+const LIST_ALL_SCRIPT = `${SET_MARKER_FOLDER}
+for note in "$runbook_owed/$1"/*/* "${REBOOT_MARKER_FOLDER}/$1"/*/*; do
   [ -f "$note" ] || continue
   read -r run <"$note"
   note=\${note%/*}
@@ -56,10 +56,10 @@ echo end`
 const LIST_ALL_SCRIPT_NAME = 'runbook-owed-all'
 
 /** The id of the run that triggered each pending `onChange` step, by step name. */
-export type PendingNotes = { readonly [step: string]: string }
+export type PendingMarkers = { readonly [step: string]: string }
 
 /** Lists a playbook's pending `onChange` handlers on a host, to find those that were renamed or deleted since. */
-export const notesFact: Fact<PendingNotes> = {
+export const allMarkersFact: Fact<PendingMarkers> = {
   name: 'step.notes',
   about:
     'All that is owed on this host to steps of the playbook args {playbook}: null, or the run that left the note by STEP@HOST.',
@@ -70,25 +70,29 @@ export const notesFact: Fact<PendingNotes> = {
 }
 
 /** Finds leftover marker files when a playbook has no `onChange` handlers any more. Not part of the plan's digest. */
-export const leftoverNotesFact: Fact<PendingNotes> = { ...notesFact, name: 'step.oldNotes', volatile: true }
-
-function markerFolder(step: string): string {
-  return `${step.endsWith('+boot') ? REBOOT_NOTES_FOLDER : '/var/lib/runbook/owed'}/${step}`
+export const leftoverMarkersFact: Fact<PendingMarkers> = {
+  ...allMarkersFact,
+  name: 'step.oldNotes',
+  volatile: true,
 }
 
-export function writeSimulatedNote(
-  estate: Estate,
+function markerFolder(step: string): string {
+  return `${step.endsWith('+boot') ? REBOOT_MARKER_FOLDER : '/var/lib/runbook/owed'}/${step}`
+}
+
+export function writeSimulatedMarker(
+  simulation: Simulation,
   host: string,
   marker: string,
   triggeringStep: string,
   runId: string,
 ): void {
-  const files = estate.hosts[host]?.files ?? {}
+  const files = simulation.hosts[host]?.files ?? {}
   files[`${markerFolder(marker)}/${triggeringStep}`] ??= { content: `${runId}\n`, mode: '0600' }
 }
 
-export function clearSimulatedNotes(estate: Estate, host: string, marker: string): void {
-  const files = estate.hosts[host]?.files ?? {}
+export function deleteSimulatedMarkers(simulation: Simulation, host: string, marker: string): void {
+  const files = simulation.hosts[host]?.files ?? {}
   for (const path of Object.keys(files))
     if (path.startsWith(`${markerFolder(marker)}/`)) Reflect.deleteProperty(files, path)
 }
@@ -96,20 +100,20 @@ export function clearSimulatedNotes(estate: Estate, host: string, marker: string
 /** Calls `onSuccess` when a simulated command exits with 0, either now or when it finishes later. */
 export function afterSuccess(
   result: Exit | PendingCommand | undefined,
-  estate: Estate,
-  onSuccess: (estate: Estate) => void,
+  simulation: Simulation,
+  onSuccess: (simulation: Simulation) => void,
 ): Exit | PendingCommand | undefined {
-  const handleExit = (exitStatus: Exit, currentState: Estate): Exit => {
+  const handleExit = (exitStatus: Exit, currentState: Simulation): Exit => {
     if (exitStatus.code === 0) onSuccess(currentState)
     return exitStatus
   }
   if (result === undefined) return undefined
   return 'finish' in result
     ? { ...result, finish: currentState => handleExit(result.finish(currentState), currentState) }
-    : handleExit(result, estate)
+    : handleExit(result, simulation)
 }
 
-export const simulateNotes: CommandModel = (line, host, estate, within) => {
+export const simulateMarkerCommands: CommandModel = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
   const [first = '', second = '', ...rest] = script?.args ?? []
   switch (script?.name) {
@@ -117,20 +121,20 @@ export const simulateNotes: CommandModel = (line, host, estate, within) => {
     case LIST_ALL_SCRIPT_NAME: {
       const isAll = script.name === LIST_ALL_SCRIPT_NAME
       const folders = [markerFolder(first), ...(isAll ? [markerFolder('+boot').replace('+boot', first)] : [])]
-      const notes = Object.entries(estate.hosts[host]?.files ?? {})
+      const notes = Object.entries(simulation.hosts[host]?.files ?? {})
         .filter(([path]) => folders.some(folder => path.startsWith(`${folder}/`)))
         .map(([path, { content }]) => `${path.split('/').at(isAll ? -2 : -1) ?? ''} ${content}`)
       return exit(0, `${notes.join('')}end\n`)
     }
-    case WRITE_NOTE_SCRIPT_NAME:
-      for (const step of rest) writeSimulatedNote(estate, host, step, second, first)
+    case WRITE_MARKERS_SCRIPT_NAME:
+      for (const step of rest) writeSimulatedMarker(simulation, host, step, second, first)
       return exit(0)
-    case CLEAR_NOTES_SCRIPT_NAME:
-      clearSimulatedNotes(estate, host, first)
+    case CLEAR_MARKERS_SCRIPT_NAME:
+      deleteSimulatedMarkers(simulation, host, first)
       return exit(0)
     case RUN_AND_CLEAR_SCRIPT_NAME:
-      return afterSuccess(within?.({ ...line, argv: [second, ...rest] }), estate, now => {
-        clearSimulatedNotes(now, host, first)
+      return afterSuccess(within?.({ ...line, argv: [second, ...rest] }), simulation, now => {
+        deleteSimulatedMarkers(now, host, first)
       })
     default:
       return undefined

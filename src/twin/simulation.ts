@@ -16,9 +16,9 @@ export interface HostLeaseState {
  * - `FromMs`: a timestamp whose exact age always matters.
  * - `afterMs` or `AfterMs`: a duration.
  */
-export interface Estate {
+export interface Simulation {
   clockMs: number
-  hosts: { [name: HostName]: EstateHost }
+  hosts: { [name: HostName]: SimulatedHost }
   /** State that belongs to no single host, such as the swarm, product databases and object stores. */
   shared: { [key: string]: MutableJson }
 }
@@ -28,7 +28,7 @@ export const SETTLED_MS = 60_000
 
 export type MutableJson = null | boolean | number | string | MutableJson[] | { [key: string]: MutableJson }
 
-export interface EstateHost {
+export interface SimulatedHost {
   up: boolean
   /** Files by path. Directory paths end with '/'. The content of a large file is 'sha256:' plus its digest. */
   files: { [path: string]: { content: string; mode: string } }
@@ -44,9 +44,9 @@ export interface PendingCommand {
   readonly tookMs: number
   /** True if the work continues after the command times out, for example in a separate container. */
   readonly goesOn?: true
-  readonly finish: (estate: Estate) => Exit
+  readonly finish: (simulation: Simulation) => Exit
   /** Called instead of `finish` if the command times out. */
-  readonly stop?: (estate: Estate) => void
+  readonly stop?: (simulation: Simulation) => void
 }
 
 /**
@@ -56,6 +56,6 @@ export interface PendingCommand {
 export type CommandModel = (
   line: CommandLine,
   host: HostName,
-  estate: Estate,
+  simulation: Simulation,
   within?: (line: CommandLine) => Exit | PendingCommand | undefined,
 ) => Exit | PendingCommand | undefined

@@ -3,13 +3,13 @@ import type { Json, FactRef } from '../../plan/step.ts'
 import { compareVersions, coversVersion } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isObject } from '../../plan/check.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { engineQuery } from '../docker/preflight.ts'
 import { findOutdatedEngineHosts } from '../docker/upgrade.ts'
-import { dtrUpgradePath } from '../dtr/upgradePath.ts'
-import { observeMembership } from '../dtr/members.ts'
-import { askReplica, asDtrTopology } from '../dtr/questions.ts'
-import { askUcpNode, getUcpVersion } from '../ucp/facts.ts'
-import { findUcpUpgradePath } from '../ucp/hops.ts'
+import { findDtrUpgradePath } from '../dtr/upgradePath.ts'
+import { readDtrMembership } from '../dtr/members.ts'
+import { dtrReplicaQuery, asDtrTopology } from '../dtr/queries.ts'
+import { ucpNodeQuery, getUcpVersion } from '../ucp/facts.ts'
+import { findUcpUpgradePath } from '../ucp/upgradePath.ts'
 import { usedHosts } from '../usedHosts.ts'
 import {
   followsPreferredUpgradeOrder,
@@ -43,16 +43,16 @@ export function findUpgradeOrder(topology: Topology, facts: Facts): UpgradeOrder
   const [from] = ucpVersions
   if (!ucp || from === undefined) return undefined
   const dtrTopology = asDtrTopology(topology)
-  const registry = dtrTopology && observeMembership(dtrTopology, facts)
+  const registry = dtrTopology && readDtrMembership(dtrTopology, facts)
   const engines = nodes
-    .flatMap(host => lookUpAnswer(askEngine(topology, host), facts)?.version ?? [])
+    .flatMap(host => lookUpAnswer(engineQuery(topology, host), facts)?.version ?? [])
     .map(stripBuildSuffix)
     .sort(compareVersions)
   const [engine] = engines
   const ucpPath = findUcpUpgradePath(from, ucp.version, ucpVersions.at(-1))
   const dtrPath =
     dtrTopology && registry?.version !== undefined
-      ? dtrUpgradePath(registry.version, dtrTopology.dtr.version, registry.newest)
+      ? findDtrUpgradePath(registry.version, dtrTopology.dtr.version, registry.newest)
       : ({ kind: 'hops', versions: [] } as const)
   if (engine === undefined || ucpPath.kind !== 'hops' || dtrPath.kind !== 'hops') return undefined
   const current: VersionCombination = {
@@ -86,17 +86,17 @@ export function predictFactsAfter(topology: Topology, facts: Facts, { part, to }
   }
   if (part === 'engine')
     for (const host of topology.docker.hosts)
-      updateFact(askEngine(topology, host), answer => ({
+      updateFact(engineQuery(topology, host), answer => ({
         ...answer,
         version: to,
         asWanted: coversVersion(topology.docker.version, to),
       }))
   if (part === 'ucp')
     for (const host of [...(topology.ucp?.managers ?? []), ...(topology.ucp?.workers ?? [])])
-      updateFact(askUcpNode(host), answer => ({ ...answer, version: to }))
+      updateFact(ucpNodeQuery(host), answer => ({ ...answer, version: to }))
   if (part === 'dtr')
     for (const host of usedHosts(topology))
-      updateFact(askReplica({ host }), replicas =>
+      updateFact(dtrReplicaQuery({ host }), replicas =>
         Object.fromEntries(
           Object.entries(replicas).map(([id, replica]) => [
             id,

@@ -1,6 +1,6 @@
 import { listStepCommands } from '../../plan/effects.ts'
 import type { Plan, Step, Value } from '../../plan/step.ts'
-import type { Estate, CommandModel } from '../../twin/estate.ts'
+import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import type { CommandLine } from '../../hosts/session.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { getProperty } from '../../catalog/os/text.ts'
@@ -19,12 +19,12 @@ const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended
 export function simulateCustomCommands(
   plan: Plan,
   models: readonly CommandModel[],
-  estate: Estate,
+  simulation: Simulation,
 ): CustomCommandSimulation {
   const taken: string[] = []
   const runs = new Map<string, { readonly step: Step; readonly isModelled: boolean }>()
   const goalChecks = new Map<string, { step: Step; exit: number; output: string }>()
-  const copy = structuredClone(estate)
+  const copy = structuredClone(simulation)
   const isKnown = (host: string, argv: readonly string[]): boolean =>
     runFirstMatchingModel(models, { argv, env: {} }, host, copy) !== undefined
   for (const step of plan.steps) {
@@ -48,7 +48,7 @@ export function simulateCustomCommands(
       const run = runs.get(key)
       if (run?.isModelled) {
         const answer = runFirstMatchingModel(models, line, host, now)
-        const markDone = (exit: Exit, then: Estate): Exit => {
+        const markDone = (exit: Exit, then: Simulation): Exit => {
           if (exit.code === 0) then.shared[`own ${run.step.id}`] = true
           return exit
         }
@@ -78,10 +78,10 @@ function runFirstMatchingModel(
   models: readonly CommandModel[],
   line: CommandLine,
   host: string,
-  estate: Estate,
+  simulation: Simulation,
 ): ReturnType<CommandModel> {
   for (const model of models) {
-    const answer = model(line, host, estate)
+    const answer = model(line, host, simulation)
     if (answer !== undefined) return answer
   }
   return undefined

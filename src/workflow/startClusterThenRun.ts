@@ -11,7 +11,7 @@ const STOPPED_CLUSTER_CODES = ['RB1101', 'RB1102', 'RB0885', 'RB0888', 'RB0893']
  * Plans and runs a request, and returns the exit code. A stopped cluster is first started with a separate plan, which
  * needs its own approval. A dry run ends after showing that plan.
  */
-export async function wakeThenRun(request: PlanRequest, args: RunArgs, io: Io): Promise<number> {
+export async function startClusterThenRun(request: PlanRequest, args: RunArgs, io: Io): Promise<number> {
   const { topology, without: lost } = request.playbook
   const cluster = { isStopped: false }
   const defer = ({ findings, facts, plan }: Survey): boolean => {

@@ -5,8 +5,8 @@ import type { FactRef, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { planInterleavedUpgrade } from '../upgrades/climb.ts'
-import { listBackupRecordQueries, rateNewestBackup, type BackupFreshness } from './fresh.ts'
+import { planInterleavedUpgrade } from '../upgrades/interleaved.ts'
+import { listBackupRecordQueries, rateNewestBackup, type BackupFreshness } from './freshness.ts'
 import { lossPages } from './lossFindings.ts'
 
 export const backupRequiredPages: readonly RulePage[] = [

@@ -1,16 +1,16 @@
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import {
   listContainersOnHost,
   isEngineUp,
   getEngineVersion,
   hasQuorum,
-  peekEngine,
+  readEngineState,
   findSwarmOfHost,
-  type TwinSwarm,
-} from '../docker/estate.ts'
+  type SimulatedSwarm,
+} from '../docker/simulatedState.ts'
 import { isEngineTooNewForUcp } from './modelReleases.ts'
 
-export interface TwinUcp {
+export interface SimulatedUcp {
   /** Id of the simulated swarm in which UCP is installed. */
   swarm: string
   version: string
@@ -51,40 +51,40 @@ export function deleteKeysWhere(record: object, shouldDelete: (key: string) => b
 }
 
 /** Returns the mutable state of the simulated UCP, or undefined if UCP is not installed. */
-export function getSimulatedUcp(estate: Estate): TwinUcp | undefined {
-  return estate.shared['ucp'] as unknown as TwinUcp | undefined
+export function getSimulatedUcp(simulation: Simulation): SimulatedUcp | undefined {
+  return simulation.shared['ucp'] as unknown as SimulatedUcp | undefined
 }
 
 /** Returns the state of the host's UCP controller, or undefined if no controller is running there. */
 export function findControllerOnHost(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
-): { readonly ucp: TwinUcp; readonly healthy: boolean } | undefined {
-  const ucp = getSimulatedUcp(estate)
-  const swarm = findSwarmOfHost(estate, host)
+): { readonly ucp: SimulatedUcp; readonly healthy: boolean } | undefined {
+  const ucp = getSimulatedUcp(simulation)
+  const swarm = findSwarmOfHost(simulation, host)
   // After a quorum recovery, the abandoned managers may revive the old swarm, where UCP also keeps working.
   const isInFormerSwarm = swarm?.id === `${ucp?.swarm ?? ''}-as-it-was`
-  if (!ucp || !swarm || !(isInFormerSwarm || swarm.id === ucp.swarm) || !isEngineUp(estate, host))
+  if (!ucp || !swarm || !(isInFormerSwarm || swarm.id === ucp.swarm) || !isEngineUp(simulation, host))
     return undefined
-  const controller = listContainersOnHost(estate, host)['ucp-controller']
+  const controller = listContainersOnHost(simulation, host)['ucp-controller']
   if (!controller || controller.exitCode !== null) return undefined
   const hasStarted =
-    (controller.healthyMs === null || controller.healthyMs <= estate.clockMs) &&
-    peekEngine(estate, host).halted === undefined
-  const responds = hasStarted && !isEngineTooNewForUcp(ucp.version, getEngineVersion(estate, host))
+    (controller.healthyMs === null || controller.healthyMs <= simulation.clockMs) &&
+    readEngineState(simulation, host).halted === undefined
+  const responds = hasStarted && !isEngineTooNewForUcp(ucp.version, getEngineVersion(simulation, host))
   return {
     ucp,
-    healthy: responds && hasQuorum(estate, swarm.swarm) && (isInFormerSwarm || ucp.stale === undefined),
+    healthy: responds && hasQuorum(simulation, swarm.swarm) && (isInFormerSwarm || ucp.stale === undefined),
   }
 }
 
-export function getServedCa(ucp: TwinUcp, host: string): string {
+export function getServedCa(ucp: SimulatedUcp, host: string): string {
   return ucp.servedCa?.[host] ?? ucp.external?.['ca.pem'] ?? ucp.ca
 }
 
 const LICENSE_CONFIG_PREFIX = 'com.docker.license-'
 
-function findNewestLicenseNumber({ configs }: TwinSwarm): number {
+function findNewestLicenseNumber({ configs }: SimulatedSwarm): number {
   const numbers = Object.keys(configs).flatMap(name =>
     name.startsWith(LICENSE_CONFIG_PREFIX) ? [Number(name.slice(LICENSE_CONFIG_PREFIX.length))] : [],
   )
@@ -92,12 +92,12 @@ function findNewestLicenseNumber({ configs }: TwinSwarm): number {
 }
 
 /** Returns the newest UCP licence. Licences are stored as numbered swarm configs (docker/licensing, storage.go). */
-export function getStoredLicense(swarm: TwinSwarm | undefined): string | undefined {
+export function getStoredLicense(swarm: SimulatedSwarm | undefined): string | undefined {
   return swarm?.configs[`${LICENSE_CONFIG_PREFIX}${findNewestLicenseNumber(swarm)}`]
 }
 
 /** Stores the licence under the next version number, because swarm configs are immutable. */
-export function storeLicense(swarm: TwinSwarm, text: string): void {
+export function storeLicense(swarm: SimulatedSwarm, text: string): void {
   swarm.configs[`${LICENSE_CONFIG_PREFIX}${findNewestLicenseNumber(swarm) + 1}`] = text
 }
 

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 import { checkHolds } from '../../src/plan/check.ts'
-import { assumeChecks } from '../../src/plan/project.ts'
+import { assumeChecks } from '../../src/plan/assumeChecks.ts'
 import type { Check, Json } from '../../src/plan/step.ts'
 import { json } from '../json.ts'
 

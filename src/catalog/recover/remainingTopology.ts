@@ -4,7 +4,7 @@ import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getClusterSpec, type ClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
-import { ucpSpecAtVersion } from '../ucp/hops.ts'
+import { ucpSpecAtVersion } from '../ucp/upgradePath.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 
 /** Removes the lost hosts from the cluster description, and lists their swarm nodes and DTR replicas for removal (`absent`). */

@@ -5,10 +5,10 @@ import { forecastPlan } from '../../plan/preview.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { showValue } from '../../plan/show.ts'
 import type { FactRef, Step, StepId, Value } from '../../plan/step.ts'
-import { getNoteKey } from '../../plan/stepNote.ts'
+import { getRemarkKey } from '../../plan/stepRemark.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
-import { findNoteQuery } from '../../steps/kinds/planNotes.ts'
+import { findRemarkQuery } from '../../steps/kinds/planRemarks.ts'
 import { diffEditedFile, findLineEditCheck, hasSecret, isOwnerOnlyMode } from '../../views/fileChange.ts'
 import { maskOldText } from '../../views/masked.ts'
 import type { Survey } from '../reach/survey.ts'
@@ -45,8 +45,8 @@ export async function readCurrentFiles(
     return [{ step: step.id, path, before, after: { fact: 'step.edited', host, args } }]
   })
   const noteQueries = pendingSteps.flatMap(step => {
-    const query = findNoteQuery(step)
-    return query === undefined ? [] : [{ ...query, key: getNoteKey(step) }]
+    const query = findRemarkQuery(step)
+    return query === undefined ? [] : [{ ...query, key: getRemarkKey(step) }]
   })
   const queries = [
     ...files.flatMap(({ ref, isThere }) => (isThere ? [ref] : [])),

@@ -1,7 +1,7 @@
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { DtrSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
-import { askUcpPing } from '../ucp/facts.ts'
+import { ucpPingQuery } from '../ucp/facts.ts'
 import { buildManagerUrl } from './commands.ts'
 import {
   loginManagerFact,
@@ -32,21 +32,21 @@ export function asDtrTopology(topology: Topology): DtrTopology | undefined {
 }
 
 /** Builds the query that asks one DTR replica (`viaReplica`) about the state of another (`id`). */
-export function askMember(dtrTopology: DtrTopology, viaReplica: ReplicaSpec, id: string) {
+export function dtrMemberQuery(dtrTopology: DtrTopology, viaReplica: ReplicaSpec, id: string) {
   return factQuery(memberFact, viaReplica.host, { ...adminQueryArgs(dtrTopology, viaReplica), id })
 }
 
 export const HEALTHY_MEMBER = { ok: true, fresh: true, present: true }
 
 export function buildMemberHealthyCheck(dtrTopology: DtrTopology, via: ReplicaSpec, id: string): Check {
-  return { ...askMember(dtrTopology, via, id), is: HEALTHY_MEMBER }
+  return { ...dtrMemberQuery(dtrTopology, via, id), is: HEALTHY_MEMBER }
 }
 
 export function buildPingHealthyCheck(replica: ReplicaSpec): Check {
-  return { ...askPing(replica), is: { code: 200, healthy: true, database: true } }
+  return { ...dtrPingQuery(replica), is: { code: 200, healthy: true, database: true } }
 }
 
-export function askInterruptedRun({ host, id }: ReplicaSpec) {
+export function interruptedRunQuery({ host, id }: ReplicaSpec) {
   return factQuery(interruptedRunFact, host, { id })
 }
 
@@ -63,28 +63,28 @@ export function buildHealthyOrAbsentCheck(
 }
 
 /** Returns the query for all DTR containers and volumes on a host. */
-export function askReplica({ host }: Pick<ReplicaSpec, 'host'>) {
+export function dtrReplicaQuery({ host }: Pick<ReplicaSpec, 'host'>) {
   return factQuery(replicaFact, host)
 }
 
-export function askHelper({ host }: Pick<ReplicaSpec, 'host'>) {
+export function dtrHelperContainerQuery({ host }: Pick<ReplicaSpec, 'host'>) {
   return factQuery(helperFact, host)
 }
 
-export function askPing({ host, httpsPort }: ReplicaSpec) {
+export function dtrPingQuery({ host, httpsPort }: ReplicaSpec) {
   return factQuery(pingFact, host, { port: httpsPort })
 }
 
-export function askCluster(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function dtrClusterQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   return factQuery(clusterFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
-export function askSettings(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function dtrSettingsQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   return factQuery(settingsFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
 /** Returns the query for the UCP manager that authenticates DTR's users. */
-export function askLoginManager(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function loginManagerQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   const { topology, ucp } = dtrTopology
   const addressByManager = Object.fromEntries(
     ucp.managers.map(host => [host, new URL(buildManagerUrl(topology, ucp, host)).host]),
@@ -95,11 +95,11 @@ export function askLoginManager(dtrTopology: DtrTopology, replica: ReplicaSpec) 
   })
 }
 
-export function askHealthReports(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function healthReportsQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   return factQuery(healthReportsFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
-export function askWebCertificate({ host, httpsPort }: ReplicaSpec) {
+export function dtrWebCertificateQuery({ host, httpsPort }: ReplicaSpec) {
   return factQuery(webCertificateFact, host, { port: httpsPort })
 }
 
@@ -111,9 +111,9 @@ export function adminQueryArgs({ ucp }: DtrTopology, { httpsPort }: ReplicaSpec)
 export function buildReplicaUpChecks(dtrTopology: DtrTopology, replica: ReplicaSpec): readonly Check[] {
   const { id } = replica
   return [
-    { ...askReplica(replica), is: { [id]: { running: true, version: dtrTopology.dtr.version } } },
+    { ...dtrReplicaQuery(replica), is: { [id]: { running: true, version: dtrTopology.dtr.version } } },
     buildPingHealthyCheck(replica),
-    { ...askCluster(dtrTopology, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
+    { ...dtrClusterQuery(dtrTopology, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
   ]
 }
 
@@ -125,10 +125,10 @@ export function buildReplicaMinVersionChecks(
 ): readonly Check[] {
   const { id, host } = replica
   return [
-    { ...askReplica(replica), is: { [id]: { running: true } } },
+    { ...dtrReplicaQuery(replica), is: { [id]: { running: true } } },
     { ...factQuery(versionReachedFact, host, { id, atLeast: version }), is: { reached: true } },
     buildPingHealthyCheck(replica),
-    { ...askCluster(dtrTopology, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
+    { ...dtrClusterQuery(dtrTopology, replica), is: { members: { [id]: { ok: true, fresh: true } } } },
   ]
 }
 
@@ -139,14 +139,14 @@ export function buildClusterHealthyCheck(
   expectedMembers?: readonly ReplicaSpec[],
 ): Check {
   const ids = expectedMembers?.map(member => member.id).sort()
-  return { ...askCluster(dtrTopology, replica), is: { whole: true, ...(ids && { ids }) } }
+  return { ...dtrClusterQuery(dtrTopology, replica), is: { whole: true, ...(ids && { ids }) } }
 }
 
 export function getReplicaRunState(
   replica: ReplicaSpec,
   facts: Facts,
 ): 'absent' | 'stopped' | 'running' | 'unknown' {
-  const replicasOnHost = lookUpAnswer(askReplica(replica), facts)
+  const replicasOnHost = lookUpAnswer(dtrReplicaQuery(replica), facts)
   if (replicasOnHost === undefined) return 'unknown'
   const containers = replicasOnHost?.[replica.id]
   // A DTR replica that lacks some or all of its containers cannot be started, so it counts as absent.
@@ -155,17 +155,17 @@ export function getReplicaRunState(
 }
 
 /** Chooses the DTR replica that others join through: the first healthy one, or else the first in the playbook. */
-export function chooseDonorReplica(
+export function chooseContactReplica(
   dtrTopology: DtrTopology,
   facts: Facts,
   leavingIds: ReadonlySet<string> = new Set(),
 ): ReplicaSpec {
   const staying = dtrTopology.dtr.replicas.filter(replica => !leavingIds.has(replica.id))
   const replicas = staying.length > 0 ? staying : dtrTopology.dtr.replicas
-  const responding = replicas.filter(replica => lookUpAnswer(askPing(replica), facts)?.code === 200)
+  const responding = replicas.filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code === 200)
   // A leftover replica that DTR's database does not list also answers pings, so prefer a listed one.
   const isMember = ({ id }: ReplicaSpec): boolean =>
-    responding.some(other => lookUpAnswer(askCluster(dtrTopology, other), facts)?.members?.[id]?.ok)
+    responding.some(other => lookUpAnswer(dtrClusterQuery(dtrTopology, other), facts)?.members?.[id]?.ok)
   const chosen = responding.find(isMember) ?? responding[0] ?? replicas[0]
   if (!chosen) throw new Error('a registry without replicas')
   return chosen
@@ -173,6 +173,6 @@ export function chooseDonorReplica(
 
 /** Chooses the UCP manager for DTR's installer: the first healthy one, or else the first in the playbook. */
 export function chooseHealthyManager({ ucp }: DtrTopology, facts: Facts): string {
-  const healthy = ucp.managers.find(host => lookUpAnswer(askUcpPing(ucp, host), facts)?.healthy === true)
+  const healthy = ucp.managers.find(host => lookUpAnswer(ucpPingQuery(ucp, host), facts)?.healthy === true)
   return healthy ?? ucp.managers[0] ?? ''
 }

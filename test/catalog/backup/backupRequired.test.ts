@@ -3,7 +3,7 @@ import {
   listBackupQueries,
   checkBackupRequired,
   downgradeIfBackedUp,
-} from '../../../src/catalog/backup/wanted.ts'
+} from '../../../src/catalog/backup/backupRequired.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
 import { factKey, type Facts } from '../../../src/plan/fact.ts'
@@ -36,8 +36,8 @@ beforeAll(async () => {
   if (!change) throw new Error('the change is gone')
   topology = { ...(await playbooksOf(change)).after.topology, backup }
   const { stage } = await example(change.name)
-  const clock = createVirtualClock(stage.estate.clockMs)
-  const connect = connectTwin(stage.estate, stage.models, clock, { guardProbes: true })
+  const clock = createVirtualClock(stage.simulation.clockMs)
+  const connect = connectTwin(stage.simulation, stage.models, clock, { guardProbes: true })
   const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
   const world = { ...stage, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
   const found = await surveyHosts(

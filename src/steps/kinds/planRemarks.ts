@@ -2,7 +2,7 @@
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { formatJsonValue, getProperty, textArg } from '../../catalog/os/text.ts'
+import { formatJsonValue, getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { gitFact, RUN_AS_OWNER } from './git.ts'
 import { scriptCommand, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
@@ -61,16 +61,16 @@ interface NoteQuery {
   readonly describe: (answer: Json) => string
 }
 
-export function findNoteQuery({ kind, host, goal, run }: Step): NoteQuery | undefined {
+export function findRemarkQuery({ kind, host, goal, run }: Step): NoteQuery | undefined {
   const checkout = goal.find(({ fact }) => fact === gitFact.name)?.args
   if (checkout !== undefined)
     return {
-      ref: { fact: commitFact.name, host, args: { path: textArg(checkout, 'path') } },
-      describe: answer => describeGitCheckoutChange(answer, textArg(checkout, 'version')),
+      ref: { fact: commitFact.name, host, args: { path: requireStringArg(checkout, 'path') } },
+      describe: answer => describeGitCheckoutChange(answer, requireStringArg(checkout, 'version')),
     }
   const packages = goal.filter(({ fact }) => kind === 'step.package' && fact === 'os.package')
   if (packages.every(({ is }) => is === null)) return undefined
-  const names = packages.map(({ args }) => textArg(args, 'name'))
+  const names = packages.map(({ args }) => requireStringArg(args, 'name'))
   const words = packages.map(({ is }, i) => {
     const version = getProperty(is, 'version')
     return `${names[i] ?? ''}${is === null ? '-' : version === undefined ? '' : `=${formatJsonValue(version)}`}`
@@ -88,7 +88,7 @@ function describeGitCheckoutChange(answer: Json, version: string): string {
     revision.replace(/^refs\/\w+\/|(?<=^[0-9a-f]{12})[0-9a-f]{28}$/, '')
   return answer === null
     ? `new checkout of ${shorten(version)}`
-    : `from commit ${shorten(textArg(answer, 'commit'))} to ${shorten(version)}`
+    : `from commit ${shorten(requireStringArg(answer, 'commit'))} to ${shorten(version)}`
 }
 
 function describeExtraPackages(
@@ -110,10 +110,10 @@ function describeExtraPackages(
 }
 
 /** On a simulated host, packages have no dependencies, and a checkout's revision is stored in `.git/HEAD`. */
-export const simulatePlanNotes: CommandSimulator = (line, host, estate) => {
+export const simulatePlanNotes: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === PACKAGES_SCRIPT_NAME) return exit(0, 'end\n')
   if (script?.name !== COMMIT_SCRIPT_NAME) return undefined
-  const head = estate.hosts[host]?.files[`${script.args[0] ?? ''}/.git/HEAD`]
+  const head = simulation.hosts[host]?.files[`${script.args[0] ?? ''}/.git/HEAD`]
   return exit(0, head?.content.replace(/^\S+ /, '') ?? 'none\n')
 }

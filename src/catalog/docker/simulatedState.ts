@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { getOsState } from '../os/bareHost.ts'
-import type { Estate } from '../../twin/estate.ts'
+import type { Simulation } from '../../twin/simulation.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 
-export interface TwinContainer {
+export interface SimulatedContainer {
   image: string
   /** Simulated start time. Before this time `docker ps` shows "Created". */
   startsMs: number
@@ -25,7 +25,7 @@ export interface EngineState {
   startedAlone?: true
   /** While an attempt to join a swarm hangs: the address (ADDRESS:2377) of the manager that this engine tries to reach. */
   asks?: string
-  containers: { [name: string]: TwinContainer }
+  containers: { [name: string]: SimulatedContainer }
   /** Pulled images, grouped by the installer image that lists them. */
   images?: { [bootstrapper: string]: string[] }
   volumes: {
@@ -34,7 +34,7 @@ export interface EngineState {
 }
 
 /** A simulated swarm node. Node ids derive from cluster id and hostname, so simulations are deterministic. */
-export interface TwinNode {
+export interface SimulatedNode {
   hostname: string
   role: 'manager' | 'worker'
   addr: string
@@ -53,7 +53,7 @@ export interface TwinNode {
 }
 
 /** A container that a global swarm service starts on every node of a role. It starts `afterMs` after the node joins. */
-export interface TwinAgent {
+export interface SimulatedGlobalService {
   role: 'manager' | 'worker'
   name: string
   image: string
@@ -65,17 +65,17 @@ export interface TwinAgent {
 }
 
 /** A simulated Docker swarm, stored by cluster id in the state that all simulated hosts share. */
-export interface TwinSwarm {
+export interface SimulatedSwarm {
   tokens: { manager: string; worker: string }
   /** Key that unlocks a restarted manager. Set only when autolock is on. */
   unlockKey?: string
-  nodes: { [id: string]: TwinNode }
+  nodes: { [id: string]: SimulatedNode }
   configs: { [name: string]: string }
   /** Address pools given to `swarm init`; undefined means Docker's default. */
   pools?: string[]
   subnetSize?: number
   dataPathPort?: number
-  agents: TwinAgent[]
+  agents: SimulatedGlobalService[]
   networks?: string[]
   /** Names of the services that do not belong to UCP. */
   services?: string[]
@@ -93,44 +93,44 @@ export const MISSED_AFTER_MS = 15_000
 export const READY_AFTER_MS = 3_000
 
 /** Returns a simulated host's Docker state for modification, creating it if missing. */
-export function ensureEngineState(estate: Estate, host: string): EngineState {
-  const state = estate.hosts[host]?.state
+export function ensureEngineState(simulation: Simulation, host: string): EngineState {
+  const state = simulation.hosts[host]?.state
   if (!state) throw new Error(`no host ${host}`)
   state['docker'] ??= { swarm: null, containers: {}, volumes: {} }
   return state['docker'] as unknown as EngineState
 }
 
-export function peekEngine(estate: Estate, host: string): EngineState {
-  const engine = estate.hosts[host]?.state['docker'] as unknown as EngineState | undefined
+export function readEngineState(simulation: Simulation, host: string): EngineState {
+  const engine = simulation.hosts[host]?.state['docker'] as unknown as EngineState | undefined
   return engine ?? { swarm: null, containers: {}, volumes: {} }
 }
 
-export function getSwarms(estate: Estate): { [id: string]: TwinSwarm } {
-  return (estate.shared['swarms'] ?? {}) as unknown as { [id: string]: TwinSwarm }
+export function getSwarms(simulation: Simulation): { [id: string]: SimulatedSwarm } {
+  return (simulation.shared['swarms'] ?? {}) as unknown as { [id: string]: SimulatedSwarm }
 }
 
 const ENGINE_PACKAGES = ['docker-ee', 'docker-ce', 'docker.io', 'docker-engine']
 const VERSION_AFTER_EPOCH = /(?:^|:)(\d+(?:\.\d+)+(?:m\d+)?)/
 
-export function getEngineVersion(estate: Estate, host: string): string | undefined {
-  const { packages } = getOsState(estate, host)
+export function getEngineVersion(simulation: Simulation, host: string): string | undefined {
+  const { packages } = getOsState(simulation, host)
   const [, packageVersion = ''] =
     Object.entries(packages).find(([name]) => ENGINE_PACKAGES.includes(name)) ?? []
   return VERSION_AFTER_EPOCH.exec(packageVersion)?.[1]
 }
 
-export function isEngineUp(estate: Estate, host: string): boolean {
-  if (estate.hosts[host]?.up !== true || getEngineVersion(estate, host) === undefined) return false
-  return getOsState(estate, host).services['docker']?.active === true
+export function isEngineUp(simulation: Simulation, host: string): boolean {
+  if (simulation.hosts[host]?.up !== true || getEngineVersion(simulation, host) === undefined) return false
+  return getOsState(simulation, host).services['docker']?.active === true
 }
 
 export function findSwarmOfHost(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
-): { readonly id: string; readonly swarm: TwinSwarm } | undefined {
-  const id = peekEngine(estate, host).swarm
+): { readonly id: string; readonly swarm: SimulatedSwarm } | undefined {
+  const id = readEngineState(simulation, host).swarm
   if (id === null) return undefined
-  const swarm = getSwarms(estate)[id]
+  const swarm = getSwarms(simulation)[id]
   return swarm && { id, swarm }
 }
 
@@ -144,10 +144,10 @@ const SWARM_LOCKED_MESSAGE =
  * Simulates an engine stop or restart. With autolock on, a manager becomes locked. On a drained node, DTR containers
  * cannot attach to their overlay network and stay down (observed with engine 20.10).
  */
-export function simulateEngineStop(estate: Estate, host: string): void {
-  const ownNode = findNodeOfHost(estate, host)?.node
-  const hasAutolock = findSwarmOfHost(estate, host)?.swarm.unlockKey !== undefined
-  const engine = ensureEngineState(estate, host)
+export function simulateEngineStop(simulation: Simulation, host: string): void {
+  const ownNode = findNodeOfHost(simulation, host)?.node
+  const hasAutolock = findSwarmOfHost(simulation, host)?.swarm.unlockKey !== undefined
+  const engine = ensureEngineState(simulation, host)
   if (hasAutolock && ownNode?.role === 'manager')
     engine.halted ??= { state: 'locked', said: SWARM_LOCKED_MESSAGE }
   if (ownNode?.availability !== 'drain') return
@@ -156,66 +156,69 @@ export function simulateEngineStop(estate: Estate, host: string): void {
 }
 
 export function findNodeOfHost(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
-): { readonly id: string; readonly node: TwinNode } | undefined {
-  const membership = findSwarmOfHost(estate, host)
+): { readonly id: string; readonly node: SimulatedNode } | undefined {
+  const membership = findSwarmOfHost(simulation, host)
   if (!membership) return undefined
-  const id = peekEngine(estate, host).node ?? deriveNodeId(membership.id, getOsState(estate, host).hostname)
+  const id =
+    readEngineState(simulation, host).node ??
+    deriveNodeId(membership.id, getOsState(simulation, host).hostname)
   const node = membership.swarm.nodes[id]
   return node && { id, node }
 }
 
-export function findHostByHostname(estate: Estate, hostname: string): string | undefined {
-  return Object.keys(estate.hosts).find(host => getOsState(estate, host).hostname === hostname)
+export function findHostByHostname(simulation: Simulation, hostname: string): string | undefined {
+  return Object.keys(simulation.hosts).find(host => getOsState(simulation, host).hostname === hostname)
 }
 
 /** True if the node's engine is running, reachable and an active swarm member. */
-export function isNodeUp(estate: Estate, node: TwinNode): boolean {
-  const host = findHostByHostname(estate, node.hostname)
-  if (host === undefined || estate.hosts[host]?.state['cutOff'] === true) return false
-  const isEngineInSwarm = isEngineUp(estate, host) && peekEngine(estate, host).halted === undefined
-  return isEngineInSwarm && findNodeOfHost(estate, host)?.node === node
+export function isNodeUp(simulation: Simulation, node: SimulatedNode): boolean {
+  const host = findHostByHostname(simulation, node.hostname)
+  if (host === undefined || simulation.hosts[host]?.state['cutOff'] === true) return false
+  const isEngineInSwarm =
+    isEngineUp(simulation, host) && readEngineState(simulation, host).halted === undefined
+  return isEngineInSwarm && findNodeOfHost(simulation, host)?.node === node
 }
 
-export function hasQuorum(estate: Estate, swarm: TwinSwarm): boolean {
+export function hasQuorum(simulation: Simulation, swarm: SimulatedSwarm): boolean {
   const managers = Object.values(swarm.nodes).filter(node => node.role === 'manager')
-  return managers.filter(node => isNodeUp(estate, node)).length > managers.length / 2
+  return managers.filter(node => isNodeUp(simulation, node)).length > managers.length / 2
 }
 
 /** Creates a swarm with the host as its only manager and returns the swarm id. */
-export function startSwarm(estate: Estate, host: string, addr: string): string {
-  const { hostname } = getOsState(estate, host)
+export function startSwarm(simulation: Simulation, host: string, addr: string): string {
+  const { hostname } = getOsState(simulation, host)
   const id = hashToBase36(`cluster ${hostname}`, 25)
-  const swarm: TwinSwarm = {
+  const swarm: SimulatedSwarm = {
     tokens: { manager: deriveJoinToken(id, 'manager'), worker: deriveJoinToken(id, 'worker') },
     nodes: {},
     configs: {},
     agents: [],
   }
-  estate.shared['swarms'] ??= {}
-  getSwarms(estate)[id] = swarm
-  addNode(estate, host, id, 'manager', addr)
+  simulation.shared['swarms'] ??= {}
+  getSwarms(simulation)[id] = swarm
+  addNode(simulation, host, id, 'manager', addr)
   const firstNode = swarm.nodes[deriveNodeId(id, hostname)]
-  if (firstNode) firstNode.readyMs = estate.clockMs
+  if (firstNode) firstNode.readyMs = simulation.clockMs
   return id
 }
 
 export function addNode(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   swarmId: string,
-  role: TwinNode['role'],
+  role: SimulatedNode['role'],
   addr: string,
 ): void {
-  const { hostname } = getOsState(estate, host)
-  const swarm = getSwarms(estate)[swarmId]
+  const { hostname } = getOsState(simulation, host)
+  const swarm = getSwarms(simulation)[swarmId]
   if (!swarm) throw new Error(`no swarm ${swarmId}`)
   // Node ids are never reused: a host that rejoins under its old name becomes a new node.
   let id = deriveNodeId(swarmId, hostname)
   for (let attempt = 2; swarm.nodes[id] || swarm.struck?.includes(id); attempt++)
     id = deriveNodeId(swarmId, `${hostname} ${attempt}`)
-  const state = ensureEngineState(estate, host)
+  const state = ensureEngineState(simulation, host)
   state.swarm = swarmId
   state.node = id
   delete state.halted
@@ -225,36 +228,41 @@ export function addNode(
     addr,
     availability: 'active',
     labels: {},
-    joinedMs: estate.clockMs,
-    readyMs: estate.clockMs + READY_AFTER_MS,
+    joinedMs: simulation.clockMs,
+    readyMs: simulation.clockMs + READY_AFTER_MS,
   }
 }
 
 /** Returns all containers on a host, including those started by global swarm services. */
 export function listContainersOnHost(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
-): { readonly [name: string]: TwinContainer } {
-  const directContainers = peekEngine(estate, host).containers
-  const node = findNodeOfHost(estate, host)?.node
-  const swarm = findSwarmOfHost(estate, host)?.swarm
+): { readonly [name: string]: SimulatedContainer } {
+  const directContainers = readEngineState(simulation, host).containers
+  const node = findNodeOfHost(simulation, host)?.node
+  const swarm = findSwarmOfHost(simulation, host)?.swarm
   if (!node || !swarm) return directContainers
-  const isJustDemoted = node.demotedMs !== undefined && estate.clockMs < node.demotedMs + RECONCILED_AFTER_MS
-  const agentContainers: { [name: string]: TwinContainer } = {}
+  const isJustDemoted =
+    node.demotedMs !== undefined && simulation.clockMs < node.demotedMs + RECONCILED_AFTER_MS
+  const agentContainers: { [name: string]: SimulatedContainer } = {}
   for (const { name, image, role, labelled, sinceMs, afterMs, healthyAfterMs } of swarm.agents) {
     const matchesLabel = labelled === undefined || labelled.name in node.labels === labelled.is
     const matchesRole = role === node.role || (role === 'manager' && isJustDemoted)
     const scheduledMs = Math.max(sinceMs, node.joinedMs)
     const startsMs = scheduledMs + afterMs
     const healthyMs = healthyAfterMs === null ? null : scheduledMs + healthyAfterMs
-    if (matchesLabel && matchesRole && startsMs <= estate.clockMs)
+    if (matchesLabel && matchesRole && startsMs <= simulation.clockMs)
       agentContainers[name] = { image, startsMs, healthyMs, exitCode: null, labels: {} }
   }
   return { ...agentContainers, ...directContainers }
 }
 
-export function findContainerOnHost(estate: Estate, host: string, name: string): TwinContainer | undefined {
-  return peekEngine(estate, host).containers[name] ?? listContainersOnHost(estate, host)[name]
+export function findContainerOnHost(
+  simulation: Simulation,
+  host: string,
+  name: string,
+): SimulatedContainer | undefined {
+  return readEngineState(simulation, host).containers[name] ?? listContainersOnHost(simulation, host)[name]
 }
 
 function deriveNodeId(clusterId: string, hostname: string): string {

@@ -10,7 +10,7 @@ import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from '.
  * - `open_note NAME` sets `$note` to the folder.
  * - `begin_note NAME` also discards the step's previous record, unless that attempt was interrupted before `end_note`.
  */
-export const NOTE_FUNCTIONS = `open_note() { note=$HOME/.runbook/undo/$1; [ ! -O /var/lib/runbook ] || note=/var/lib/runbook/undo/$1; }
+export const UNDO_RECORD_FUNCTIONS = `open_note() { note=$HOME/.runbook/undo/$1; [ ! -O /var/lib/runbook ] || note=/var/lib/runbook/undo/$1; }
 begin_note() {
   open_note "$1"
   [ -e "$note/unfinished" ] || { rm -rf -- "\${note%/*}" && (umask 077 && mkdir -p -- "$note") && : >"$note/unfinished"; }
@@ -19,7 +19,7 @@ end_note() { rm -f -- "$note/unfinished"; }`
 
 const CHECK_SCRIPT_NAME = 'runbook-step-undoable'
 const UNDO_SCRIPT_NAME = 'runbook-step-undo'
-const CHECK_SCRIPT = `${NOTE_FUNCTIONS}
+const CHECK_SCRIPT = `${UNDO_RECORD_FUNCTIONS}
 open_note "$1"
 if [ -d "$note" ]; then echo yes; else echo no; fi`
 
@@ -33,7 +33,7 @@ export const undoableFact: Fact<boolean> = {
 }
 
 /** Names the folder in which a step saves the old state for a rollback. A later change by the same step replaces it. */
-export function nameUndoNote(slug: string, subject: string, wanted: Json): string {
+export function nameUndoRecord(slug: string, subject: string, wanted: Json): string {
   return `${digest([slug, subject]).slice(0, 12)}/${digest(wanted).slice(0, 8)}`
 }
 
@@ -44,7 +44,7 @@ export function buildUndo(
   restoreScript: string,
   args: readonly string[],
 ): Change {
-  const script = `${NOTE_FUNCTIONS}\nopen_note "$1"\nshift\n[ -d "$note" ] || exit 0\n${restoreScript}\nrm -rf -- "\${note%/*}"`
+  const script = `${UNDO_RECORD_FUNCTIONS}\nopen_note "$1"\nshift\n[ -d "$note" ] || exit 0\n${restoreScript}\nrm -rf -- "\${note%/*}"`
   return {
     goal: [{ fact: undoableFact.name, host, args: { note: undoRecord }, is: false }],
     run: [scriptOp(script, UNDO_SCRIPT_NAME, [undoRecord, ...args], 600)],
@@ -52,14 +52,14 @@ export function buildUndo(
   }
 }
 
-export const simulateUndo: CommandSimulator = (line, host, estate) => {
+export const simulateUndo: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const [name = ''] = script?.args ?? []
-  const undoRecord = readStepState(estate, host).undo?.[name]
+  const undoRecord = readStepState(simulation, host).undo?.[name]
   if (script?.name === CHECK_SCRIPT_NAME) return exit(0, undoRecord === undefined ? 'no\n' : 'yes\n')
   if (script?.name !== UNDO_SCRIPT_NAME) return undefined
-  const state = editStepState(estate, host)
-  const files = estate.hosts[host]?.files ?? {}
+  const state = editStepState(simulation, host)
+  const files = simulation.hosts[host]?.files ?? {}
   for (const [path, file] of Object.entries(undoRecord?.files ?? {}))
     if (file === null) Reflect.deleteProperty(files, path)
     else files[path] = file

@@ -6,13 +6,13 @@ import { expect, it } from 'vitest'
 import type { Exit } from '../../../src/plan/fact.ts'
 import type { Command } from '../../../src/plan/step.ts'
 import type { ActionSpec } from '../../../src/playbook/steps.ts'
-import { findNoteQuery } from '../../../src/steps/kinds/planNotes.ts'
+import { findRemarkQuery } from '../../../src/steps/kinds/planRemarks.ts'
 import { runReal } from '../real.ts'
 import { runWithStubs } from '../stubs.ts'
 import { facts, made } from '../toy.ts'
 
 function readNote(spec: ActionSpec, run: (command: Command) => Exit): string | undefined {
-  const query = findNoteQuery(made(spec))
+  const query = findRemarkQuery(made(spec))
   const fact = facts.get(query?.ref.fact ?? '')
   const answer = fact?.parse(run(fact.probe(query?.ref.args)), query?.ref.args)
   return answer === undefined ? undefined : query?.describe(answer)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { explainOutput, errorHints } from '../../src/catalog/meanings.ts'
+import { findHintForErrorOutput, errorHints } from '../../src/catalog/errorHints.ts'
 
 describe('meaningOf', () => {
   it.each([
@@ -26,14 +26,14 @@ describe('meaningOf', () => {
     ['Error response from daemon: rpc error: code = 4 desc = context deadline exceeded', /majority/],
     ['level=fatal msg="the following required ports are blocked on your host: 179, 443"', /ss -lntp/],
     ['write /var/lib/docker/tmp/x: no space left on device', /full/],
-  ])('%s', (line, means) => expect(explainOutput(['before', line, 'after'])).toMatch(means))
+  ])('%s', (line, means) => expect(findHintForErrorOutput(['before', line, 'after'])).toMatch(means))
 
   it('takes the newest line that is known, and says nothing of others', () => {
-    expect(explainOutput(['no space left on device', 'x509: certificate has expired', 'exit'])).toMatch(
-      /certificate/,
-    )
-    expect(explainOutput(['all is well', 'FATA[0001] something new'])).toBeUndefined()
-    expect(explainOutput([])).toBeUndefined()
+    expect(
+      findHintForErrorOutput(['no space left on device', 'x509: certificate has expired', 'exit']),
+    ).toMatch(/certificate/)
+    expect(findHintForErrorOutput(['all is well', 'FATA[0001] something new'])).toBeUndefined()
+    expect(findHintForErrorOutput([])).toBeUndefined()
   })
 
   it('has no pattern that remembers where it stopped', () => {
@@ -77,5 +77,5 @@ it.each([
   ['sh: 12: cannot create /mnt/.runbook-site.d1.new: Permission denied', /no_root_squash.*chown/],
   ['Get https://dtr.example.com/v2/: unauthorized: incorrect username or password', /password/],
 ])('knows what %s means', (line, means) => {
-  expect(explainOutput(['something before', line])).toMatch(means)
+  expect(findHintForErrorOutput(['something before', line])).toMatch(means)
 })

@@ -1,7 +1,7 @@
 import type { Check, HostName } from '../../../plan/step.ts'
 import { buildReplaceCertificateStep } from '../../ucp/plays/recertify.ts'
 import { buildReconfigureCommand } from '../commands.ts'
-import { askLoginManager } from '../questions.ts'
+import { loginManagerQuery } from '../queries.ts'
 import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, buildRollingReconfigureOps, type StepFactory } from './reconfigure.ts'
@@ -38,7 +38,7 @@ export function planUcpTrustChange(context: DtrContext): readonly StepFactory[] 
 }
 
 function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
-  return { ...askLoginManager(context, context.donor), is: { manager } }
+  return { ...loginManagerQuery(context, context.donor), is: { manager } }
 }
 
 /** Makes DTR verify logins with the UCP on `manager` and trust its CA. A rollback returns to `previousManager`. */
@@ -68,7 +68,7 @@ function buildSwitchLoginManagerStep(
     // The first switch accepts any UCP manager as its result, because a later step may point DTR at yet another one.
     goal: [
       previousManager === undefined
-        ? { ...askLoginManager(context, donor), is: { direct: true } }
+        ? { ...loginManagerQuery(context, donor), is: { direct: true } }
         : buildUsesLoginManagerCheck(context, manager),
     ],
     ...(previousManager !== undefined && {

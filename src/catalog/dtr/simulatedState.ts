@@ -1,10 +1,10 @@
-import type { Estate, MutableJson } from '../../twin/estate.ts'
-import { findContainerOnHost, isEngineUp, ensureEngineState } from '../docker/estate.ts'
+import type { Simulation, MutableJson } from '../../twin/simulation.ts'
+import { findContainerOnHost, isEngineUp, ensureEngineState } from '../docker/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { getStorageHost, getStore } from '../storage/state.ts'
 import { stringOrEmpty } from '../os/text.ts'
 
-export interface TwinMember {
+export interface SimulatedDtrMember {
   host: string
   httpPort: number
   httpsPort: number
@@ -20,7 +20,7 @@ export interface TwinMember {
 }
 
 /** Cluster-wide state of the simulated DTR. Its containers and volumes are stored with each host. */
-export interface TwinDtr {
+export interface SimulatedDtr {
   version: string
   image: string
   externalHost: string
@@ -30,7 +30,7 @@ export interface TwinDtr {
   /** Expiry date of the web certificate in openssl's format. Defaults to 2031. */
   certificateEnds?: string
   /** The replicas that DTR's database lists, by id, including those whose containers are gone. */
-  members: { [id: string]: TwinMember }
+  members: { [id: string]: SimulatedDtrMember }
   storage: { kind: string } & { [key: string]: MutableJson }
   /** True if pushes are refused. */
   readOnly?: boolean
@@ -51,70 +51,76 @@ const STARTUP_MS = 20_000
 const SIMULATION_EPOCH_MS = 1_704_067_200_000
 
 /** Returns the mutable state of the simulated registry; undefined if DTR is not installed. */
-export function twinDtr(estate: Estate): TwinDtr | undefined {
-  return estate.shared['dtr'] as unknown as TwinDtr | undefined
+export function getSimulatedDtr(simulation: Simulation): SimulatedDtr | undefined {
+  return simulation.shared['dtr'] as unknown as SimulatedDtr | undefined
 }
 
-export function isReplicaRunning(estate: Estate, id: string, host: string): boolean {
+export function isReplicaRunning(simulation: Simulation, id: string, host: string): boolean {
   // A simulated host that is cut off from the network counts as down.
-  if (!isEngineUp(estate, host) || estate.hosts[host]?.state['cutOff'] === true) return false
+  if (!isEngineUp(simulation, host) || simulation.hosts[host]?.state['cutOff'] === true) return false
   return ['rethinkdb', 'nginx', 'api', 'registry'].every(name => {
-    const container = findContainerOnHost(estate, host, `dtr-${name}-${id}`)
-    return container !== undefined && container.exitCode === null && container.startsMs <= estate.clockMs
+    const container = findContainerOnHost(simulation, host, `dtr-${name}-${id}`)
+    return container !== undefined && container.exitCode === null && container.startsMs <= simulation.clockMs
   })
 }
 
-export function hasMajority(estate: Estate, dtr: TwinDtr): boolean {
+export function hasMajority(simulation: Simulation, dtr: SimulatedDtr): boolean {
   const members = Object.entries(dtr.members)
-  return members.filter(([id, { host }]) => isReplicaRunning(estate, id, host)).length > members.length / 2
+  return (
+    members.filter(([id, { host }]) => isReplicaRunning(simulation, id, host)).length > members.length / 2
+  )
 }
 
 /** Returns the simulated time at which a DTR replica finishes starting; undefined if it is not running. */
-function readyAtMs(estate: Estate, id: string, host: string): number | undefined {
-  const started = findContainerOnHost(estate, host, `dtr-nginx-${id}`)?.startsMs
-  return started === undefined || !isReplicaRunning(estate, id, host) ? undefined : started + STARTUP_MS
+function readyAtMs(simulation: Simulation, id: string, host: string): number | undefined {
+  const started = findContainerOnHost(simulation, host, `dtr-nginx-${id}`)?.startsMs
+  return started === undefined || !isReplicaRunning(simulation, id, host) ? undefined : started + STARTUP_MS
 }
 
 /** Simulates DTR's health check, `GET /_ping`. Returns undefined if nothing listens on the port. */
 export function simulatePing(
-  estate: Estate,
+  simulation: Simulation,
   host: string,
   port: number,
 ): { readonly code: number; readonly error: string } | undefined {
-  const dtr = twinDtr(estate)
-  const replicaId = findReplicaOnPort(estate, host, port)
+  const dtr = getSimulatedDtr(simulation)
+  const replicaId = findReplicaOnPort(simulation, host, port)
   if (!dtr || !replicaId) return undefined
-  if (!hasMajority(estate, dtr)) return { code: 500, error: 'an internal server error occurred' }
-  const readyMs = readyAtMs(estate, replicaId, host)
-  if (readyMs === undefined || readyMs > estate.clockMs)
+  if (!hasMajority(simulation, dtr)) return { code: 500, error: 'an internal server error occurred' }
+  const readyMs = readyAtMs(simulation, replicaId, host)
+  if (readyMs === undefined || readyMs > simulation.clockMs)
     return { code: 503, error: 'metadata: rethinkdb is not ready' }
-  const error = getReplicaHealthError(estate, dtr, replicaId)
+  const error = getReplicaHealthError(simulation, dtr, replicaId)
   return error === undefined ? { code: 200, error: '' } : { code: 503, error }
 }
 
-export function getReplicaHealthError(estate: Estate, dtr: TwinDtr, id: string): string | undefined {
+export function getReplicaHealthError(
+  simulation: Simulation,
+  dtr: SimulatedDtr,
+  id: string,
+): string | undefined {
   const member = dtr.members[id]
   const isStorageUnreachable =
-    member?.staleMount === true || !canReachStorage(estate, dtr, member?.host ?? '')
+    member?.staleMount === true || !canReachStorage(simulation, dtr, member?.host ?? '')
   return isStorageUnreachable ? 'storage: registry is not reachable' : undefined
 }
 
-export function findReplicaOnPort(estate: Estate, host: string, port: number): string | undefined {
-  const members = Object.entries(twinDtr(estate)?.members ?? {})
+export function findReplicaOnPort(simulation: Simulation, host: string, port: number): string | undefined {
+  const members = Object.entries(getSimulatedDtr(simulation)?.members ?? {})
   const [id] = members.find(([, member]) => member.host === host && member.httpsPort === port) ?? []
-  return id !== undefined && isReplicaRunning(estate, id, host) ? id : undefined
+  return id !== undefined && isReplicaRunning(simulation, id, host) ? id : undefined
 }
 
 /** Identifies where a simulated DTR replica stores image layers. Replicas with equal ids share their storage. */
 export function getBlobStoreId(
-  estate: Estate,
-  dtr: TwinDtr,
+  simulation: Simulation,
+  dtr: SimulatedDtr,
   replicaId: string,
   storage = dtr.storage,
 ): string {
   const host = dtr.members[replicaId]?.host ?? ''
   const { kind } = storage
-  const unsharedDiskSuffix = getStorageHost(estate, host).ownDisk ? `@${host}` : ''
+  const unsharedDiskSuffix = getStorageHost(simulation, host).ownDisk ? `@${host}` : ''
   if (kind === 'local') return `local:${replicaId}`
   if (kind === 'nfs') return `${stringOrEmpty(storage['url'])}${unsharedDiskSuffix}`
   if (kind === 'path') return `path:${stringOrEmpty(storage['path'])}${unsharedDiskSuffix}`
@@ -123,32 +129,36 @@ export function getBlobStoreId(
   return `${kind}:${bucket}${root === '' ? '' : `/${root}`}`
 }
 
-export function canReachStorage(estate: Estate, dtr: TwinDtr, host: string): boolean {
+export function canReachStorage(simulation: Simulation, dtr: SimulatedDtr, host: string): boolean {
   if (dtr.storage.kind === 'local') return true
-  if (getStorageHost(estate, host).cutOff) return false
+  if (getStorageHost(simulation, host).cutOff) return false
   // Tests can list S3 endpoints here that the simulated DTR cannot reach.
-  const unreachableEndpoints = (estate.shared['unreachable'] ?? []) as readonly MutableJson[]
+  const unreachableEndpoints = (simulation.shared['unreachable'] ?? []) as readonly MutableJson[]
   if (unreachableEndpoints.includes(dtr.storage['regionendpoint'] ?? '')) return false
-  return dtr.storage.kind !== 'nfs' || getStore(estate, stringOrEmpty(dtr.storage['url'])).down !== true
+  return dtr.storage.kind !== 'nfs' || getStore(simulation, stringOrEmpty(dtr.storage['url'])).down !== true
 }
 
 /** Test helper: makes the registry read-only and copies all images to another storage. */
-export function copyImages(estate: Estate, target: TwinDtr['storage']): void {
-  const dtr = twinDtr(estate)
+export function copyImages(simulation: Simulation, target: SimulatedDtr['storage']): void {
+  const dtr = getSimulatedDtr(simulation)
   const [id] = Object.keys(dtr?.members ?? {})
   if (!dtr || id === undefined) throw new Error('there is no registry')
   dtr.readOnly = true
-  for (const tag of Object.values(dtr.tags)) tag.stores.push(getBlobStoreId(estate, dtr, id, target))
+  for (const tag of Object.values(dtr.tags)) tag.stores.push(getBlobStoreId(simulation, dtr, id, target))
 }
 
-export function getLastHealthReportMs(estate: Estate, dtr: TwinDtr, id: string): number | undefined {
+export function getLastHealthReportMs(
+  simulation: Simulation,
+  dtr: SimulatedDtr,
+  id: string,
+): number | undefined {
   const member = dtr.members[id]
   if (!member) return undefined
-  const readyMs = readyAtMs(estate, id, member.host)
+  const readyMs = readyAtMs(simulation, id, member.host)
   const roundToInterval = (ms: number): number => Math.floor(ms / REPORT_INTERVAL_MS) * REPORT_INTERVAL_MS
   if (readyMs === undefined)
     return member.downFromMs === undefined ? undefined : roundToInterval(member.downFromMs)
-  return readyMs > estate.clockMs ? undefined : Math.max(readyMs, roundToInterval(estate.clockMs))
+  return readyMs > simulation.clockMs ? undefined : Math.max(readyMs, roundToInterval(simulation.clockMs))
 }
 
 export function formatSimulatedTime(ms: number): string {
@@ -156,15 +166,15 @@ export function formatSimulatedTime(ms: number): string {
 }
 
 /** Returns the Unix time on a simulated host, including its clock skew. */
-export function hostUnixTime(estate: Estate, host: string): number {
-  return Math.floor((SIMULATION_EPOCH_MS + estate.clockMs + getOsState(estate, host).skewMs) / 1000)
+export function hostUnixTime(simulation: Simulation, host: string): number {
+  return Math.floor((SIMULATION_EPOCH_MS + simulation.clockMs + getOsState(simulation, host).skewMs) / 1000)
 }
 
 /** Kills a simulated replica's containers, for tests and drills. */
-export function stopReplica(estate: Estate, id: string): void {
-  const member = twinDtr(estate)?.members[id]
+export function stopReplica(simulation: Simulation, id: string): void {
+  const member = getSimulatedDtr(simulation)?.members[id]
   if (!member) throw new Error(`no replica ${id}`)
-  member.downFromMs = estate.clockMs
-  for (const [name, container] of Object.entries(ensureEngineState(estate, member.host).containers))
+  member.downFromMs = simulation.clockMs
+  for (const [name, container] of Object.entries(ensureEngineState(simulation, member.host).containers))
     if (name.endsWith(`-${id}`)) container.exitCode = 137
 }

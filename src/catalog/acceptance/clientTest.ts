@@ -1,10 +1,10 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { askEngine } from '../docker/preflight.ts'
+import { engineQuery } from '../docker/preflight.ts'
 import { buildCurlLoginFromArgs } from '../dtr/facts.ts'
-import { askSettings, chooseDonorReplica, asDtrTopology } from '../dtr/questions.ts'
+import { dtrSettingsQuery, chooseContactReplica, asDtrTopology } from '../dtr/queries.ts'
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
-import { noMasking, isProgramMissing, textArg } from '../os/text.ts'
+import { noMasking, isProgramMissing, requireStringArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
 import { hasLicenseToPush, pickClientHost, buildTestImageQueryArgs } from './converge.ts'
 import { clientPullScript } from './scripts.ts'
@@ -43,7 +43,7 @@ export const clientPullFact: Fact<PullResult> = {
   probe: args => ({
     argv: [
       ...['sh', '-c', clientPullScript, 'runbook-acceptance-front'],
-      ...['registry', 'port', 'repository', 'ref', 'actions'].map(name => textArg(args, name)),
+      ...['registry', 'port', 'repository', 'ref', 'actions'].map(name => requireStringArg(args, name)),
     ],
     stdin: buildCurlLoginFromArgs(args),
   }),
@@ -68,8 +68,8 @@ export function queryClientPull(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
   const isMigratedAway = topology.loadBalancer?.dtr?.servedBy
   if (!dtrTopology || isMigratedAway || !hasLicenseToPush({ topology, facts })) return undefined
-  const replica = chooseDonorReplica(dtrTopology, facts)
-  const hasDocker = (host: string) => lookUpAnswer(askEngine(topology, host), facts)
+  const replica = chooseContactReplica(dtrTopology, facts)
+  const hasDocker = (host: string) => lookUpAnswer(engineQuery(topology, host), facts)
   const clientHost = [pickClientHost(topology, replica), replica.host].find(hasDocker)
   if (clientHost === undefined) return undefined
   const port = Number(new URL(dtrTopology.dtr.externalUrl).port || 443)
@@ -96,7 +96,10 @@ export function findPushFailure(topology: Topology, facts: Facts): string | unde
   const { push: pushStatus } = clientTest
   if (pushStatus === '201') return undefined
   if (pushStatus !== undefined) return PUSH_FAILURES[pushStatus] ?? `the registry answers HTTP ${pushStatus}`
-  const settings = lookUpAnswer(askSettings(dtrTopology, chooseDonorReplica(dtrTopology, facts)), facts)
+  const settings = lookUpAnswer(
+    dtrSettingsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)),
+    facts,
+  )
   if (settings?.readOnly) return 'the registry is read-only'
   const isStorageLost = findReplicasWithoutStorage(topology, facts).length === dtrTopology.dtr.replicas.length
   return isStorageLost ? 'no replica reaches the storage' : undefined
@@ -106,7 +109,7 @@ export function buildClientStatusRows(topology: Topology, facts: Facts): readonl
   const query = queryClientPull(topology, facts)
   const pull = query && lookUpAnswer(query, facts)
   if (!query || pull === null) return []
-  const name = textArg(query.args, 'registry')
+  const name = requireStringArg(query.args, 'registry')
   const row = (verb: string, state: StatusRow['state'], detail: string): StatusRow => ({
     item: `client: ${verb}`,
     host: query.host,

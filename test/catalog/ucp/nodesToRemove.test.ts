@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { askEngine } from '../../../src/catalog/docker/preflight.ts'
+import { engineQuery } from '../../../src/catalog/docker/preflight.ts'
 import { swarmStateFact } from '../../../src/catalog/docker/swarmFacts.ts'
 import { getSwarmQuorums } from '../../../src/catalog/docker/quorums.ts'
 import { pickPrimaryManager } from '../../../src/catalog/ucp/cluster.ts'
-import { findNodesToRemove } from '../../../src/catalog/ucp/leavers.ts'
+import { findNodesToRemove } from '../../../src/catalog/ucp/nodesToRemove.ts'
 import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/joinQuorum.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { computeMargins } from '../../../src/plan/quorum.ts'
@@ -80,7 +80,7 @@ describe('a manager that is down for the others, on a host that answers', () => 
 
   it('comes back by no step of its own, so nobody joins before it, and nobody is told to give it up', () => {
     const seenLocked = seen('locked')
-    seenLocked.set(factKey(askEngine(topology, 'm2')), { running: true })
+    seenLocked.set(factKey(engineQuery(topology, 'm2')), { running: true })
     const four = { ...ucp, managers: ['m1', 'm2', 'm3', 'm4'] }
     const [found] = checkJoinKeepsQuorum({ ...topology, ucp: four }, four, seenLocked)
     expect(found).toMatchObject({ code: 'RB0827', host: 'm4' })

@@ -6,7 +6,7 @@ import { getSwarmField } from '../docker/preflight.ts'
 import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { usedHosts } from '../usedHosts.ts'
 import { pickPrimaryManager } from './cluster.ts'
-import { askNodes, swarmMembersFact } from '../docker/swarmFacts.ts'
+import { swarmNodesQuery, swarmMembersFact } from '../docker/swarmFacts.ts'
 
 export interface NodeToRemove {
   readonly id: string
@@ -80,7 +80,7 @@ export function isNodeIdStaleForHost(facts: Facts, host: HostName, id: string): 
 
 /** Returns the swarm's node list, or an empty list if the manager could not be queried. */
 export function listSwarmNodes(spec: ClusterSpec, facts: Facts): readonly Node[] {
-  return lookUpAnswer(askNodes(pickPrimaryManager(spec, facts)), facts) ?? []
+  return lookUpAnswer(swarmNodesQuery(pickPrimaryManager(spec, facts)), facts) ?? []
 }
 
 /** Returns the swarm managers that the playbook does not list as such. They count towards quorum until demoted. */
