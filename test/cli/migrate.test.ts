@@ -40,7 +40,7 @@ it.each([
   ['--to https://127.0.0.1:1 --clients --out dtr.yml --force', 'exists already'],
   ['--to registry-ha.yml --token env:T', '--token needs a URL'],
   ['--from https://127.0.0.1:1', "has no 'registry'"],
-  ['--clients --kubectl-on nobody', 'is no host'],
+  ['--clients --kubectl-on nobody', 'is not a host'],
 ])('refuses %s', async (flags, message) => {
   const error: unknown = await migrate(`dtr.yml ${flags}`.trim()).catch((thrown: unknown) => thrown)
   expect(error).toBeInstanceOf(Quit)

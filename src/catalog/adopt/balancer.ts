@@ -9,7 +9,7 @@ import type { AddRemark } from './remarks.ts'
 
 type BalancerSection = NonNullable<Playbook['loadBalancer']>
 
-const RUNBOOK_HEADER = '# Written by runbook for '
+const GENERATED_CONFIG_HEADER = '# Written by runbook for '
 
 const queryHaproxyConfig = (host: HostName) => factQuery(fileTextFact, host, { path: haproxyPaths.config })
 
@@ -27,7 +27,7 @@ export function draftBalancerSection(
   todo: AddRemark,
 ): BalancerSection | undefined {
   const texts = hosts.map(host => lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? '')
-  const foreign = hosts.filter((_, i) => !texts[i]?.startsWith(RUNBOOK_HEADER))
+  const foreign = hosts.filter((_, i) => !texts[i]?.startsWith(GENERATED_CONFIG_HEADER))
   if (foreign.length > 0) {
     todo(
       ['loadBalancer'],
@@ -75,7 +75,7 @@ export function readPoolServers(
 
 /** Reads the virtual IP address from a keepalived configuration written by runbook. */
 function parseVirtualAddress(keepalivedConfigs: readonly string[]): ManagedBalancer['address'] {
-  const config = keepalivedConfigs.find(text => text.startsWith(RUNBOOK_HEADER)) ?? ''
+  const config = keepalivedConfigs.find(text => text.startsWith(GENERATED_CONFIG_HEADER)) ?? ''
   const ip = /virtual_ipaddress \{\s+(\S+)/.exec(config)?.[1]
   const routerId = Number(/virtual_router_id (\d+)/.exec(config)?.[1])
   if (ip === undefined) return undefined

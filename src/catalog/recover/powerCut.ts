@@ -49,7 +49,10 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
     const [first] = managers
     if (!first || !canElectLeader(fullTopology, lost)) return starts
     const needs = starts.map(({ id }) => id)
-    return [...starts, buildWaitStep('docker.awake', first.host, 'the managers work again', goal, needs)]
+    return [
+      ...starts,
+      buildWaitStep({ kind: 'docker.awake' }, first.host, 'the managers work again', goal, needs),
+    ]
   }
 }
 
@@ -86,7 +89,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const needs = [...after, ...starts.map(({ id }) => id)]
     return [
       ...starts,
-      buildWaitStep('dtr.awake', first.host, 'the replicas see each other again', goal, needs),
+      buildWaitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs),
     ]
   }
 }
@@ -98,7 +101,7 @@ function canElectLeader(topology: Topology, lostHosts: readonly HostName[]): boo
 }
 
 function buildWaitStep(
-  kind: 'docker.awake' | 'dtr.awake',
+  { kind }: { readonly kind: 'docker.awake' | 'dtr.awake' },
   host: HostName,
   description: string,
   goal: readonly Check[],
