@@ -7,12 +7,18 @@ import { invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName } from './paths.ts'
 import { editStepState, readStepState } from './simulatedState.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { buildUndo, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
-const SET_GROUP_SCRIPT = `name=$1 gid=$2
-shift 2
-if ! getent group "$name" >/dev/null; then groupadd "$@" "$name"
+/** Creates a group or changes its id. The undo record $3, if named, exists only if the script created the group. */
+const SET_GROUP_SCRIPT = `name=$1 gid=$2 record=$3
+shift 3
+${UNDO_RECORD_FUNCTIONS}
+if ! getent group "$name" >/dev/null; then
+  groupadd "$@" "$name" || exit
+  [ -z "$record" ] || { begin_note "$record" && end_note; }
 elif [ -n "$gid" ]; then groupmod --gid "$gid" "$name"
 fi`
+const REMOVE_GROUP_SCRIPT = '! getent group "$1" >/dev/null || groupdel "$1" || exit'
 
 /** The id of a group, or null if it does not exist. `getent` also queries directory services such as LDAP. */
 export const groupFact: Fact<{ readonly gid: number }> = {
@@ -28,27 +34,26 @@ export const groupFact: Fact<{ readonly gid: number }> = {
   },
 }
 
-function draftGroupStep(spec: GroupSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
+function draftGroupStep(spec: GroupSpec, { host, slug, read }: HostContext, keyPath: KeyPath): StepDraft {
   const name = readAccountName(read, spec.name, [...keyPath, 'name'])
   const takes = { p50Seconds: 1, p90Seconds: 2 }
   const check = { fact: groupFact.name, host, args: { name } }
-  const remove = { exec: { argv: ['groupdel', name] }, timeoutSeconds: 30 }
   if (spec.state === 'absent') {
     if (name === 'root') throw invalidValue([...keyPath, 'name'], "'root' is protected and cannot be removed")
+    const remove = { exec: { argv: ['groupdel', name] }, timeoutSeconds: 30 }
     return { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5, takes }
   }
   const gid = spec.gid === undefined ? undefined : read.number(spec.gid, [...keyPath, 'gid'])
   const options = [...(spec.system ? ['--system'] : []), ...(gid === undefined ? [] : ['--gid', String(gid)])]
-  const words = [name, gid === undefined ? '' : String(gid), ...options]
+  // Offer no rollback if a gid is given, because the group may have existed before with another id.
+  const undoRecord = gid === undefined ? nameUndoRecord(slug, `group ${name}`, null) : ''
+  const words = [name, gid === undefined ? '' : String(gid), undoRecord, ...options]
   return {
     goal: [{ ...check, is: { ...(gid !== undefined && { gid }) } }],
     run: [scriptOp(SET_GROUP_SCRIPT, 'runbook-step-group', words, 30)],
     withinSeconds: 5,
     takes,
-    // Offer no rollback if a gid is given, because the group may have existed before with another id.
-    ...(gid === undefined && {
-      undo: { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5 },
-    }),
+    ...(undoRecord !== '' && { undo: buildUndo(host, undoRecord, REMOVE_GROUP_SCRIPT, [name]) }),
   }
 }
 
@@ -69,8 +74,10 @@ const simulateGroups: CommandSimulator = (line, host, simulation) => {
     return exit(0)
   }
   if (script?.name !== 'runbook-step-group') return undefined
-  const [name = '', gid = ''] = script.args
+  const [name = '', gid = '', undoRecord = ''] = script.args
   const simulated = editStepState(simulation, host)
+  if (undoRecord !== '' && (groups[name] ?? users[name]) === undefined)
+    simulated.undo = { ...simulated.undo, [undoRecord]: { createdGroup: name } }
   const nextGid = 1000 + Object.keys(groups).length
   simulated.groups = { ...groups, [name]: gid === '' ? (groups[name] ?? nextGid) : Number(gid) }
   return exit(0)

@@ -32,6 +32,7 @@ export interface SimulatedStepState {
       readonly files?: { readonly [path: string]: { readonly content: string; readonly mode: string } | null }
       readonly owners?: { readonly [path: string]: string }
       readonly firewall?: { readonly [rule: string]: boolean }
+      readonly createdGroup?: string
     }
   }
 }

@@ -65,6 +65,8 @@ export const simulateUndo: CommandSimulator = (line, host, simulation) => {
     else files[path] = file
   Object.assign(state.owners, undoRecord?.owners)
   if (undoRecord?.firewall !== undefined) state.firewall = { ...state.firewall, ...undoRecord.firewall }
+  if (undoRecord?.createdGroup !== undefined)
+    Reflect.deleteProperty(state.groups ?? {}, undoRecord.createdGroup)
   Reflect.deleteProperty(state.undo ?? {}, name)
   return exit(0)
 }

@@ -1,4 +1,8 @@
-import { beforeAll, describe, expect, it } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import type { Op } from '../../../src/plan/step.ts'
 import { groupFact } from '../../../src/steps/kinds/group.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { showValue } from '../../../src/plan/show.ts'
@@ -46,15 +50,39 @@ describe('a group', () => {
     expect(groupFact.parse({ code: 0, stdout: 'ops:x', stderr: '' }, {})).toBeUndefined()
   })
 
-  it('is made with the right words, and left alone where it is', () => {
-    // The programs are stood in for: what matters is what they are called with.
-    const [op] = made(group({ gid: 1700, system: true })).run
-    const argv = op !== undefined && 'exec' in op ? op.exec.argv.map(showValue) : []
-    const said = (name: string): string => {
-      const script = `groupadd() { echo "groupadd $*"; }; groupmod() { echo "groupmod $*"; }\n${argv[2] ?? ''}`
-      return runReal({ argv: ['sh', '-c', script, 'x', name, ...argv.slice(5)] }).stdout
+  /** Runs steps' commands in a real shell, with stand-ins for the group programs. Returns the calls of the stand-ins. */
+  function runWithStandIns(existing: string, ops: readonly Op[]): string {
+    const home = mkdtempSync(join(tmpdir(), 'runbook-group-'))
+    onTestFinished(() => rmSync(home, { recursive: true }))
+    const programs = {
+      getent: `test -e "${home}/$2" || exit 2`,
+      groupadd: `echo "groupadd $*"; : >"${home}/ops"`,
+      groupmod: 'echo "groupmod $*"',
+      groupdel: 'echo "groupdel $*"',
+      ...(existing !== '' && { [existing]: '' }),
     }
-    expect(said('no-such-group-here')).toBe('groupadd --system --gid 1700 no-such-group-here\n')
-    expect(said('root')).toBe('groupmod --gid 1700 root\n')
+    for (const [name, script] of Object.entries(programs))
+      writeFileSync(join(home, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
+    const env = ['env', `HOME=${home}`, `PATH=${home}:${process.env['PATH'] ?? ''}`]
+    return ops
+      .flatMap(op => ('exec' in op ? [op.exec.argv.map(showValue)] : []))
+      .map(argv =>
+        runReal({ argv: [...env, ...argv.map(word => word.replaceAll('/var/lib/runbook', home))] }),
+      )
+      .map(({ stdout, stderr }) => stdout + stderr)
+      .join('')
+  }
+
+  it('is made with the right words, and left alone where it is', () => {
+    const { run } = made(group({ gid: 1700, system: true }))
+    expect(runWithStandIns('', run)).toBe('groupadd --system --gid 1700 ops\n')
+    expect(runWithStandIns('ops', run)).toBe('groupmod --gid 1700 ops\n')
+  })
+
+  it('is removed by a rollback only if the step created it', () => {
+    const { run, undo } = made(group())
+    const runThenUndo = [...run, ...(undo?.run ?? [])]
+    expect(runWithStandIns('', runThenUndo)).toBe('groupadd ops\ngroupdel ops\n')
+    expect(runWithStandIns('ops', runThenUndo)).toBe('')
   })
 })
