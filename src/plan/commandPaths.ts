@@ -81,10 +81,10 @@ function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
   const isFile = (path: string): boolean => path !== '/dev/null'
   const reads = pathsByCommand.flatMap(paths => paths.reads).filter(isFile)
   const writes = pathsByCommand.flatMap(paths => paths.writes).filter(isFile)
-  // Give up on relative paths, and on writes to /proc, /sys or /dev, which change more than a file.
-  if (![...reads, ...writes].every(path => path.startsWith('/'))) return undefined
-  if (writes.some(path => /^\/(?:proc|sys|dev)\//.test(path) || /\/\.\.?(?:\/|$)/.test(path)))
+  // Give up on relative paths, on `.` and `..`, and on writes to /proc, /sys or /dev, which change more than a file.
+  if ([...reads, ...writes].some(path => !path.startsWith('/') || /\/\.\.?(?:\/|$)/.test(path)))
     return undefined
+  if (writes.some(path => /^\/(?:proc|sys|dev)\//.test(path))) return undefined
   return { reads: reads.map(normalizePath), writes: writes.map(normalizePath) }
 }
 

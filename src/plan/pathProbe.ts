@@ -1,3 +1,5 @@
+import type { Exit } from './fact.ts'
+
 /**
  * The standard queries about a path.
  * Their command lines are fixed, so that a host can recognize many of them and answer them in one batch.
@@ -36,4 +38,12 @@ export function parsePathProbe(
     PROBE_ARGV[type].every((word, i) => argv[i] === word),
   )
   return probeType && { asks: probeType, path }
+}
+
+/**
+ * True if `stat` or `cat` reported that its path does not exist. Both then exit with 1.
+ * With any other exit code, the same words are about something else, such as a missing program.
+ */
+export function isPathMissing({ code, stderr }: Exit): boolean {
+  return code === 1 && stderr.includes('No such file or directory')
 }

@@ -1,4 +1,5 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
+import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { HostName } from '../../plan/step.ts'
 import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } from './text.ts'
 
@@ -95,7 +96,7 @@ export const fileFact: Fact<{
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', FILE, 'runbook-os-file', requireStringArg(args, 'path')] }),
   parse(exit) {
-    if (exit.code !== 0) return /No such file or directory/.test(exit.stderr) ? null : undefined
+    if (exit.code !== 0) return isPathMissing(exit) ? null : undefined
     const [, type, mode, sha256 = ''] =
       /^([^|\n]+)\|([0-7]{1,4})\n(?:([0-9a-f]{64})\b)?/.exec(exit.stdout) ?? []
     if (!type || !mode) return undefined

@@ -1,4 +1,5 @@
 import type { Fact } from '../../plan/fact.ts'
+import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import type { StepDraft, HostContext } from '../stepKind.ts'
@@ -20,9 +21,9 @@ export const linkFact: Fact<{ readonly target: string }> = {
     'Where the link at args {path} leads: null if nothing is there, or {target}; empty for what is no link.',
   scope: 'host',
   probe: scriptProbe(READ_LINK_SCRIPT, READ_LINK_SCRIPT_NAME, ['path']),
-  parse({ code, stdout, stderr }) {
-    if (code !== 0) return /No such file or directory/.test(stderr) ? null : undefined
-    return { target: stdout.split('\n').slice(1, -1).join('\n') }
+  parse(result) {
+    if (result.code !== 0) return isPathMissing(result) ? null : undefined
+    return { target: result.stdout.split('\n').slice(1, -1).join('\n') }
   },
 }
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { buildPathProbe, parsePathProbe } from '../../plan/pathProbe.ts'
+import { buildPathProbe, isPathMissing, parsePathProbe } from '../../plan/pathProbe.ts'
 import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
@@ -23,9 +23,9 @@ export const existsFact: Fact = {
   about: 'Whether anything exists at args {path}: true or false.',
   scope: 'host',
   probe: args => ({ argv: buildPathProbe('there', requireStringArg(args, 'path')) }),
-  parse({ code, stdout, stderr }) {
-    if (code === 0) return stdout === 'there\n' ? true : undefined
-    return isNotFoundError(stderr) ? false : undefined
+  parse(result) {
+    if (result.code === 0) return result.stdout === 'there\n' ? true : undefined
+    return isPathMissing(result) ? false : undefined
   },
   shellCheck: (_, is) => existsShellCheck(is),
 }
@@ -81,16 +81,12 @@ interface PathStatus {
   readonly kind: 'file' | 'directory' | 'other'
 }
 
-function isNotFoundError(stderr: string): boolean {
-  return /No such file or directory/.test(stderr)
-}
-
 type StatOutput = { readonly status: PathStatus | null; readonly laterLines: string }
 
 /** Returns undefined if the output of `stat` is inconclusive. `status` is null if the path does not exist. */
-function parseStatOutput({ code, stdout, stderr }: Exit): StatOutput | undefined {
-  if (code !== 0) return isNotFoundError(stderr) ? { status: null, laterLines: '' } : undefined
-  const [line = '', ...laterLines] = stdout.split('\n')
+function parseStatOutput(result: Exit): StatOutput | undefined {
+  if (result.code !== 0) return isPathMissing(result) ? { status: null, laterLines: '' } : undefined
+  const [line = '', ...laterLines] = result.stdout.split('\n')
   const [type = '', mode = '', owner = '', group = ''] = line.split('|')
   if (!/^[0-7]{1,4}$/.test(mode) || owner === '' || group === '') return undefined
   const kind = type.startsWith('regular') ? 'file' : type === 'directory' ? 'directory' : 'other'

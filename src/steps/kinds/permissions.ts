@@ -1,4 +1,5 @@
 import type { Fact } from '../../plan/fact.ts'
+import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { PermissionsSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
@@ -52,11 +53,10 @@ export const permissionsFact: Fact = {
       isRecursive ? 'yes' : 'no',
     ])
   },
-  parse({ code, stdout, stderr }, args) {
+  parse(result, args) {
+    const { code, stdout } = result
     if (code !== 0)
-      return stdout === '' && /No such file or directory/.test(stderr)
-        ? (getProperty(args, 'ifMissing') ?? null)
-        : undefined
+      return stdout === '' && isPathMissing(result) ? (getProperty(args, 'ifMissing') ?? null) : undefined
     const [top, ...entries] = stdout.trim().split('\n').map(parseStatLine)
     if (top === undefined || entries.includes(undefined)) return undefined
     const { mode, owner, group } = top

@@ -61,7 +61,12 @@ function isDestructiveCommand({ argv, shell }: Pick<CommandSpec, 'argv' | 'shell
 function deletesNonTemporaryPath(command: string): boolean {
   const [program, ...args] = command.split(/\s+/)
   if (program !== 'rm' && !(program === 'find' && args.includes('-delete'))) return false
-  return args
-    .filter(arg => arg.startsWith('/'))
-    .some(path => !SCRATCH_FOLDERS.some(folder => isInFolder(normalizePath(path), folder)))
+  return args.some(arg => arg.startsWith('/') && !isTemporaryPath(arg))
+}
+
+/** A path with `..` is never temporary: symlinks decide where it leads. */
+function isTemporaryPath(path: string): boolean {
+  return (
+    !path.split('/').includes('..') && SCRATCH_FOLDERS.some(folder => isInFolder(normalizePath(path), folder))
+  )
 }

@@ -3,7 +3,7 @@ import type { Json } from '../../plan/step.ts'
 import { escapeGlob, type ShellCheck } from '../../plan/shellCheck.ts'
 
 /** Matches the failure of `stat` for a path that does not exist. */
-const ABSENT = '[!0]||*No such file or directory*'
+const ABSENT = '1||*No such file or directory*'
 const SHA256_GLOB = '[0-9a-f]'.repeat(64)
 const SUPPORTED_MEMBERS = new Set(['kind', 'mode', 'owner', 'group', 'sha256', 'same'])
 

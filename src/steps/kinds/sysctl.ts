@@ -1,4 +1,5 @@
 import { factQuery, type Fact } from '../../plan/fact.ts'
+import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { SysctlSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { requireStringArg } from '../../catalog/os/text.ts'
@@ -14,9 +15,9 @@ export const sysctlFact: Fact<{ readonly value: string }> = {
   about: 'The current value of the kernel parameter args {name}: null if there is none, or {value}.',
   scope: 'host',
   probe: args => ({ argv: ['cat', `/proc/sys/${requireStringArg(args, 'name').replaceAll('.', '/')}`] }),
-  parse({ code, stdout, stderr }) {
-    if (code === 0) return { value: collapseBlanks(stdout) }
-    return /No such file or directory/.test(stderr) ? null : undefined
+  parse(result) {
+    if (result.code === 0) return { value: collapseBlanks(result.stdout) }
+    return isPathMissing(result) ? null : undefined
   },
 }
 

@@ -4,6 +4,9 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { playbookStepFacts } from '../../../src/steps/kindTable.ts'
+import { findAccessedPaths } from '../../../src/plan/commandPaths.ts'
+import { fileFact as osFileFact } from '../../../src/catalog/os/facts.ts'
 import { validateAbsolutePath, fileFact, pathFact, sameContentFact } from '../../../src/steps/kinds/paths.ts'
 import { buildPathProbe } from '../../../src/plan/pathProbe.ts'
 import { seeReal } from '../real.ts'
@@ -102,4 +105,21 @@ describe('paths, asked of a real system', () => {
     for (const path of ['etc', '/a/../b', '/a//b', '/a/./b', '', '/a\nb'])
       expect(() => validateAbsolutePath(path, [])).toThrow('not a plain')
   })
+})
+
+const PATH_FACTS = /^step\.(there|path|file|same|link|sysctl|permissions)$/
+
+it.each([osFileFact, ...playbookStepFacts.filter(({ name }) => PATH_FACTS.test(name))])(
+  '$name takes a path for missing only if the query itself says so',
+  fact => {
+    const parse = (code: number | undefined, program: string) =>
+      fact.parse({ code, stdout: '', stderr: `${program}: No such file or directory\n` }, { path: '/x' })
+    expect(parse(1, "stat: cannot statx '/x'")).toBe(fact.name === 'step.there' ? false : null)
+    expect(parse(127, "timeout: failed to run command 'stat'")).toBeUndefined()
+    expect(parse(undefined, 'sh: /tmp/job')).toBeUndefined()
+  },
+)
+
+it('does not predict what a command reads through ..', () => {
+  expect(findAccessedPaths(['cat', '/srv/../etc/hosts'])).toBeUndefined()
 })
