@@ -11,6 +11,7 @@ import type { StepDraft, HostContext } from './stepKind.ts'
 import { draftStep } from './kindTable.ts'
 import { draftUnresolvedOps } from './language/unresolvedOps.ts'
 import { addRuntimeConditions } from './language/runtimeCondition.ts'
+import { findMentionedSecrets } from './language/secretReferences.ts'
 import { addDrainSteps } from './placing/drain.ts'
 import { mergeDuplicateFindings } from './duplicateFindings.ts'
 import { listStepEntries, type StepEntry, groupsInSameFile, listActions } from './entries.ts'
@@ -324,8 +325,6 @@ function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: Json): C
   return { fact: decidedFact.name, host, args, is: true }
 }
 
-const QUOTED_SECRET_REFERENCE = /(?:"|')((?:env:[A-Za-z_]\w*|file:[^"'\\]+))(?:\\?"|')/g
-
 /** Builds a placeholder for a step that awaits a host's answer. It names the step's secrets, so that they get loaded. */
 function draftUndecidedStep(
   context: HostContext,
@@ -337,14 +336,8 @@ function draftUndecidedStep(
 ): StepDraft {
   const { host, slug } = context
   const loopsAndIncludes = [...groups, spec].map(({ forEach, uses }) => [forEach, uses])
-  const text = JSON.stringify([
-    action,
-    loopsAndIncludes,
-    topology.vars ?? {},
-    topology.hostVars?.[host] ?? {},
-  ])
-  const references = text.includes('secret(') ? [...text.matchAll(QUOTED_SECRET_REFERENCE)] : []
-  const secrets = references.map(([, secret = '']) => ({ secret }))
+  const parts = [action, loopsAndIncludes, topology.vars, topology.hostVars?.[host]]
+  const secrets = findMentionedSecrets(parts).map(secret => ({ secret }))
   const isDecided = buildAlwaysFailingCheck(host, slug, secrets.length === 0 ? null : secrets)
   return {
     requires: [isDecided],

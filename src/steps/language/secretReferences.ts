@@ -1,0 +1,19 @@
+import { visitNestedObjects } from '../../plan/collections.ts'
+
+/** Matches references that are recognizable without a call around them, such as the value of a variable. */
+const QUOTED_REFERENCE = /(?:"|')(env:[A-Za-z_]\w*|file:(?!\/\/)[^"'\\]+|age:[^\s"'\\]+)(?:\\?"|')/g
+/** Ordinary text can begin with `cmd:` or `prompt:` too, so these count only as the argument of `secret()`. */
+const SECRET_CALL = /\bsecret\(\s*(["'])((?:age|cmd|prompt):[^\\\n]+?)\1\s*\)/g
+
+/** Lists the secrets that parts of a playbook may use, without evaluating their expressions. */
+export function findMentionedSecrets(parts: readonly unknown[]): readonly string[] {
+  const json = JSON.stringify(parts)
+  if (!json.includes('secret(')) return []
+  const references = [...json.matchAll(QUOTED_REFERENCE)].map(([, reference = '']) => reference)
+  visitNestedObjects(parts, object => {
+    for (const text of Object.values(object).filter(value => typeof value === 'string'))
+      for (const [, , reference = ''] of text.matchAll(SECRET_CALL))
+        if (!references.includes(reference)) references.push(reference)
+  })
+  return references
+}
