@@ -1,6 +1,7 @@
 import type { StepDescriber } from '../plan/kind.ts'
 import type { Command, Step } from '../plan/step.ts'
 import { describeGoal, listPlaybookStepCommands } from '../steps/describe.ts'
+import { listFactCommands } from '../steps/language/factCommands.ts'
 import { products } from './index.ts'
 import { unlabelExternalCommand } from './loadBalancer/facts.ts'
 
@@ -21,6 +22,7 @@ export const stepDescriber: StepDescriber = {
     isUserDefinedStep(step)
       ? listPlaybookStepCommands(step)
       : listUserCommandsInBuiltInStep(step).map(command => ({ label: '$', command })),
+  factCommands: listFactCommands,
   goalLines: (step, facts, diffed) =>
     isUserDefinedStep(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)
       ? describeGoal(step, facts, diffed)

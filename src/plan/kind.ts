@@ -1,5 +1,5 @@
 import type { Facts } from './fact.ts'
-import type { Command, Step } from './step.ts'
+import type { Command, HostName, Plan, Step } from './step.ts'
 
 /** The help page of a step kind, shown by `explain` and in the reference. */
 export interface KindPage {
@@ -24,6 +24,8 @@ export interface StepDescriber {
   interruption(step: Step): string | undefined
   isPermanent(step: Step): boolean
   playbookCommands(step: Step): readonly { readonly label: string; readonly command: Command }[]
+  /** Lists the commands under the playbook's `facts:`. A host and command may appear more than once. */
+  factCommands(plan: Plan, facts: Facts): readonly { readonly host: HostName; readonly command: Command }[]
   /** Describes the step's result for the plan's output. `diffed` has the paths that are already shown as a diff. */
   goalLines(step: Step, facts: Facts, diffed: ReadonlySet<string>): readonly string[]
 }

@@ -1,6 +1,7 @@
 import { canonicalJson } from './canonical.ts'
 import { quote } from './quote.ts'
 import type { Check, Command, ImageCopy, Op, StoreAddress, Transfer, Value } from './step.ts'
+import { hideUrlPasswords } from './urlPasswords.ts'
 import { escapeForDisplay, escapeToOneLine } from './visible.ts'
 
 /** Formats a value, showing references instead of resolving them. Does not escape control characters. */
@@ -27,8 +28,22 @@ export function showCommand(command: Command): string {
   return command.stdin === undefined ? line : `${line} <<< ${showArgument(command.stdin)}`
 }
 
+/** Names of the scripts that take a URL. Other commands are shown whole, so that nothing is hidden from a reviewer. */
+const DOWNLOAD_SCRIPT_NAME = /^runbook-step-(?:download|source-key)\b/
+
+function hideDownloadPasswords(command: Command): Command {
+  const nameIndex = command.argv.findIndex(
+    word => typeof word === 'string' && DOWNLOAD_SCRIPT_NAME.test(word),
+  )
+  if (nameIndex < 0) return command
+  const argv = command.argv.map((word, i) =>
+    i > nameIndex && typeof word === 'string' ? hideUrlPasswords(word) : word,
+  )
+  return { ...command, argv }
+}
+
 export function showOp(op: Op): string {
-  if ('exec' in op) return showCommand(op.exec)
+  if ('exec' in op) return showCommand(hideDownloadPasswords(op.exec))
   if ('write' in op) return escapeToOneLine(`write ${op.write} (mode ${op.mode})`)
   if ('await' in op) return `wait up to ${op.withinSeconds} s until ${op.await.map(showCheck).join(' and ')}`
   if ('ask' in op) return `ask: ${escapeForDisplay(op.ask)}`

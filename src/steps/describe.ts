@@ -3,6 +3,7 @@ import { factKey, type Facts } from '../plan/fact.ts'
 import type { StepDescriber } from '../plan/kind.ts'
 import { describePendingAction, PENDING_MARKERS_FACT, stripMarkerBookkeeping } from '../plan/markers.ts'
 import type { Check, Command, Json, Step } from '../plan/step.ts'
+import { hideUrlPasswords } from '../plan/urlPasswords.ts'
 import { formatJsonValue } from '../catalog/os/text.ts'
 import { describeKnownCheck, describeUpgrades } from './describeChecks.ts'
 import { upgradesFact, versionsFact } from './kinds/upgrade.ts'
@@ -84,7 +85,7 @@ export function describeGoal(step: Step, facts: Facts, diffed: ReadonlySet<strin
       return `${`${noun} ${[...names].join(', ')}`.trim()}: ${state}`
     }),
     ...describeUpgrades(step),
-    ...(step.kind === 'step.download' ? listUrls(step).map(url => `from ${url}`) : []),
+    ...(step.kind === 'step.download' ? listUrls(step).map(url => `from ${hideUrlPasswords(url)}`) : []),
   ]
 }
 

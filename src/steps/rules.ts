@@ -1,11 +1,13 @@
 import { lookUpAnswer, factQuery, type Facts } from '../plan/fact.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Check } from '../plan/step.ts'
+import { listUrlPasswords } from '../plan/urlPasswords.ts'
 import type { StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getProperty, requireStringArg } from '../catalog/os/text.ts'
 import { serviceFact } from '../catalog/os/facts.ts'
 import { readFactValues, findFactErrors } from './language/playbookFacts.ts'
+import { findUnansweredFacts } from './language/factCommands.ts'
 import { validateDrain } from './placing/drain.ts'
 import {
   type StepEntry,
@@ -69,6 +71,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...findIdCollisions(expansion.made),
     ...entries.flatMap(entry => validateOnChange(entry, entries)),
     ...entries.flatMap(findUnderstatedRisk),
+    ...findUrlPasswords(expansion.made),
     ...typeErrors,
     ...expansionErrors,
     ...findInvalidVariables(topology).filter(
@@ -202,6 +205,7 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
   return [
     ...errors.filter(finding => !staticErrors.has(findingKey(finding))),
     ...unanswered,
+    ...findUnansweredFacts(topology, facts),
     ...hostFindings,
     ...findInactiveFirewalls(expanded, facts),
     ...findConflictsRevealedByFacts(staticExpansion, expansion),
@@ -264,6 +268,15 @@ function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[
         : `'${earlier.name}' before it comes to the same id: only letters and digits count`
     return [stepFinding('RB0902', namePath, message, 'give it a name of its own')]
   })
+}
+
+function findUrlPasswords(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  return expanded
+    .filter(({ steps }) => steps.some(step => listUrlPasswords(step).length > 0))
+    .map(({ name, path }) => {
+      const message = `a URL of step '${name}' contains a password, which saved plans and all users of the host can see`
+      return stepFinding('RB0963', path, message, 'runbook explain RB0963 shows how to pass it as a secret')
+    })
 }
 
 function rejectStepOnlyKeysOnGroup(group: StepSpec, path: KeyPath): readonly Finding[] {

@@ -1,6 +1,7 @@
 import { isMajorityLost } from '../plan/quorum.ts'
 import type { Host } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
+import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
 import { listFindings } from './findings.ts'
 import { describeHeadline, listImpact } from './impact.ts'
 import { pluralize } from './layout.ts'
@@ -29,6 +30,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
     renderFindings(report),
     renderEntries('Changes', changes, report, programs),
     renderEntries('Checked on the way', checks, report, programs),
+    renderFactCommands(report),
     ...describeDeferredWork(report).map(line => `<p>${escapeHtml(line)}</p>`),
     renderQuorumTimeline(report),
     renderHostDiagram(report),
@@ -116,6 +118,13 @@ function renderVariants(variants: readonly Variant[]): string {
 function renderDetail({ type, text }: Detail): string {
   if (type === 'note') return `<p class="dim">${escapeHtml(text)}</p>`
   return `<pre>${type === 'diff' ? text.split('\n').map(renderDiffLine).join('\n') : escapeHtml(text)}</pre>`
+}
+
+function renderFactCommands(report: PlanReport): string {
+  const blocks = groupFactCommands(report).map(
+    ({ hosts, command }) => `<p>on ${escapeHtml(hosts)}:</p><pre>${escapeHtml(`$ ${command}`)}</pre>`,
+  )
+  return blocks.length === 0 ? '' : renderSection(FACT_COMMANDS_HEADING, blocks.join('\n'))
 }
 
 function renderPrograms(programs: ShellPrograms): string {

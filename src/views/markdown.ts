@@ -2,6 +2,7 @@ import { arePlansEqual, comparePlans } from '../plan/difference.ts'
 import { quote } from '../plan/quote.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
+import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
 import { countInheritedFindings, listFindings } from './findings.ts'
 import { describeHeadline, listImpact } from './impact.ts'
 import { renderChangeTable, renderEntryDetails } from './markdownEntries.ts'
@@ -62,6 +63,7 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
     renderChangeTable(entries.slice(0, changes.length), rows, !isComplete),
     renderChecks(report, rows),
     ...entries.map(detailed => renderEntryDetails(detailed, !isComplete)),
+    ...(detail === 'titles' ? [] : renderFactCommands(report)),
     renderFindings(report, isComplete, rows),
     ...describeDeferredWork(report).map(line => [escapeMarkdown(line)]),
     renderChangesSinceLastPush(report, options),
@@ -126,6 +128,14 @@ function renderChecks(report: PlanReport, maxRows: number): readonly string[] {
     `Checked on the way: ${checks.slice(0, maxRows).join('; ')}.`,
     ...renderOmittedCount(checks.length - maxRows),
   ]
+}
+
+function renderFactCommands(report: PlanReport): readonly (readonly string[])[] {
+  const paragraphs = groupFactCommands(report).flatMap(({ hosts, command }) => [
+    [`_on ${escapeMarkdown(hosts)}:_`],
+    renderCodeBlock('sh', `$ ${command}`),
+  ])
+  return paragraphs.length === 0 ? [] : [[`**${FACT_COMMANDS_HEADING}**`], ...paragraphs]
 }
 
 function renderFindings(report: PlanReport, isComplete: boolean, maxRows: number): readonly string[] {

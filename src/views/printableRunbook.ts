@@ -65,8 +65,8 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
     ...step.run.flatMap(op => {
       const on = 'await' in op || 'ask' in op ? step.host : (op.on ?? step.host)
-      const instruction =
-        'write' in op ? `${showOp(op)}, content:\n${formatFileContent(op.content)}` : showOp(op)
+      const shown = 'exec' in op ? showCommand(op.exec) : showOp(op)
+      const instruction = 'write' in op ? `${shown}, content:\n${formatFileContent(op.content)}` : shown
       return [`- [ ] on ${on}`, '', ...renderIndentedCode(instruction), '']
     }),
     ...renderChecklist('Done when', goal, facts),

@@ -7,10 +7,11 @@ import type { RehearsalResult } from '../plan/rehearsed.ts'
 import type { FactSource } from '../plan/saved.ts'
 import type { Digest, Plan, Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
+import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
 import type { CurrentFiles } from './fileChange.ts'
 import { countInheritedFindings, type FindingEntry, listFindings } from './findings.ts'
 import { describeHeadline, listImpact } from './impact.ts'
-import { noPaint, type Paint, pluralize, wrapText } from './layout.ts'
+import { noPaint, type Paint, pluralize, wrapCommand, wrapText } from './layout.ts'
 import { getPlanOutline } from './outline.ts'
 import { countQueriedHosts, describeCriticalPath, describeOtherSteps, formatOnlyFlag } from './overview.ts'
 import { describeDeferredWork } from './pendingHandlers.ts'
@@ -79,6 +80,7 @@ export function renderPlanText(
     checks.length === 0
       ? []
       : [paint.bold('Checked on the way'), ...renderEntries(checks, { ...layout, areChecks: true })],
+    renderFactCommands(report, paint),
     describeDeferredWork(report).flatMap(wrap).map(paint.yellow),
     renderFindings(notes, paint, commands),
     ...renderPrograms(programs, paint),
@@ -126,6 +128,14 @@ function renderImpact(report: PlanReport, paint: Paint): readonly string[] {
       wrapText(`  ${label}${text === '' ? '' : `: ${text}`}`, paint.columns, '    ').map(colours[severity]),
     ),
   ]
+}
+
+function renderFactCommands(report: PlanReport, paint: Paint): readonly string[] {
+  const lines = groupFactCommands(report).flatMap(({ hosts, command }) => [
+    ...wrapText(`  on ${hosts}:`, paint.columns, '  '),
+    ...wrapCommand(`$ ${command}`, paint.columns - 4).map(line => `    ${line}`),
+  ])
+  return lines.length === 0 ? [] : [paint.bold(FACT_COMMANDS_HEADING), ...lines]
 }
 
 function formatDigestAndSource(report: PlanReport): string {

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { checkStepsAgainstFacts } from '../../src/steps/rules.ts'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
@@ -83,4 +84,34 @@ it('keeps secret ones out of all that it writes', async () => {
     .map(one => readFileSync(join(one.parentPath, one.name), 'utf8'))
   expect(written.length).toBeGreaterThan(2)
   expect([...written, said].join('\n')).not.toContain('very-secret')
+})
+
+it.each([
+  ['text', true],
+  ['text', false],
+  ['md', true],
+  ['md', false],
+  ['html', false],
+] as const)('shows the commands of facts in a plan as %s (offline: %s)', async (format, offline) => {
+  const more = `facts:
+  unused: { shell: touch /srv/unused }
+  later: { argv: [cat, /srv/later], after: Machine }
+`
+  const lastStep = `  - { name: Later, hosts: [k1], when: facts.later == "x", file: { path: /x, content: x } }\n`
+  writeFileSync(join(folder, 'more.yml'), playbook.replace('facts:\n', more) + lastStep)
+  said = ''
+  await plan({ file: 'more.yml', format, offline, detailedExitcode: false }, cluster.io)
+  expect(said).toContain('k1, w1')
+  for (const command of ['touch /srv/unused', 'cat /srv/release', 'cat /srv/token', 'cat /srv/later'])
+    expect(said).toContain(command)
+})
+
+it('names a command that ran without an answer, since no plan records it', async () => {
+  const { topology } = await loadValidPlaybook('site.yml', cluster.io)
+  const listMessages = (facts: Parameters<typeof checkStepsAgainstFacts>[1]) =>
+    checkStepsAgainstFacts(topology, facts).flatMap(({ code, message }) => (code === 'RB0964' ? message : []))
+  expect(listMessages(new Map([['os.machine@k1', null]]))).toEqual([
+    "the command of 'facts.release' gave no answer on k1: cat /srv/release",
+  ])
+  expect(listMessages(new Map())).toEqual([])
 })

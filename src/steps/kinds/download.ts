@@ -1,4 +1,5 @@
 import type { Op } from '../../plan/step.ts'
+import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
@@ -54,7 +55,11 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: Ke
   const { host, read } = context
   const url = read.text(spec.url, [...keyPath, 'url'])
   if (!/^https?:\/\/[^\s/]+(\/\S*)?$/.test(url))
-    throw invalidValue([...keyPath, 'url'], `'${url}' is no address`, 'it begins with https:// or http://')
+    throw invalidValue(
+      [...keyPath, 'url'],
+      `'${hideUrlPasswords(url)}' is no address`,
+      'it begins with https:// or http://',
+    )
   const sha256 = readSha256(context, spec.sha256, [...keyPath, 'sha256'])
   const validatePath = spec.extract === undefined ? validateFilePath : validateAbsolutePath
   const target = readFileTarget(spec, '0644', context, keyPath, validatePath)

@@ -1,3 +1,4 @@
+import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { APT } from '../../catalog/os/apt.ts'
 import { exit } from '../../catalog/os/model.ts'
@@ -53,7 +54,7 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
   if (!/^(https?:\/\/?|file:\/{1,3})[^\s/]\S*$/.test(url))
     throw invalidValue(
       [...keyPath, 'url'],
-      `'${url}' is no address`,
+      `'${hideUrlPasswords(url)}' is no address`,
       'it begins with https://, http:// or file:///',
     )
   const readWords = (given: readonly string[], part: keyof PackageSourceSpec): readonly string[] =>

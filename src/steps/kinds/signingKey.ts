@@ -1,4 +1,5 @@
 import type { Change } from '../../plan/step.ts'
+import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import type { HostContext } from '../stepKind.ts'
@@ -66,7 +67,11 @@ export function draftSigningKey(
   const url = read.text(keyUrl, [...keyPath, 'keyUrl'])
   const sha256 = readSha256(context, spec.keySha256, [...keyPath, 'keySha256'])
   if (!/^https?:\/\/[^\s/]\S*$/.test(url))
-    throw invalidValue([...keyPath, 'keyUrl'], `'${url}' is not a URL`, 'it begins with https://')
+    throw invalidValue(
+      [...keyPath, 'keyUrl'],
+      `'${hideUrlPasswords(url)}' is not a URL`,
+      'it begins with https://',
+    )
   if (url.startsWith('http:') && sha256 === '')
     throw invalidKeys(
       [...keyPath, 'keyUrl'],

@@ -101,7 +101,7 @@ export function listFactQueries(topology: Topology): FactQueries {
         const queryByHost = new Map<HostName, FactRef | StepError>()
         for (const host of Object.keys(topology.hosts)) {
           const targetHost = spec.host ?? host
-          if (topology.hosts[targetHost] === undefined) continue
+          if (!Object.hasOwn(topology.hosts, targetHost)) continue
           const createReader = (): ValueReader => createValueReader(language, scopes.of(targetHost))
           queryByHost.set(
             host,

@@ -1,5 +1,6 @@
 import { mapValues } from '../../plan/collections.ts'
 import type { FactRef, Op, Value } from '../../plan/step.ts'
+import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { ActionSpec } from '../../playbook/steps.ts'
 import { machineQuery } from '../../catalog/os/facts.ts'
 import type { HostContext } from '../stepKind.ts'
@@ -53,8 +54,11 @@ function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonl
     if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
   }
   const manualTask = (ask: string): Op => ({ ask, answer: { enum: ['yes'] } })
-  if (action.kind !== 'template' || action.candidates !== undefined)
-    return [manualTask(`By hand on ${host}, with what the machine is: ${JSON.stringify(action)}`)]
+  if (action.kind !== 'template' || action.candidates !== undefined) {
+    const keys = JSON.stringify(action)
+    const shownKeys = action.kind === 'command' ? keys : hideUrlPasswords(keys)
+    return [manualTask(`By hand on ${host}, with what the machine is: ${shownKeys}`)]
+  }
   const { path, mode = '0644', text, source } = action
   return [
     { write: read.text(path, ['path']), content: text, mode },

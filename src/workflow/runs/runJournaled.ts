@@ -7,6 +7,7 @@ import { forecastPlan } from '../../plan/preview.ts'
 import { computeMargins } from '../../plan/quorum.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
 import type { FactRef, Plan, Step } from '../../plan/step.ts'
+import { listUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { Event } from '../../run/event.ts'
 import { execute } from '../../run/execute.ts'
 import { compareRunWithPlan } from '../../run/fidelity.ts'
@@ -253,6 +254,7 @@ function suggestNextCommand(run: Run, { next, io }: JournaledRun): string {
 
 /** Registers all secrets of the plan for masking up front, because any step may print another step's secret. */
 function registerPlanSecrets(plan: Plan, world: World): void {
+  for (const password of plan.steps.flatMap(listUrlPasswords)) world.redact.add(password)
   for (const reference of listSecretReferences(plan)) {
     try {
       world.secret(reference)

@@ -1,0 +1,53 @@
+/** Makes the commands under a playbook's `facts:` visible to reviewers. They run on hosts, but belong to no step. */
+import { visitNestedObjects } from '../../plan/collections.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
+import { parseFactKey } from '../../plan/factChanges.ts'
+import type { Finding } from '../../plan/finding.ts'
+import type { StepDescriber } from '../../plan/kind.ts'
+import { showCommand } from '../../plan/show.ts'
+import type { FactRef, Json, Plan } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { StepError } from '../errors.ts'
+import { stepFinding } from '../pages.ts'
+import { LATER_FACT } from './data.ts'
+import { listFactQueries, playbookFact, secretPlaybookFact } from './playbookFacts.ts'
+
+/** Lists the commands that were run for the plan, then those that its steps run for secret facts and facts with `after`. */
+export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescriber['factCommands']> {
+  const queries = [...facts.keys()]
+    .filter(key => key.startsWith(`${playbookFact.name}@`))
+    .sort()
+    .map((key): FactRef => {
+      const { host, question } = parseFactKey(key)
+      return {
+        fact: playbookFact.name,
+        host,
+        args: JSON.parse(question.slice(playbookFact.name.length)) as Json,
+      }
+    })
+  const playbookSteps = plan.steps.filter(({ kind }) => /^steps?\./.test(kind))
+  visitNestedObjects(playbookSteps, object => {
+    const isQuery =
+      'fact' in object && (object.fact === LATER_FACT || object.fact === secretPlaybookFact.name)
+    if (isQuery && 'host' in object) queries.push(object as FactRef)
+  })
+  return queries.map(({ host, args }) => ({ host, command: playbookFact.probe(args) }))
+}
+
+/** Reports each command that has no answer from a host that answered other queries. `listFactCommands` cannot see those. */
+export function findUnansweredFacts(topology: Topology, facts: Facts): readonly Finding[] {
+  if (topology.facts === undefined) return []
+  const answeringHosts = new Set([...facts.keys()].map(key => parseFactKey(key).host))
+  const stepHosts = new Set(topology.steps?.flatMap(({ hosts }) => hosts))
+  return [...listFactQueries(topology)].flatMap(([name, queryByHost]) => {
+    const unanswered = new Map<string, FactRef>()
+    for (const [stepHost, query] of queryByHost) {
+      if (query instanceof StepError || query.fact !== playbookFact.name || !stepHosts.has(stepHost)) continue
+      if (answeringHosts.has(query.host) && !facts.has(factKey(query))) unanswered.set(query.host, query)
+    }
+    return [...unanswered.values()].map(({ host, args }) => {
+      const message = `the command of 'facts.${name}' gave no answer on ${host}: ${showCommand(playbookFact.probe(args))}`
+      return { ...stepFinding('RB0964', ['facts', name], message, 'make it end within 30 seconds'), host }
+    })
+  })
+}
