@@ -19,3 +19,8 @@ export function visitNestedObjects(value: unknown, visit: (object: object) => vo
   visit(value)
   for (const child of Object.values(value)) visitNestedObjects(child, visit)
 }
+
+/** Looks up a name that a user typed. A plain `object[name]` would also find `constructor` and `toString`. */
+export function getOwn<Value>(object: { readonly [key: string]: Value }, name: string): Value | undefined {
+  return Object.hasOwn(object, name) ? object[name] : undefined
+}

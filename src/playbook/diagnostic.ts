@@ -1,4 +1,6 @@
 import type { Finding } from '../plan/finding.ts'
+import { SECRET_WORDS } from '../plan/secretNames.ts'
+import { URL_PASSWORD } from '../plan/urlPasswords.ts'
 import { escapeForDisplay } from '../plan/visible.ts'
 import { type Lines, getLineText, offsetToPosition } from './lines.ts'
 import type { Range } from './placed.ts'
@@ -121,19 +123,22 @@ function maskSecrets(line: string): string {
     .replace(secretLine, replaceWithAsterisks)
     .replace(secretMember, replaceWithAsterisks)
     .replace(secretFlag, replaceWithAsterisks)
+    .replace(URL_PASSWORD, replaceWithAsterisks)
 }
 
-const secretName =
-  /(?:[A-Za-z]{0,40}[Pp]assword|passphrase|identity|secretKey|accessKey|accountKey|keyFile|key)["']?\s*:\s*/
-    .source
-const noReference = /(?!env:|file:|files?\/|[&*]?[\w./-]*\.(?:pem|asc|gpg|key)\b)/.source
+const secretName = String.raw`(?:[\w-]{0,40}(?:${SECRET_WORDS})|identity|keyFile|unlockKey|key)["']?\s*:\s*`
+/** Skips values that are no secrets: references, paths of key files, booleans, and the name of a variable or fact. */
+const noReference = `(?!${[
+  /(?:env|file|age|cmd|prompt):|files?\/|[&*]?[\w./-]*\.(?:pem|asc|gpg|key)\b/.source,
+  /(?:true|false|["']?\$\{\{ *[\w.]+ *\}\}["']?) *(?:[,}]|$)/.source,
+].join('|')})`
 /** Matches a YAML line such as `password: value`, whose secret extends to the end of the line. */
-const secretLine = new RegExp(`^([\\s-]*${secretName})${noReference}([^\\s{}].*)`)
+const secretLine = new RegExp(`^([\\s-]*${secretName})${noReference}([^\\s{}].*)`, 'i')
 const secretMember = new RegExp(
   `(${secretName})${noReference}("(?:[^"\\\\]|\\\\.)*"?|'[^']*'?|[^\\s,{}][^,}#]*)`,
-  'g',
+  'gi',
 )
-const secretFlag = /(--[a-z-]{0,40}(?:password|passphrase|key)=)([^'"\s,\]]+)/g
+const secretFlag = new RegExp(`(--[a-z-]{0,40}(?:${SECRET_WORDS}|key)=)([^'"\\s,\\]]+)`, 'g')
 
 function replaceWithAsterisks(_: string, name: string, value: string): string {
   return name + '*'.repeat(value.trimEnd().length) + ' '.repeat(value.length - value.trimEnd().length)

@@ -131,7 +131,8 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
     (host.roles ?? []).map(role => ({ name, role })),
   )
   for (const role of unique(customRoles.map(entry => entry.role)).sort()) {
-    roles[role] ??= unique(customRoles.filter(entry => entry.role === role).map(entry => entry.name)).sort()
+    if (Object.hasOwn(roles, role)) continue
+    roles[role] = unique(customRoles.filter(entry => entry.role === role).map(entry => entry.name)).sort()
   }
   return roles
 }

@@ -1,3 +1,4 @@
+import { getOwn } from '../plan/collections.ts'
 import type { HostName, Json } from '../plan/step.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { Path } from './placed.ts'
@@ -54,11 +55,11 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
   const hostVars: { [host: HostName]: NamedValues } = {}
   const ofRole = Object.keys(layers.roles).map(role => ({
     role,
-    hosts: new Set(roles[role]),
-    values: mergeLayers(layers.roles[role] ?? []),
+    hosts: new Set(getOwn(roles, role)),
+    values: mergeLayers(getOwn(layers.roles, role) ?? []),
   }))
   for (const host of Object.keys(playbook.hosts).sort()) {
-    const hostLayers = layers.hosts[host] ?? []
+    const hostLayers = getOwn(layers.hosts, host) ?? []
     const ofRoles = ofRole.filter(({ hosts }) => hosts.has(host))
     if (hostLayers.length + ofRoles.length === 0) continue
     const hostValues = mergeLayers(hostLayers)
@@ -78,7 +79,7 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
 }
 
 function checkRoleHasHosts(name: string, { hosts }: Playbook, { roles, report }: VariableContext): void {
-  if ((roles[name] ?? []).length > 0) return
+  if ((getOwn(roles, name) ?? []).length > 0) return
   const rolesWithHosts = Object.keys(roles).filter(role => (roles[role] ?? []).length > 0)
   const help = suggestName(name, rolesWithHosts, `roles of the ${Object.keys(hosts).length} hosts`)
   report('RB0220', ['roles', name], `no host has the role '${name}'`, help)
@@ -169,10 +170,13 @@ function locateVariable(
   if (varsIndex < 0 || name === undefined) return undefined
   const listCandidateLayers = (): readonly Layer[] => {
     if (varsIndex === 0) return layers.common
-    if (scope === 'roles') return layers.roles[key] ?? []
+    if (scope === 'roles') return getOwn(layers.roles, String(key)) ?? []
     if (scope !== 'hosts') return []
-    const hostRoles = Object.keys(layers.roles).filter(role => roles[role]?.includes(String(key)))
-    return [...(layers.hosts[key] ?? []), ...hostRoles.flatMap(role => layers.roles[role] ?? [])]
+    const hostRoles = Object.keys(layers.roles).filter(role => getOwn(roles, role)?.includes(String(key)))
+    return [
+      ...(getOwn(layers.hosts, String(key)) ?? []),
+      ...hostRoles.flatMap(role => getOwn(layers.roles, role) ?? []),
+    ]
   }
   const layer = listCandidateLayers().find(({ values }) => Object.hasOwn(values, name))
   return layer && { path: [...layer.path, name, ...rest], ...(layer.source && { source: layer.source }) }

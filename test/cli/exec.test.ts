@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { Unreachable } from '../../src/hosts/session.ts'
 import { exec, type ExecArgs } from '../../src/cli/verbs/exec.ts'
 import { lock } from '../../src/cli/verbs/lock.ts'
 import { type Standing, standing } from './standing.ts'
@@ -109,5 +110,26 @@ describe('exec', () => {
     expect(said.code).toBe(11)
     expect(said.err).toMatch(/^d1 ! could not be reached: /m)
     expect(said.out).toMatch(/^m1 \| /m)
+  })
+})
+
+it('refuses a name that only JavaScript objects have', async () => {
+  await expect(cluster.run(io => exec({ ...args, where: 'm1,constructor' }, io))).rejects.toThrow(
+    "'constructor' is neither a role nor a host",
+  )
+})
+
+it('prints the result although the host is lost before its audit log is written', async () => {
+  const session = {
+    probe: () => Promise.resolve([{ code: 0, stdout: 'done\n', stderr: '' }]),
+    exec: () => Promise.reject(new Unreachable('m1', 'lost', 'the connection was lost', 'retry')),
+    write: () => Promise.reject(new Error('nothing is written')),
+    close: () => Promise.resolve(),
+  }
+  const simulation = { connect: () => Promise.resolve(session), onPlan: () => undefined }
+  expect(await cluster.run(io => exec({ ...args, where: 'm1' }, { ...io, simulation }))).toEqual({
+    code: 0,
+    out: 'm1 | done\n',
+    err: 'the audit log could not be written on these hosts: m1\n',
   })
 })

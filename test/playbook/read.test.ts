@@ -155,3 +155,54 @@ steps:
   )
   expect(codes(file)).toEqual(['RB0204:5', 'RB0204:6'])
 })
+
+const STEPS = 'steps: [{ name: A, command: { argv: [a] } }]'
+
+describe('the source line of a diagnostic', () => {
+  const excerptOf = (line: string) =>
+    readPlaybook(
+      `runbook: 1\nname: x\nhosts: { a: { address: a } }\n${STEPS}\n${line}\n`,
+      'x.yml',
+      () => 'missing',
+    )
+      .diagnostics.map(({ excerpt }) => excerpt)
+      .join('\n')
+
+  it.each([
+    'secret: hunter2',
+    'token: hunter2',
+    'wrong: { unlockKey: hunter2 }',
+    'wrong: { API_TOKEN: "hunter2", a: b }',
+    'wrong: { DB_PASSWORD: hunter2 }',
+    'wrong: [login, --token=hunter2]',
+    'wrong: https://ann:hunter2@example.com/',
+  ])('masks %s', line => {
+    expect(excerptOf(line)).toBe(line.replace(/"?hunter2"?/, text => '*'.repeat(text.length)))
+  })
+
+  it.each(['wrong: { secret: true }', 'secret: age:a.age', 'token: "${{ facts.token }}"'])(
+    'keeps %s',
+    line => {
+      expect(excerptOf(line)).toBe(line)
+    },
+  )
+})
+
+describe('names that every JavaScript object has', () => {
+  const read = (rest: string) =>
+    readPlaybook(`runbook: 1\nname: x\n${STEPS}\n${rest}\n`, 'x.yml', () => 'missing')
+
+  it('are no role of a playbook that does not define them', () => {
+    const { diagnostics } = read('hosts: { a: { address: a } }\nroles: { constructor: { vars: { v: 1 } } }')
+    expect(diagnostics.map(({ code }) => code)).toContain('RB0220')
+  })
+
+  it('can name a host and a role', () => {
+    expect(read('hosts: { constructor: { address: a, roles: [web] } }').topology?.roles['web']).toEqual([
+      'constructor',
+    ])
+    expect(read('hosts: { a: { address: a, roles: [constructor] } }').topology?.hosts['a']?.roles).toEqual([
+      'constructor',
+    ])
+  })
+})

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { products } from '../../catalog/index.ts'
 import { auditScript } from '../../catalog/os/scripts.ts'
 import { Unreachable } from '../../hosts/session.ts'
+import { getOwn } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/fact.ts'
 import { quote } from '../../plan/quote.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
@@ -82,8 +83,8 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
         )
       : await runReadOnlyCommand(command, hosts, sessions, timeoutMs)
     const did = args.write ? 'changed' : 'looked'
-    await writeAuditLogs(results, sessions, { did, name: topology.name, run: id, command: line }, io)
     printResults(results, line, world, args.json, io)
+    await writeAuditLogs(results, sessions, { did, name: topology.name, run: id, command: line }, io)
     return getWorstExitCode(results)
   } finally {
     await sessions.closeAll()
@@ -94,7 +95,8 @@ function selectHosts(where: string, { hosts, roles }: Topology): readonly HostNa
   const names = where.split(',').filter(name => name !== '')
   const selected = new Set<HostName>()
   for (const name of names) {
-    const matchingHosts = name === 'all' ? Object.keys(hosts) : hosts[name] ? [name] : roles[name]
+    const matchingHosts =
+      name === 'all' ? Object.keys(hosts) : Object.hasOwn(hosts, name) ? [name] : getOwn(roles, name)
     if (matchingHosts === undefined || matchingHosts.length === 0) {
       const validNames = [
         'all',
@@ -214,20 +216,23 @@ async function writeAuditLogs(
 ): Promise<void> {
   const { who, from } = identifyController(io.env)
   const at = new Date(Date.now()).toISOString()
-  const failures = await Promise.all(
-    [...results].map(async ([host, result]) => {
-      if (result instanceof Unreachable) return []
-      const entry = JSON.stringify({ at, who, from, ...details, code: result.code ?? null })
-      const argv = ['sh', '-c', auditScript, 'runbook-os-audit', entry]
-      const session = await sessions.to(host)
-      const exit = await session.exec(
-        { argv, env: {} },
-        { job: `${details.run}-${host}-audit`, timeoutMs: 30_000, onLine: () => undefined },
-      )
-      return exit.code === 0 ? [] : [host]
-    }),
+  const reachedHosts = [...results.keys()].filter(host => !(results.get(host) instanceof Unreachable))
+  const audits = await runOnEachHost(reachedHosts, sessions, (host, session) => {
+    const entry = JSON.stringify({
+      at,
+      who,
+      from,
+      ...details,
+      code: (results.get(host) as Exit).code ?? null,
+    })
+    return session.exec(
+      { argv: ['sh', '-c', auditScript, 'runbook-os-audit', entry], env: {} },
+      { job: `${details.run}-${host}-audit`, timeoutMs: 30_000, onLine: () => undefined },
+    )
+  })
+  const failedHosts = [...audits].flatMap(([host, audit]) =>
+    audit instanceof Unreachable || audit.code !== 0 ? [host] : [],
   )
-  const failedHosts = failures.flat()
   if (failedHosts.length > 0)
     io.err(`the audit log could not be written on these hosts: ${failedHosts.join(', ')}\n`)
 }

@@ -1,3 +1,4 @@
+import { getOwn } from '../../plan/collections.ts'
 import { type AbortRule, type Drill, type FaultSpec, type Phase, pickDrillRecords } from '../../plan/drill.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -48,7 +49,7 @@ export function resolveDrill(
   const phases = resolvePhases(file, hostsOf, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
   const from = canaries.from ?? chooseUnaffectedCanaryHost(topology, phases)
-  if (topology.hosts[from] === undefined)
+  if (!Object.hasOwn(topology.hosts, from))
     report(
       'RB0950',
       ['canaries', 'from'],
@@ -153,7 +154,7 @@ function selectHosts(
   const matching = Object.keys(topology.hosts).filter(
     name =>
       (namedHosts.length === 0 || namedHosts.includes(name)) &&
-      (role === undefined || topology.roles[role]?.includes(name) === true) &&
+      (role === undefined || getOwn(topology.roles, role)?.includes(name) === true) &&
       (site === undefined || topology.hosts[name]?.site === site),
   )
   return lastCount === undefined ? matching : matching.slice(-lastCount)

@@ -13,7 +13,7 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
   const sites = new Set(Object.values(hosts).flatMap(host => host.site ?? []))
   const names = text.split(',').map(name => name.trim())
   const excluded = names.flatMap(name => {
-    if (hosts[name] !== undefined) return [name]
+    if (Object.hasOwn(hosts, name)) return [name]
     const siteHosts = Object.values(hosts).filter(host => host.site === name)
     if (siteHosts.length > 0) return siteHosts.map(host => host.name)
     const suggestion = findClosestMatch(name, [...Object.keys(hosts), ...sites])

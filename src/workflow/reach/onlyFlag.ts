@@ -126,7 +126,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
     if (matchingHosts !== undefined && isStep)
       throw new Quit(
         'usage',
-        `--only: '${name}' is a ${hosts[name] === undefined ? 'role' : 'host'} and a step`,
+        `--only: '${name}' is a ${Object.hasOwn(hosts, name) ? 'host' : 'role'} and a step`,
         `write host:${name} or step:${name}`,
       )
     if (matchingHosts !== undefined) return { word, hosts: matchingHosts }

@@ -46,7 +46,7 @@ async function* listCopies(
 export async function fetchRun(named: string, file: string, runsDir: string, io: Io): Promise<string> {
   const { playbook, sessions } = await connectToPlaybookHosts(file, io)
   const { hosts, name } = playbook.topology
-  if (hosts[named] === undefined)
+  if (!Object.hasOwn(hosts, named))
     throw new Quit('usage', `${file} has no host '${named}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
   const otherNames = new Set<string>()
   try {

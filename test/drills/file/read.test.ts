@@ -82,3 +82,11 @@ describe('the file of a drill', () => {
     },
   )
 })
+
+it('reports a host or role that only JavaScript objects have', () => {
+  const text = `${whole.replace('host: d3', 'role: constructor')}canaries: { from: constructor }\n`
+  const { file } = readDrill(text, 'd.yml')
+  if (file === undefined) throw new Error('not read')
+  const paths = resolveDrill(file, topology, ['apply']).findings.map(({ path }) => path.at(-1))
+  expect(paths).toEqual(expect.arrayContaining(['role', 'from']))
+})

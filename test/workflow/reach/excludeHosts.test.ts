@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from 'vitest'
 import { compilePlan } from '../../../src/catalog/compile.ts'
 import { checkStepsAgainstFacts } from '../../../src/steps/rules.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
-import { excludeHosts } from '../../../src/workflow/reach/excludeHosts.ts'
+import { excludeHosts, parseWithoutFlag } from '../../../src/workflow/reach/excludeHosts.ts'
 import { products, seen as facts, step, topologyOf } from '../../steps/toy.ts'
 
 beforeAll(loadStepTools)
@@ -23,4 +23,8 @@ it('asks nothing of a host that is left out, but what others need of it', () => 
   }
   expect(codes([own])).toEqual([])
   expect(codes([own, needing])).toEqual(['RB0909 m1'])
+})
+
+it('refuses a name that only JavaScript objects have', () => {
+  expect(() => parseWithoutFlag('constructor', topologyOf([]))).toThrow("no host and no site 'constructor'")
 })
