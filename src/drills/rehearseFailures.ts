@@ -16,7 +16,7 @@ import {
 import { buildPlaceholderAnswers } from './answers.ts'
 import { createSimulatedWorld, runDrillSegment } from './runSegment.ts'
 import type { ValidDrill } from './load.ts'
-import { listActiveFaults, readHostFaults } from './engine/watch.ts'
+import { getObservedFaults, listActiveFaults, readHostFaults } from './engine/watch.ts'
 
 interface SimulationResult {
   readonly events: readonly Event[]
@@ -132,9 +132,14 @@ async function simulateDrill(
   return { events, outcome, calls, activeFaults }
 }
 
-async function listFaultsActiveAfterUndoTimers(world: World): Promise<readonly string[]> {
+export async function listFaultsActiveAfterUndoTimers(world: World): Promise<readonly string[]> {
   await world.clock.sleep(LONGEST_TIMER_MS)
   const hosts = Object.keys(world.hosts)
   const { facts } = await readHostFaults(hosts, world, openSessions(world.hosts, world.connect))
-  return listActiveFaults(facts, hosts).map(({ fault, host }) => `${host}: ${fault}`)
+  return [
+    ...listActiveFaults(facts, hosts).map(({ fault, host }) => `${host}: ${fault}`),
+    ...hosts
+      .filter(host => getObservedFaults(facts, host) === undefined)
+      .map(host => `${host}: unknown, since the host does not answer`),
+  ]
 }

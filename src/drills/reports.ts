@@ -37,7 +37,7 @@ export function buildSavedDrillReport({ at: location, record, past: journal }: S
     .update(readFileSync(location.journal).subarray(0, journal.bytes))
     .digest('hex')
   const earlierIds = listDrillIds(dirname(location.folder)).filter(
-    id => id < location.id && id.includes(record.drill.name),
+    id => id < location.id && parseDrillName(id) === parseDrillName(location.id),
   )
   const { note } = journal
   return buildDrillReport(
@@ -45,6 +45,11 @@ export function buildSavedDrillReport({ at: location, record, past: journal }: S
     journal.events,
     earlierIds.at(-1),
   )
+}
+
+/** The id of a drill run is DATE-TIME-NAME-SUFFIX. */
+function parseDrillName(id: string): string {
+  return id.split('-').slice(2, -1).join('-')
 }
 
 export function renderSavedDrill(saved: SavedDrill, format: ReportFormat): string {

@@ -105,7 +105,9 @@ export function buildDrillReport(
   const { drill } = source
   const figures = computeDrillMetrics(events, drill)
   const objectives = evaluateObjectives(figures, drill)
-  const ended = filterByKind(events, 'drill-ended').at(-1)
+  const lastStartIndex = events.findLastIndex(({ kind }) => kind === 'drill-started')
+  // An ending from before a resume is outdated.
+  const ended = filterByKind(events.slice(lastStartIndex + 1), 'drill-ended').at(-1)
   const started = filterByKind(events, 'drill-started')[0]
   const snapshots = filterByKind(events, 'quorums')
   const phases = drill.phases.map(phase => buildPhaseReport(phase, events))
@@ -175,7 +177,10 @@ function secondsBetween(from: string, to: string): number {
 function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
   const { id, kind, title, plannedSeconds, checkpoint } = phase
   const started = filterByKind(events, 'phase-started').find(event => event.phase === id)
-  const ended = filterByKind(events, 'phase-ended').findLast(event => event.phase === id)
+  const lastStartIndex = events.findLastIndex(event => event.kind === 'phase-started' && event.phase === id)
+  const ended = filterByKind(events.slice(lastStartIndex + 1), 'phase-ended').findLast(
+    event => event.phase === id,
+  )
   const phaseEvents = filterEventsOfPhase(events, id)
   const reply =
     filterByKind(phaseEvents, 'manual').at(-1) ??
