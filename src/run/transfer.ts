@@ -135,6 +135,7 @@ async function verifyStoredFiles(
     if (result.wrong.length > 0)
       throw new StoreError(result.wrong.join('; '), result.isUnread ? UNREAD_ARCHIVE_HELP : BAD_ARCHIVE_HELP)
     log(`${name}: ${result.entries} entries, sha256 ${result.sha256}`)
+    for (const warning of result.warnings) log(warning)
     sums.push(`${result.sha256}  ${name.slice(name.lastIndexOf('/') + 1)}\n`)
   }
   await store.put(op.manifest, streamText(sums.join('')))

@@ -11,6 +11,8 @@ export interface VerifiedArchive {
   readonly entries: number
   /** Problems found. Empty if the file is intact. */
   readonly wrong: readonly string[]
+  /** Damage that the source had already, and that does not prevent a restore. */
+  readonly warnings: readonly string[]
   /** Set if the store did not deliver the file, so nothing is known of its content. */
   readonly isUnread?: true
 }
@@ -43,6 +45,7 @@ export async function verifyArchive(
     stream.end = true
   })()
   const wrong: string[] = []
+  const warnings: string[] = []
   let names: readonly string[] = []
   let files: number | undefined
   const decrypted = secret === undefined ? hashedBytes : store.opened(hashedBytes, secret)
@@ -51,11 +54,12 @@ export async function verifyArchive(
       const images = await verifyRegistryArchive(decrypted)
       files = images.files
       wrong.push(...images.wrong.map(problem => `${name}: ${problem}`))
+      warnings.push(...images.warnings.map(warning => `warning: ${name}: ${warning}`))
     } else names = await (proof.form === 'tar' ? listTarFiles(decrypted) : listJsonKeys(decrypted))
   } catch (error) {
     if (error instanceof StoreError) {
       const problem = `${name} could not be read back: ${error.message}`
-      return { bytes: size, sha256: '', entries: 0, wrong: [problem], isUnread: true }
+      return { bytes: size, sha256: '', entries: 0, wrong: [problem], warnings, isUnread: true }
     }
     if (!(error instanceof CorruptArchiveError)) throw error
     wrong.push(`${name} is corrupt: ${error.message}`)
@@ -78,7 +82,7 @@ export async function verifyArchive(
       if (!names.some(path => pattern.test(path))) wrong.push(`${name} holds no file like ${entry}`)
     }
   }
-  return { bytes: size, sha256, entries, wrong }
+  return { bytes: size, sha256, entries, wrong, warnings }
 }
 
 /** Maximum number of file names kept in memory. Real archives have far fewer. */

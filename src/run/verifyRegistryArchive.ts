@@ -16,16 +16,20 @@ const MAX_LISTED_TAGS = 5
 /**
  * Reads a tar of a registry's storage and reports tags whose manifest or layers are missing from the archive. Link
  * files must precede the blobs, because only the links identify which blobs are manifests.
+ * A manifest that cannot be parsed is only a warning: the archive's checksum shows that it was damaged in the registry
+ * already, and refusing the archive would keep every other image from being restored.
  */
-export async function verifyRegistryArchive(
-  bytes: Bytes,
-): Promise<{ readonly files: number; readonly wrong: readonly string[] }> {
+export async function verifyRegistryArchive(bytes: Bytes): Promise<{
+  readonly files: number
+  readonly wrong: readonly string[]
+  readonly warnings: readonly string[]
+}> {
   const tags: { folder: string; name: string; repository: string; digest: string }[] = []
   const incomplete = new Set<string>()
   const manifests = new Set<string>()
   const revisions = new Set<string>()
   const blobs = new Set<string>()
-  const referencesByManifest = new Map<string, readonly string[]>()
+  const referencesByManifest = new Map<string, readonly string[] | 'damaged'>()
   let files = 0
   await readTar(bytes, ({ path, size }) => {
     files += 1
@@ -51,10 +55,14 @@ export async function verifyRegistryArchive(
     if (!manifests.has(blob) || size > MAX_MANIFEST_BYTES) return undefined
     return text => referencesByManifest.set(blob, listReferencedDigests(text))
   })
+  const listParts = (digest: string): readonly string[] => {
+    const references = referencesByManifest.get(digest) ?? []
+    return references === 'damaged' ? [] : references
+  }
   const findMissingBlob = (digest: string, visited: readonly string[] = []): string | undefined => {
     if (!blobs.has(digest)) return digest
     if (visited.includes(digest)) return undefined
-    for (const part of referencesByManifest.get(digest) ?? []) {
+    for (const part of listParts(digest)) {
       const missing = findMissingBlob(part, [...visited, digest])
       if (missing !== undefined) return missing
     }
@@ -65,9 +73,23 @@ export async function verifyRegistryArchive(
     const missing = revisions.has(`${repository}@${digest}`) ? findMissingBlob(digest) : digest
     return missing === undefined ? [] : [`${name} lacks sha256:${missing}`]
   })
-  const more = broken.length > MAX_LISTED_TAGS ? `, and ${broken.length - MAX_LISTED_TAGS} more` : ''
-  const problem = `nobody could pull ${broken.slice(0, MAX_LISTED_TAGS).join(', ')}${more}: what they lack was lost on the way; make another set`
-  return { files, wrong: broken.length === 0 ? [] : [problem] }
+  const damaged = tags
+    .filter(({ digest }) =>
+      [digest, ...listParts(digest)].some(part => referencesByManifest.get(part) === 'damaged'),
+    )
+    .map(({ name }) => name)
+  const problem = `nobody could pull ${formatTags(broken)}: what they lack was lost on the way; make another set`
+  const warning = `these tags have a damaged manifest: ${formatTags(damaged)}; push them again, or delete them`
+  return {
+    files,
+    wrong: broken.length === 0 ? [] : [problem],
+    warnings: damaged.length === 0 ? [] : [warning],
+  }
+}
+
+function formatTags(tags: readonly string[]): string {
+  const more = tags.length > MAX_LISTED_TAGS ? `, and ${tags.length - MAX_LISTED_TAGS} more` : ''
+  return tags.slice(0, MAX_LISTED_TAGS).join(', ') + more
 }
 
 interface Descriptor {
@@ -78,18 +100,19 @@ interface Descriptor {
 }
 
 /** Returns the digests referenced by a manifest, a manifest list or a schema 1 manifest. */
-function listReferencedDigests(text: string): readonly string[] {
-  let manifest: { readonly [key: string]: unknown }
+function listReferencedDigests(text: string): readonly string[] | 'damaged' {
   try {
-    manifest = JSON.parse(text) as typeof manifest
+    const manifest = JSON.parse(text) as {
+      readonly [key: string]: Descriptor | readonly Descriptor[] | undefined
+    }
+    return ['config', 'layers', 'manifests', 'fsLayers']
+      .flatMap(key => manifest[key] ?? [])
+      .flatMap(({ digest, blobSum, urls }) => {
+        const reference = digest ?? blobSum
+        return typeof reference === 'string' && urls === undefined ? [reference.replace(/^sha256:/, '')] : []
+      })
   } catch {
-    return []
+    // The text is not JSON, or has null in place of an object.
+    return 'damaged'
   }
-  const descriptors = ['config', 'layers', 'manifests', 'fsLayers'].flatMap(
-    key => (manifest[key] ?? []) as Descriptor | readonly Descriptor[],
-  )
-  return descriptors.flatMap(({ digest, blobSum, urls }) => {
-    const reference = digest ?? blobSum
-    return typeof reference === 'string' && urls === undefined ? [reference.replace(/^sha256:/, '')] : []
-  })
 }

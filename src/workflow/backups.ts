@@ -115,6 +115,7 @@ export async function findSetProblems(
     if (result.wrong.length === 0 && listed !== result.sha256)
       problems.push(`${path} is not the file that SHA256SUMS names`)
     problems.push(...result.wrong)
+    for (const warning of result.warnings) log(warning)
     log(
       `${path}: ${result.wrong.length === 0 ? `${String(result.entries)} entries, sha256 ${result.sha256}` : 'refused'}`,
     )

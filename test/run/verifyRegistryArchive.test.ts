@@ -82,3 +82,16 @@ it('does not take a manifest of another repository for its own', async () => {
   write('v2/repositories/b/_manifests/tags/1/current/link', named(text).digest)
   expect((await seen()).wrong[0]).toMatch(/pull b:1 lacks sha256:\w+:/)
 })
+
+it.each(['', '{"layers": [', 'null', '{"layers": [null]}'])(
+  'warns of a tag whose manifest is %j, and keeps the other images restorable',
+  async text => {
+    write(`v2/repositories/a/_manifests/revisions/sha256/${hex(text)}/link`, named(text).digest)
+    write('v2/repositories/a/_manifests/tags/1/current/link', named(text).digest)
+    blob(text)
+    expect(await seen()).toMatchObject({
+      wrong: [],
+      warnings: [expect.stringMatching(/damaged manifest: a:1;/)],
+    })
+  },
+)

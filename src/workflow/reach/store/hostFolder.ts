@@ -1,5 +1,7 @@
+import { buffer } from 'node:stream/consumers'
 import type { Session } from '../../../hosts/session.ts'
 import { BLOCK_BYTES } from '../../../hosts/protocol/calls.ts'
+import { buildPathProbe, isPathMissing } from '../../../plan/pathProbe.ts'
 import { StoreError } from '../../../run/store.ts'
 import { rechunk } from '../../../run/transfer.ts'
 import type { RawStore } from './raw.ts'
@@ -18,7 +20,7 @@ export function openHostFolderStore(host: string, path: string, session: () => P
       'look at the disk of that host, then resume',
       mayBeDone,
     )
-  return {
+  const store: RawStore = {
     async put(name, bytes) {
       const connection = await session()
       if (connection.take === undefined) throw storeError('this way to it takes no large files')
@@ -42,8 +44,15 @@ export function openHostFolderStore(host: string, path: string, session: () => P
       }
     },
     async text(name) {
-      const piece = await (await session()).read?.(pathOf(name), 0, PIECE_BLOCKS)
-      return piece === undefined ? undefined : Buffer.from(piece.bytes).toString('utf8')
+      try {
+        return (await buffer(store.get(name))).toString('utf8')
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error
+        const argv = buildPathProbe('there', pathOf(name))
+        const [exit] = await (await session()).probe([{ argv, env: {} }], { timeoutMs: 30_000 })
+        if (exit !== undefined && isPathMissing(exit)) return undefined
+        throw error
+      }
     },
     async folders() {
       const argv = ['sh', '-c', LIST_FOLDERS_SCRIPT, 'runbook-store-folders', path]
@@ -62,6 +71,7 @@ export function openHostFolderStore(host: string, path: string, session: () => P
         throw storeError(`${pathOf(name)} could not be removed`, exit.stderr, exit.code === undefined)
     },
   }
+  return store
 }
 
 const LIST_FOLDERS_SCRIPT = `[ -d "$1" ] || exit 0

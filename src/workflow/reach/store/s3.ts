@@ -53,7 +53,7 @@ export function openS3Store(options: S3Options): RawStore {
       let continuation = ''
       do {
         const xml = await list(`delimiter=%2F&prefix=${encodeURIComponent(prefix)}${continuation}`)
-        const prefixElements = readXmlElements(xml, 'CommonPrefixes')
+        const prefixElements = findXmlElements(xml, 'CommonPrefixes')
         folders.push(...prefixElements.flatMap(element => readXmlElement(element, 'Prefix') ?? []))
         const token = readXmlElement(xml, 'NextContinuationToken')
         continuation = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`
@@ -180,20 +180,25 @@ function requireSuccess(response: S3Answer, failure: string): S3Answer {
   throw createS3Error(failure, reason.trim(), mayBeDone)
 }
 
-function readXmlElements(xml: string, name: string): readonly string[] {
+/** Returns the XML inside each element with this name, still escaped. */
+function findXmlElements(xml: string, name: string): readonly string[] {
   const elementPattern = new RegExp(`<${name}>(.*?)</${name}>`, 'gs')
-  return [...xml.matchAll(elementPattern)].map(([, content = '']) => unescapeXml(content))
+  return [...xml.matchAll(elementPattern)].map(([, content = '']) => content)
+}
+
+function readXmlElements(xml: string, name: string): readonly string[] {
+  return findXmlElements(xml, name).map(unescapeXml)
 }
 
 function readXmlElement(xml: string, name: string): string | undefined {
   return readXmlElements(xml, name)[0]
 }
 
+const XML_ENTITIES: { readonly [name: string]: string } = { lt: '<', gt: '>', quot: '"', apos: "'", amp: '&' }
+
 function unescapeXml(text: string): string {
-  return text
-    .replaceAll('&lt;', '<')
-    .replaceAll('&gt;', '>')
-    .replaceAll('&quot;', '"')
-    .replaceAll('&apos;', "'")
-    .replaceAll('&amp;', '&')
+  return text.replaceAll(
+    /&(lt|gt|quot|apos|amp|#\d{1,6}|#x[\da-fA-F]{1,5});/g,
+    (_, name: string) => XML_ENTITIES[name] ?? String.fromCodePoint(Number(name.replace('#', '0'))),
+  )
 }

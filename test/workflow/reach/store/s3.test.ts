@@ -100,3 +100,10 @@ it.each([
   if (isKnown) expect(sizes.size).toBe(1)
   expect(partSize(0, 1000)).toBe(8 * MIB)
 })
+
+it('unescapes the names of folders once, also numeric references', async () => {
+  const store = await open([])
+  // The bucket puts its keys into the XML as they are.
+  for (const escaped of ['a&amp;lt;b', 'ann&#39;s', 'c&#x26;d']) objects.set(`${escaped}/x`, Buffer.from(''))
+  expect(await store.folders()).toEqual(['a&lt;b', "ann's", 'c&d'])
+})
