@@ -57,11 +57,16 @@ async function configuredDatabaseUrl(databaseFlag: string | undefined, io: Io): 
       'the team database setting must be a URL like postgresql://user@host/name',
       'pass the variable or file that contains the URL: --database env:NAME',
     )
-  if (isUrl && new URL(url).password !== '')
+  if (isUrl && hasPassword(new URL(url)))
     throw new Quit(
       'usage',
       'a password on the command line can be seen by everybody on this machine',
       `put the URL into a variable: --database env:${DATABASE_VARIABLE}`,
     )
   return url
+}
+
+/** PostgreSQL's clients also take `password` and `sslpassword` as query parameters. */
+function hasPassword({ password, searchParams }: URL): boolean {
+  return password !== '' || searchParams.has('password') || searchParams.has('sslpassword')
 }

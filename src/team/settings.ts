@@ -12,7 +12,7 @@ import { describeSchemaErrors } from '../playbook/shape.ts'
 import type { TeamFile } from '../playbook/team.gen.ts'
 import validate from '../playbook/validateTeam.gen.js'
 import { parseYaml } from '../playbook/yaml.ts'
-import { isAncestor, readGit, resolveCommit } from '../workflow/review/git.ts'
+import { isAncestor, readCommittedFile, readGit, resolveCommit } from '../workflow/review/git.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { parseCron } from './cron.ts'
@@ -58,7 +58,7 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
   const path = join(io.cwd, TEAM_FILE)
   const localText = existsSync(path) ? readText(path, 'docs/team.md shows one') : undefined
   const hash = findBranchCommit(branch, io.cwd)
-  const committedText = hash === undefined ? undefined : readGit(io.cwd, ['show', `${hash}:./${TEAM_FILE}`])
+  const committedText = hash === undefined ? undefined : readCommittedFile(io.cwd, hash, TEAM_FILE)
   if (hash !== undefined && committedText !== undefined) {
     if (
       typeof localText === 'string' &&

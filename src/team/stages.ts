@@ -1,5 +1,5 @@
 import { accessSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { isAbsolute, join, relative, resolve } from 'node:path'
+import { isAbsolute, join, relative, resolve, sep } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readSavedPlan } from '../plan/saved.ts'
 import type { HostLease } from '../run/leaseState.ts'
@@ -129,7 +129,7 @@ export function toPathArgument(file: string, cwd: string): string {
 
 export function requirePathInside(file: string, cwd: string): string {
   const relativePath = relative(cwd, resolve(cwd, file))
-  if (relativePath.startsWith('..') || isAbsolute(relativePath))
+  if (relativePath.split(sep)[0] === '..' || isAbsolute(relativePath))
     throw new Quit(
       'refused',
       `${file} is not in ${cwd}`,
@@ -165,7 +165,8 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
   const startMs = performance.now()
   for (let kills = 0; ;) {
     const run = findNewestRun(command.runsDir)
-    const host = run === undefined ? await findHostLockedByPlan(command, io.cwd) : undefined
+    const { host, failure } = run === undefined ? await findHostLockedByPlan(command, io.cwd) : {}
+    if (failure !== undefined) return failure
     const isBegun = run !== undefined || host !== undefined
     const args = startOrResumeArgs(command, run, host)
     const result = await spawnRunbook([...args, dir], io.cwd)
@@ -209,20 +210,28 @@ function findNewestRun(runsDir: string): RunFolder | undefined {
   return undefined
 }
 
-/** Returns a host whose lock belongs to an active or interrupted run of this plan. */
+/**
+ * Finds a host whose lock belongs to an active or interrupted run of this plan. If no host tells its lock, the run may
+ * have begun on another machine, so `failure` has the reason and nothing may be started.
+ */
 async function findHostLockedByPlan(
   { digest, file }: ResumableCommand,
   cwd: string,
-): Promise<string | undefined> {
-  if (digest === undefined) return undefined
-  const { out } = await spawnRunbook(['lock', 'status', file, '--json'], cwd)
+): Promise<{ readonly host?: string | undefined; readonly failure?: ChildResult }> {
+  if (digest === undefined) return {}
+  const status = await spawnRunbook(['lock', 'status', file, '--json'], cwd)
+  const leases = parseLockStatus(status.out)
+  if (leases.length === 0 && status.code !== exits.ok) return { failure: { ...status, out: '' } }
+  const locked = leases.find(
+    ({ state, holder }) => (state === 'held' || state === 'interrupted') && holder?.plan === digest,
+  )
+  return { host: locked?.host }
+}
+
+function parseLockStatus(json: string): readonly HostLease[] {
   try {
-    const { hosts } = JSON.parse(out) as { readonly hosts: readonly HostLease[] }
-    return hosts.find(
-      ({ state, holder }) => (state === 'held' || state === 'interrupted') && holder?.plan === digest,
-    )?.host
+    return (JSON.parse(json) as { readonly hosts: readonly HostLease[] }).hosts
   } catch {
-    // The lock status is unavailable. `runbook apply` will report the reason.
-    return undefined
+    return []
   }
 }

@@ -15,7 +15,7 @@ import {
   type RequiredApprovals,
   requireSignatures,
 } from '../../workflow/review/approvals.ts'
-import { isAncestor, readGit, resolveCommit } from '../../workflow/review/git.ts'
+import { isAncestor, readGit, requireGitOutput, resolveCommit } from '../../workflow/review/git.ts'
 import { getPlanReport } from '../../workflow/review/planFile.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -154,9 +154,16 @@ function readEarlierRules(
       'check out the whole history (fetch-depth: 0, GIT_DEPTH: 0, or git fetch --unshallow); nothing was changed',
     )
   const range = `${base}..${branch}`
-  const laterCommits = readGit(folder, ['rev-list', '--first-parent', '--reverse', range, '--', RULES_FILE])
+  const laterCommits = requireGitOutput(folder, [
+    'rev-list',
+    '--first-parent',
+    '--reverse',
+    range,
+    '--',
+    RULES_FILE,
+  ])
   // Drop the newest commit: that version of the rules is the current one, which is checked separately.
-  const commits = [base, ...(laterCommits?.match(/\w+/g) ?? [])].slice(0, -1)
+  const commits = [base, ...(laterCommits.match(/\w+/g) ?? [])].slice(0, -1)
   return new Map(
     commits.map(version => {
       const rules = readApprovalRules(version, playbook, io)

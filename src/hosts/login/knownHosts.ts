@@ -70,7 +70,9 @@ export function verifyHostKey(
   if (unmarked.some(line => line.key === base64Key)) return { ok: true }
   if (unmarked.length > 0) return { ok: false, why: 'changed', expected: unmarked }
   // Like OpenSSH, also accept a key that is recorded for the same host on port 22.
-  if (port !== 22 && verifyHostKey(knownHosts, address, 22, key).ok) return { ok: true }
+  // Unlike OpenSSH, also honour its revocation there, or `accept-new` would take the revoked key for a new one.
+  const onDefaultPort = port === 22 ? undefined : verifyHostKey(knownHosts, address, 22, key)
+  if (onDefaultPort?.ok === true || onDefaultPort?.why === 'revoked') return onDefaultPort
   const authority = lines.filter(line => line.marker === 'cert-authority')
   if (authority.length > 0) return { ok: false, why: 'authority', expected: authority }
   return { ok: false, why: 'unknown' }

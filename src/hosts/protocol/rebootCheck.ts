@@ -11,12 +11,16 @@ export function currentTimestamp(): Timestamp {
   return { wallMs: Date.now(), awakeMs: performance.now() }
 }
 
-/** A reboot can erase the host's record that a command started, so resending the command could run it twice. */
-export async function hasRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
+/**
+ * False only if the host's uptime proves that it has not rebooted. A reboot can erase the host's record that a command
+ * started, so resending the command could run it twice.
+ */
+export async function mayHaveRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
   const now = currentTimestamp()
   const elapsedMs = Math.max(now.wallMs - sent.wallMs, now.awakeMs - sent.awakeMs)
   const line = { argv: ['cat', '/proc/uptime'], env: {} }
   const call = { call: 'probe', id: 0, seconds: 10, line } as const
-  const { out: uptimeSeconds } = await sendAndAwaitResponse(shell, [call], 0, RESPONSE_GRACE_MS)
-  return Number.parseFloat(uptimeSeconds.toString()) * 1000 < elapsedMs
+  const { out } = await sendAndAwaitResponse(shell, [call], 0, RESPONSE_GRACE_MS)
+  const uptimeMs = Number.parseFloat(out.toString()) * 1000
+  return Number.isNaN(uptimeMs) || uptimeMs < elapsedMs
 }

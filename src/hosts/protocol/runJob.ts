@@ -6,7 +6,7 @@ import { type AgentCall, fenceCalls, jobFolderName } from './calls.ts'
 import { createOutputBuffer, createLineSplitter } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { appendNote, ceilToSeconds, RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
-import { type Timestamp, hasRebootedSince, currentTimestamp } from './rebootCheck.ts'
+import { type Timestamp, mayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
 import type { OutputSink } from './shell.ts'
 
 /** The first polls of a job come quickly, so that short commands finish with little delay. */
@@ -18,7 +18,7 @@ const JOB_START_TIMEOUT_MS = 60_000
 const NOTES = {
   gone: 'the command was started, and is gone without an exit code (killed, or the host went down): its progress is unknown',
   restarted:
-    'the host rebooted after the command was sent: it is unknown whether the command started and how far it got',
+    'the host rebooted after the command was sent, or did not tell its uptime: it is unknown whether the command started and how far it got',
   neverSeen: 'the host knows no such command: it never began, or was forgotten',
   forgotten:
     'the command was started, but the host has no record of it (the host crashed before saving the record, or was restored from a snapshot): its progress is unknown',
@@ -100,7 +100,7 @@ async function pollJob(
   const isFirst = job.pollCount === 0
   let startError = ''
   const status = await link.use(async (shell, pool, progress) => {
-    if (!isStarted && job.firstSentAt !== undefined && (await hasRebootedSince(shell, job.firstSentAt)))
+    if (!isStarted && job.firstSentAt !== undefined && (await mayHaveRebootedSince(shell, job.firstSentAt)))
       return ['restarted']
     job.firstSentAt ??= currentTimestamp()
     // When reattaching to a job, do not wait on the first poll, which only has to find out whether the job exists.

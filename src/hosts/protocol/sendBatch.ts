@@ -4,7 +4,7 @@ import { type BatchCall, buildBatchCalls, type BatchEventWord } from './batchCal
 import { createOutputBuffer } from './collect.ts'
 import { Fenced } from '../agent/lease.ts'
 import type { HostLink } from './link.ts'
-import { type Timestamp, hasRebootedSince, currentTimestamp } from './rebootCheck.ts'
+import { type Timestamp, mayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
 import { NOT_STARTED_CODE, TIMED_OUT } from '../session.ts'
 import type { BatchReceiver } from './shell.ts'
 import { RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
@@ -25,7 +25,7 @@ export async function sendBatch(link: HostLink, batch: Batch, host: string): Pro
   let timedOutStep: number | undefined
   return link.use(async (shell, _, progress) => {
     const lost = firstSentAt !== undefined
-    if (firstSentAt !== undefined && (await hasRebootedSince(shell, firstSentAt)))
+    if (firstSentAt !== undefined && (await mayHaveRebootedSince(shell, firstSentAt)))
       return { index: firstUnfinished, at: 'look', lost: true }
     firstSentAt ??= currentTimestamp()
     const calls = buildBatchCalls(steps.slice(firstUnfinished), soon)

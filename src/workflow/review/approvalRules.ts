@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path'
 import { parseForeignYaml } from '../../playbook/yaml.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
-import { readGit, resolveCommit } from './git.ts'
+import { readCommittedFile, resolveCommit } from './git.ts'
 
 export const RULES_FILE = 'approvals.yml'
 
@@ -42,7 +42,7 @@ export function readApprovalRules(
       `the base branch '${base}' is not in this checkout`,
       'fetch the branch first, with `git fetch`',
     )
-  const text = readGit(folder, ['show', `${base}:./${RULES_FILE}`])
+  const text = readCommittedFile(folder, base, RULES_FILE)
   return text === undefined ? undefined : parseApprovalRules(text, `${base}:${RULES_FILE}`)
 }
 

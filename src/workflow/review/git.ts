@@ -2,15 +2,36 @@ import { spawnSync } from 'node:child_process'
 import { decodeText } from '../../plan/encoding.ts'
 import { Quit } from '../terminal/exit.ts'
 
-/** Runs git in a folder. Returns its output, or undefined if it fails. @throws Quit if git cannot read the folder */
-export function readGit(folder: string, argv: readonly string[]): string | undefined {
+function runGit(folder: string, argv: readonly string[]) {
   const result = spawnSync('git', argv, { cwd: folder })
   if (result.error !== undefined) throw new Quit('usage', `git cannot be run: ${result.error.message}`)
   const complaint = result.stderr.toString().trim()
   // In containers the checkout often belongs to another user, which git refuses. Pass on git's message, which has the fix.
   if (/dubious ownership|not a git repository/.test(complaint))
     throw new Quit('usage', `git cannot read ${folder}: ${complaint}`)
-  return result.status === 0 ? decodeText(result.stdout) : undefined
+  return { output: result.status === 0 ? decodeText(result.stdout) : undefined, complaint }
+}
+
+/** Runs git in a folder. Returns its output, or undefined if it fails. @throws Quit if git cannot read the folder */
+export function readGit(folder: string, argv: readonly string[]): string | undefined {
+  return runGit(folder, argv).output
+}
+
+/** Runs git in a folder and returns its output. @throws Quit if git fails */
+export function requireGitOutput(folder: string, argv: readonly string[]): string {
+  const { output, complaint } = runGit(folder, argv)
+  if (output !== undefined) return output
+  throw new Quit(
+    'usage',
+    `git ${argv.join(' ')} failed in ${folder}: ${complaint}`,
+    'the checkout may be partial or damaged: clone it again, with its whole history',
+  )
+}
+
+/** Reads a file of `folder` as it is in a commit. Returns undefined only if the commit has no such file. */
+export function readCommittedFile(folder: string, commit: string, name: string): string | undefined {
+  const isListed = requireGitOutput(folder, ['ls-tree', commit, '--', name]) !== ''
+  return isListed ? requireGitOutput(folder, ['show', `${commit}:./${name}`]) : undefined
 }
 
 export function resolveCommit(folder: string, name: string): string | undefined {

@@ -1,5 +1,7 @@
 import { accessSync, constants, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { errorMessage } from '../../hosts/errors.ts'
+import { ReadOnlyViolation } from '../../hosts/readonly.ts'
 import type { HostName, StepId } from '../../plan/step.ts'
 import { fetchReplica, chooseReplicaHosts } from '../../run/replicate.ts'
 import { readLeases } from '../../run/leaseState.ts'
@@ -179,8 +181,8 @@ const JOB_REPLY_MS = 10_000
 const PARALLEL_JOB_QUERIES = 8
 
 /**
- * Throws if a command of the run, or of one step, is still running on a host. Unreachable hosts are ignored.
- * The result is reliable only while the hosts are locked.
+ * Throws if a command of the run, or of one step, is still running on a host, or if a connected host cannot be asked.
+ * Hosts that cannot be connected to are ignored. The result is reliable only while the hosts are locked.
  */
 export async function requireNoRunningCommands(
   run: Pick<StoredRun, 'at' | 'plan' | 'past'>,
@@ -191,17 +193,27 @@ export async function requireNoRunningCommands(
   const commands = listPossiblyStartedCommands(run).filter(
     command => step === undefined || command.step.id === step,
   )
-  const isBusy = async ({ host, job }: OpenCommand): Promise<boolean> => {
+  const isBusy = async ({ host, job, shown }: OpenCommand): Promise<boolean> => {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<true>(resolve => (timer = setTimeout(() => resolve(true), JOB_REPLY_MS)))
     const attach = async (): Promise<false> => {
-      const session = await sessions.to(host)
+      const session = await sessions.to(host).catch(() => undefined)
       const options = { job, timeoutMs: JOB_REPLY_MS, onLine: () => undefined }
-      await session.exec({ argv: ['true'], env: {} }, { ...options, attachOnly: true })
+      await session?.exec({ argv: ['true'], env: {} }, { ...options, attachOnly: true })
       return false
     }
     try {
-      return await Promise.race([timeout, attach().catch(() => false)])
+      return await Promise.race([timeout, attach()])
+    } catch (error) {
+      // The session of a dry run cannot attach to a job, and starts nothing beside it.
+      if (error instanceof ReadOnlyViolation) return false
+      throw new Quit(
+        'unreachable',
+        sanitizeOutput(
+          `cannot tell whether ${host} is still running a command of run ${at.id} (${shown}): ${errorMessage(error)}`,
+        ),
+        `repeat this command when ${host} answers; nothing was changed`,
+      )
     } finally {
       clearTimeout(timer)
     }

@@ -53,6 +53,11 @@ test('plain names, ports, wildcards and negations', () => {
   expect(why(`2001:db8::1 ${ed}`, '2001:db8::1', 22, ed)).toBe('ok')
 })
 
+test('a key that is revoked for port 22 is not new on another port', () => {
+  expect(why(`@revoked m1 ${ed}`, 'm1', 2222, ed)).toBe('revoked')
+  expect(why(`@revoked m1 ${ed}`, 'm1', 2222, other)).toBe('unknown')
+})
+
 test('a key on file for port 22 is good for other ports, but never held against them', () => {
   expect(why(`m1 ${ed}`, 'm1', 2222, ed)).toBe('ok')
   expect(why(`m1 ${ed}`, 'm1', 2222, other)).toBe('unknown')

@@ -136,7 +136,7 @@ test('a job that its host forgot while it ran, since it lost its power, is not w
 })
 
 test('as long as nobody knows whether the host heard, the whole message is sent again', async () => {
-  const script = scripted(['lost', ['0'], 'late', ['0'], ['rc', '0']])
+  const script = scripted(['lost', ['0'], 'late', ['0'], ['rc', '0']], true, '9000.00 0.00')
   expect((await run(script)).code).toBe(0)
   expect(script.sent.map(kinds)).toEqual([
     ['job', 'follow'],
@@ -152,6 +152,12 @@ test('a command is not sent again to a host that was started anew: it may have f
   const exit = await run(script)
   expect(exit.code).toBeUndefined()
   expect(exit.stderr).toContain('rebooted')
+  expect(script.sent.map(kinds)).toEqual([['job', 'follow'], ['probe']])
+})
+
+test('a command is not sent again to a host whose uptime cannot be read', async () => {
+  const script = scripted(['lost', ['1'], ['rc', '0']], true, '')
+  expect((await run(script)).code).toBeUndefined()
   expect(script.sent.map(kinds)).toEqual([['job', 'follow'], ['probe']])
 })
 
@@ -186,7 +192,7 @@ test.each([
     let nowMs = 0
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 30_000))
     try {
-      const script = scripted([['wait'], [code], ['0'], ['rc', '3']])
+      const script = scripted([['wait'], [code], ['0'], ['rc', '3']], true, '9000.00 0.00')
       const exit = await session(script).exec(line, { job: 'j', timeoutMs: 900_000, onLine: () => undefined })
       expect(exit.code).toBe(exitCode)
       expect(exit.stderr).toContain(note)

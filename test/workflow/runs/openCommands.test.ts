@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest'
 import { stringify } from 'yaml'
+import { requireNoRunningCommands } from '../../../src/workflow/runs/mayResume.ts'
+import { Unreachable } from '../../../src/hosts/session.ts'
 import { connectToPlaybookHosts } from '../../../src/workflow/runs/fetchRun.ts'
 import { lockHosts, unlockHosts } from '../../../src/workflow/runs/lock.ts'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
@@ -414,4 +416,25 @@ it('a run that was killed between taking its hosts and its first record can be g
   // Nothing is left that a resume without a name would take for the newest run.
   expect(site.runs()).toEqual([])
   expect(await site.applying()).toBe(0)
+})
+
+it('does not take a command for ended when its host is connected but cannot be asked', async () => {
+  const site = await cutShort()
+  const run = loadRun(join(site.io.cwd, 'runs'), undefined)
+  const check = (to: () => Promise<unknown>) => requireNoRunningCommands(run, { to } as never)
+  const lost = new Unreachable('h1', 'lost', 'h1: the connection was lost 6 times in a row', 'resume')
+  for (const error of [lost, new Error('no answer')])
+    await expect(check(() => Promise.resolve({ exec: () => Promise.reject(error) }))).rejects.toMatchObject({
+      exit: 'unreachable',
+      message: expect.stringContaining('cannot tell whether h1 is still running a command') as string,
+    })
+  await expect(check(() => Promise.reject(lost))).resolves.toBeUndefined()
+  site.finish()
+})
+
+it('fetches no run from a host that the playbook does not have', async () => {
+  const site = await cluster(['one'], () => ended(0))
+  await expect(site.resuming({ run: 'site.yml', fromHost: 'constructor' })).rejects.toMatchObject({
+    message: "site.yml has no host 'constructor'",
+  })
 })
