@@ -192,7 +192,8 @@ while [ $tries -lt 15 ] && docker node ls --format '{{.Status}}' | grep -q Unkno
 away() { for name; do docker node ls --format '{{.Hostname}} {{.Status}}' | grep -qxF "$name Ready" || return 0; done; return 1; }
 tries=0
 while [ $tries -lt 100 ] && away "$@"; do sleep 3; tries=$((tries + 1)); done
-docker node ls --format '{{.ID}}|{{.Status}}|{{.Hostname}}|{{.ManagerStatus}}' | while IFS='|' read -r id status name manager; do
+nodes=$(docker node ls --format '{{.ID}}|{{.Status}}|{{.Hostname}}|{{.ManagerStatus}}') || exit
+printf '%s\\n' "$nodes" | while IFS='|' read -r id status name manager; do
   [ "$status" != Ready ] || continue
   case " $* " in *" \${name:-$id} "*) continue ;; esac
   [ -z "$manager" ] || docker node demote "$id" >/dev/null || exit

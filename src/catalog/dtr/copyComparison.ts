@@ -7,9 +7,10 @@ import { findDirectStorage } from '../storage/target.ts'
 import type { StorageSettings } from './settings.ts'
 
 /** Awk program that reads file listings of the new and the old storage, and counts the files missing from the new. */
-const COUNT_MISSING_AWK = `$1 == "n" { have[$3] = $2; next }
+const COUNT_MISSING_AWK = `{ name = $0; sub(/^[no] [0-9]+ /, "", name) }
+$1 == "n" { have[name] = $2; next }
 $1 == "unread" { unread = 1; next }
-{ looked++; if (have[$3] != $2) { missing++; if (first == "") first = $3 } }
+{ looked++; if (have[name] != $2) { missing++; if (first == "") first = name } }
 END { if (unread) exit 1; printf "looked=%d\\nmissing=%d\\nfirst=%s\\nend=1\\n", looked, missing, first }`
 
 /**
@@ -33,11 +34,11 @@ fi
 [ -d "$new" ] || exit 3
 names() {
   # A name that nothing has makes the look at sizes fail, too.
-  { find . -type f ! -name ".runbook-*" ! -path "*/_uploads/*" || echo "?"; } | if [ "$most" = all ]; then cat; else head -n "$most"; fi
+  { find . -type f ! -name ".runbook-*" ! -path "*/_uploads/*" || echo "?"; } | if [ "$most" = all ]; then cat; else head -n "$most"; fi | tr "\\n" "\\000"
 }
 {
-  names | (cd "$new" && xargs -r stat -c "n %s %n" 2>/dev/null)
-  names | xargs -r stat -c "o %s %n" || echo unread
+  names | (cd "$new" && xargs -0 -r stat -c "n %s %n" 2>/dev/null)
+  names | xargs -0 -r stat -c "o %s %n" || echo unread
 } | awk "$sum"' "$0" ${quote(COUNT_MISSING_AWK)} "$most" "$old" "$@"`
 
 /** Number of image files to compare while planning. All files are compared right before DTR switches storage. */

@@ -37,12 +37,20 @@ get /api/v0/admin/settings/registry
 get '/api/v0/repositories?pageSize=1'
 echo end`
 
+/** Shell code that reports a failed request for DTR's storage settings by its error codes alone, since the response can quote keys. */
+const FAIL_WITHOUT_RESPONSE = `{
+  reasons=$(printf '%s' "$answer" | grep -oE '"code": *"[A-Z_]+"|InvalidAccessKeyId|SignatureDoesNotMatch|NoSuchBucket|AccessDenied' | sed 's/^"code": *//' | tr -d '"')
+  echo "runbook: DTR answered the request for its storage settings with HTTP $code" $reasons "(the rest is not shown, because it can contain keys)" >&2
+  exit 22
+}`
+
 /** Sends a request to DTR's API and fails unless the HTTP status is in CODES. Arguments: METHOD PORT PATH CODES. */
 export const apiScript = `set -u
 answer=$(curl -sS -k --max-time 60 --config - -X "$1" -H 'Content-Type: application/json' -w '\\n%{http_code}' "https://127.0.0.1:$2$3") || exit
 code=\${answer##*
 }
 case " $4 " in *" $code "*) exit 0 ;; esac
+case $3 in */settings/registry*) ${FAIL_WITHOUT_RESPONSE} ;; esac
 printf '%s\\n' "$answer" >&2
 exit 22`
 
@@ -79,7 +87,7 @@ port=$1
 answer=$(printf '%s\\n' "$login" | call) || exit
 code=\${answer##*
 }
-[ "$code" = 200 ] || { printf '%s\\n' "$answer" | tail -c 400 >&2; exit 22; }
+[ "$code" = 200 ] || ${FAIL_WITHOUT_RESPONSE}
 rest=$(printf '%s' "\${answer%
 *}" | awk '${OTHER_SETTINGS_AWK}') || {
   echo "runbook: the registry's settings have no 'storage' where it was looked for: nothing was changed" >&2
@@ -90,8 +98,7 @@ answer=$(printf '%s\\ndata = "%s"\\n' "$login" "$data" | call -X PUT -H 'Content
 code=\${answer##*
 }
 case $code in 200|201|202|204) exit 0 ;; esac
-printf '%s\\n' "$answer" | tail -c 400 >&2
-exit 22`
+${FAIL_WITHOUT_RESPONSE}`
 
 /** Exits with 3 if DTR's database still lists the replica, whose data must then be kept. Arguments: PORT ID. */
 export const assertNotMemberScript = `set -u
@@ -217,8 +224,10 @@ exec docker rm dtr-phase2`
 /** Deletes all DTR containers and volumes on this host. Fails while DTR's installer is running. */
 export const sweepScript = `running=$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)
 [ "$running" != true ] || { echo "runbook: dtr-phase2 runs: a bootstrapper is at work" >&2; exit 3; }
-docker ps --all --format '{{.Names}}' | grep -E '^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$' | while read -r name; do docker rm --force "$name" >/dev/null || exit; done
-docker volume ls --quiet | grep -E '^dtr-[a-z-]+-[0-9a-f]{12}$' | while read -r name; do docker volume rm "$name" >/dev/null || exit; done`
+names=$(docker ps --all --format '{{.Names}}') || exit
+for name in $(printf '%s\\n' "$names" | grep -E '^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$'); do docker rm --force "$name" >/dev/null || exit; done
+names=$(docker volume ls --quiet) || exit
+for name in $(printf '%s\\n' "$names" | grep -E '^dtr-[a-z-]+-[0-9a-f]{12}$'); do docker volume rm "$name" >/dev/null || exit; done`
 
 /** Starts the containers of DTR replica $1, the database first. */
 export const startScript = `set -u

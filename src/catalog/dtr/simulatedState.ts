@@ -125,7 +125,7 @@ export function getBlobStoreId(
   if (kind === 'nfs') return `${stringOrEmpty(storage['url'])}${unsharedDiskSuffix}`
   if (kind === 'path') return `path:${stringOrEmpty(storage['path'])}${unsharedDiskSuffix}`
   const root = stringOrEmpty(storage['rootdirectory'])
-  const bucket = stringOrEmpty(storage['bucket'] ?? dtr.storage['container'])
+  const bucket = stringOrEmpty(storage['bucket'] ?? storage['container'])
   return `${kind}:${bucket}${root === '' ? '' : `/${root}`}`
 }
 

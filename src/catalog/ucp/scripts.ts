@@ -2,10 +2,15 @@
 
 export const LOGIN_REFUSED = 'UCP refused the login of its administrator'
 
-/** Shell code that logs in to UCP with the credentials in $body and sets $token, which stays empty if UCP refuses. */
+/** Shell code that logs in to UCP with the credentials in $body. Leaves $token empty if UCP refuses them, and exits on other errors. */
 const FETCH_TOKEN = `url=https://127.0.0.1:$1
-said=$(printf '%s' "$body" | curl -sSk --max-time 20 -H 'Content-Type: application/json' --data-binary @- "$url/auth/login") || exit
-token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')`
+said=$(printf '%s' "$body" | curl -sSk --max-time 20 -w '\\n%{http_code}' -H 'Content-Type: application/json' --data-binary @- "$url/auth/login") || exit
+token=$(printf '%s' "$said" | sed -n 's/.*"auth_token": *"\\([^"]*\\)".*/\\1/p')
+status=\${said##*[!0-9]}
+case $token,$status in
+  ,401|,403) ;;
+  ,*) echo "UCP answered the login with HTTP $status and no session token" >&2; exit 22 ;;
+esac`
 
 /** Shell code that logs in to UCP and defines `as_admin`, which runs curl with the session token. */
 export const UCP_LOGIN_SCRIPT = `${FETCH_TOKEN}
@@ -88,11 +93,17 @@ echo end=1`
 export const RELEASE_WORKER_SCRIPT = `labels=$(docker node inspect --format '{{json .Spec.Labels}}' "$1") || exit
 case $labels in *'"com.docker.ucp.upgrade-hold"'*) docker node update --label-rm com.docker.ucp.upgrade-hold "$1" ;; esac`
 
-/** Removes UCP's containers and volumes from a host. Refuses if the host is still in a swarm. */
+/**
+ * Removes UCP's containers and volumes from a host. Refuses if the host is still in a swarm. A failed removal counts
+ * only if containers remain, because Docker deletes the containers of swarm tasks by itself after the host has left.
+ */
 export const CLEANUP_SCRIPT = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 [ "$state" = inactive ] || { echo "this host is still in a swarm ($state)" >&2; exit 1; }
-docker ps --all --quiet --filter 'name=^/?(ucp-|k8s_)' | while read -r id; do docker rm --force --volumes "$id" || exit; done
-docker volume ls --quiet --filter name=ucp- | grep '^ucp-' | while read -r name; do docker volume rm "$name" || exit; done`
+containers() { docker ps --all --quiet --filter 'name=^/?(ucp-|k8s_)'; }
+ids=$(containers) || exit
+[ -z "$ids" ] || docker rm --force --volumes $ids || { ids=$(containers) && [ -z "$ids" ]; } || exit
+names=$(docker volume ls --quiet --filter name=ucp-) || exit
+for name in $(printf '%s\\n' "$names" | grep '^ucp-'); do docker volume rm "$name" || exit; done`
 
 /** Counts UCP's running containers, including the installer. */
 export const COUNT_RUNNING_SCRIPT = `running=$(docker ps --quiet --filter 'name=^/?ucp(-|$)') || exit

@@ -37,6 +37,15 @@ describe('whether images were copied, asked of two real folders', () => {
     one.done()
   })
 
+  it('compares files with blanks and quotes in their names', async () => {
+    const one = await host()
+    await one.sh(`echo a >"old/read me" && echo b >"old/it's  here" && cp -r old/* new/`)
+    expect(await one.look('all')).toEqual({ looked: 4, missing: 0, first: '' })
+    await one.sh('mv "new/read me" "new/read on"')
+    expect(await one.look()).toEqual({ looked: 4, missing: 1, first: './read me' })
+    one.done()
+  })
+
   it('does not take what it cannot read of the old storage for copied', async () => {
     const one = await host({ find: 'echo ./docker/registry/v2/blobs/sha256/bb/bb1; exit 1' })
     await one.sh('cp -r old/docker new/')

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { imageIntegrityFact, checkImagesScript } from '../../../src/catalog/dtr/images.ts'
-import { switchStorageScript } from '../../../src/catalog/dtr/scripts.ts'
+import { apiScript, switchStorageScript } from '../../../src/catalog/dtr/scripts.ts'
 import { bench } from '../sh.ts'
 
 const pem = (name: string) => readFileSync(new URL(`../../../playbooks/files/${name}.pem`, import.meta.url))
@@ -18,6 +18,7 @@ let server: Server
 let port = ''
 let settings = ''
 let put: string[] = []
+let failingMethod = ''
 let blobs = new Set<string>()
 
 beforeAll(async () => {
@@ -28,6 +29,11 @@ beforeAll(async () => {
       const { pathname } = new URL(request.url ?? '/', 'https://x')
       const say = (code: number, text = '', headers = {}) => response.writeHead(code, headers).end(text)
       if (pathname === '/api/v0/admin/settings/registry') {
+        if (request.method === failingMethod)
+          return say(
+            400,
+            '{"errors":[{"code":"INVALID_SETTINGS","detail":"NoSuchBucket: secretkey=k4n4ry"}]}',
+          )
         if (request.method === 'PUT') put.push(body)
         return say(request.method === 'PUT' ? 202 : 200, settings)
       }
@@ -58,6 +64,7 @@ afterAll(() => {
 })
 beforeEach(() => {
   put = []
+  failingMethod = ''
   blobs = new Set([sha('config'), sha('layer')])
 })
 
@@ -95,6 +102,22 @@ it.each(['{"config":{"storage":{"filesystem":{}}}}', '{"storage":null}', '[]', '
     one.done()
   },
 )
+
+it.each(['GET', 'PUT'])('prints only the codes of a failed %s of the storage settings', async method => {
+  settings = '{"storage":{}}'
+  failingMethod = method
+  const one = bench()
+  const results = [
+    await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`),
+    await one.run(apiScript, [method, port, '/api/v0/admin/settings/registry', '200 202'], LOGIN),
+  ]
+  for (const { code, stdout, stderr } of results) {
+    expect(code).toBe(22)
+    expect(stdout + stderr).not.toContain('k4n4ry')
+    expect(stderr).toContain('HTTP 400 INVALID_SETTINGS NoSuchBucket')
+  }
+  one.done()
+})
 
 it('tells of an image in each repository whether all of it is in the storage', async () => {
   const one = bench()

@@ -199,7 +199,7 @@ describe('our scripts against a registry', () => {
     const words = ['PUT', port, '/api/v0/admin/settings/registry/simple', '200 202']
     expect((await one.run(apiScript, words, data)).code).toBe(0)
     const refused = await one.run(apiScript, words, `${LOGIN}data = "{}"\n`)
-    expect([refused.code, refused.stderr]).toEqual([22, '{}\n400\n'])
+    expect([refused.code, refused.stderr]).toEqual([22, expect.stringContaining('with HTTP 400 (')])
     one.done()
   })
 

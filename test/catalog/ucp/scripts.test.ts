@@ -10,6 +10,7 @@ import {
   LIST_CERTIFICATES_SCRIPT,
   CONFIG_GET,
   CONFIG_SET,
+  CURL_AS_ADMIN_SCRIPT,
   LICENSE_PUT,
 } from '../../../src/catalog/ucp/scripts.ts'
 
@@ -24,6 +25,8 @@ interface Fake {
   readonly heard: string[]
   toml: string
   license: string
+  /** Makes the login fail as it does while UCP's auth store has no majority. */
+  isBroken?: true
 }
 
 /** A UCP of a few lines behind real TLS, which keeps what it is given. */
@@ -47,7 +50,7 @@ async function withUcp(use: (fake: Fake) => Promise<void>): Promise<void> {
     join(folder, 'cert'),
   ])
   if (made.status !== 0) throw new Error(made.stderr.toString())
-  const fake = { port: 0, heard: [] as string[], toml: DOCUMENT, license: '' }
+  const fake: Fake = { port: 0, heard: [], toml: DOCUMENT, license: '' }
   const server = createServer(
     { key: readFileSync(join(folder, 'key')), cert: readFileSync(join(folder, 'cert')) },
     (request, response) => {
@@ -56,7 +59,8 @@ async function withUcp(use: (fake: Fake) => Promise<void>): Promise<void> {
       request.on('end', () => {
         fake.heard.push(`${request.method ?? ''} ${request.url ?? ''}`)
         const isAdmin = request.headers.authorization === 'Bearer tok-en'
-        if (request.url === '/auth/login') {
+        if (fake.isBroken) response.writeHead(500).end('{"message":"internal error"}')
+        else if (request.url === '/auth/login') {
           const isRight = body === '{"username":"admin","password":"p\\"w$x"}'
           response
             .writeHead(isRight ? 200 : 401)
@@ -178,8 +182,27 @@ describe.skipIf(!isReady)('the named scripts, run by real shells with real curl'
     })
   })
 
+  it('does not blame the password for an error of UCP', async () => {
+    await withUcp(async fake => {
+      fake.isBroken = true
+      for (const script of [CONFIG_GET, CURL_AS_ADMIN_SCRIPT])
+        expect(await run(['sh'], script, [String(fake.port), '--version'], LOGIN)).toEqual({
+          code: 22,
+          stdout: '',
+          stderr: 'UCP answered the login with HTTP 500 and no session token\n',
+        })
+    })
+  })
+
   it("ends with curl's 7 where nobody listens", async () => {
-    expect(await run(['sh'], CONFIG_GET, ['1', 'a'], LOGIN)).toMatchObject({ code: 7, stdout: '' })
+    let closedPort = 0
+    await withUcp(async ({ port }) => {
+      closedPort = await Promise.resolve(port)
+    })
+    expect(await run(['sh'], CONFIG_GET, [String(closedPort), 'a'], LOGIN)).toMatchObject({
+      code: 7,
+      stdout: '',
+    })
   })
 })
 
