@@ -2,14 +2,15 @@ import type { HostName, Plan, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { giveUpScript } from './scripts.ts'
 import { execOp } from '../os/steps.ts'
+import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
-const listUcpManagers = ({ ucp }: Topology) => ucp?.managers ?? []
+const listManagers = (topology: Topology) => getClusterSpec(topology)?.managers ?? []
 const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
 
 /** Step kinds that rebuild a cluster from one member. `marker` is an argument that identifies the rebuilding command. */
-const newClusterSteps: Record<string, { marker: string; listMembers: typeof listUcpManagers }> = {
-  'docker.refound': { marker: 'runbook-docker-refound', listMembers: listUcpManagers },
-  'restore.swarm': { marker: 'runbook-restore-swarm', listMembers: listUcpManagers },
+const newClusterSteps: Record<string, { marker: string; listMembers: typeof listManagers }> = {
+  'docker.refound': { marker: 'runbook-docker-refound', listMembers: listManagers },
+  'restore.swarm': { marker: 'runbook-restore-swarm', listMembers: listManagers },
   'dtr.repair': { marker: 'emergency-repair', listMembers: listDtrHosts },
   'restore.dtr': { marker: 'runbook-dtr-restore', listMembers: listDtrHosts },
 }

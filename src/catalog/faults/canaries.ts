@@ -17,8 +17,8 @@ interface CanaryClient {
   readonly registry: string
   readonly repository: string
   readonly login: Value
-  /** URL of the token server, if it is separate from the registry. */
-  readonly realm?: string
+  /** The script's environment: the playbook's CA, and the URL of a token server that is separate from the registry. */
+  readonly env: { readonly REGISTRY_CA?: Value; readonly REALM?: string }
 }
 
 function chooseCanaryClient({ ucp, dtr, registry }: Topology): CanaryClient | undefined {
@@ -29,6 +29,7 @@ function chooseCanaryClient({ ucp, dtr, registry }: Topology): CanaryClient | un
       registry: new URL(dtr.externalUrl).host,
       repository: `${ucp.adminUsername}/${CANARY_REPOSITORY}`,
       login: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
+      env: { ...(dtr.certificates && { REGISTRY_CA: dtr.certificates.ca }) },
     }
   if (!registry) return undefined
   const user = chooseTestAccount(registry)
@@ -38,7 +39,10 @@ function chooseCanaryClient({ ucp, dtr, registry }: Topology): CanaryClient | un
     registry: registry.externalUrl.replace(/^https:\/\//, ''),
     repository: `${CANARY_REPOSITORY}/images`,
     login: user ? curlLoginConfig(user.username, user.password) : '',
-    ...(registry.tokenServer && { realm: registry.tokenServer.realm }),
+    env: {
+      ...(registry.certificates && { REGISTRY_CA: registry.certificates.ca }),
+      ...(registry.tokenServer && { REALM: registry.tokenServer.realm }),
+    },
   }
 }
 
@@ -52,7 +56,7 @@ export function buildCanaries(topology: Topology, from: HostName): Canaries | un
     command: {
       argv: ['sh', '-c', script, scriptName, verb, registry, repository, target, ...extraArgs],
       stdin: client.login,
-      ...(client.realm !== undefined && { env: { REALM: client.realm } }),
+      env: client.env,
     },
     timeoutSeconds: TIMEOUT_SECONDS,
     read: parseCanaryResult,

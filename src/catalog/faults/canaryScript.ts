@@ -1,8 +1,9 @@
 /**
  * Builds a minimal registry client in shell. The client uses the registry's public name, so requests pass through the
- * load balancer. It verifies the certificate if the host has the registry's CA, and stores nothing on the host.
- * Arguments: VERB REGISTRY REPOSITORY WHAT [DIGEST]. Stdin: curl configuration with the login. REALM: separate token
- * server.
+ * load balancer. It verifies the certificate with Docker's CA file for the registry, else with REGISTRY_CA, else with
+ * the system's CAs, and leaves nothing on the host.
+ * Arguments: VERB REGISTRY REPOSITORY WHAT [DIGEST]. Stdin: curl configuration with the login. Environment: REALM, a
+ * separate token server; REGISTRY_CA, the playbook's CA in PEM format.
  * Exit codes: 0 success; 3 with `absent` the item is missing; anything else the request failed.
  * - prepare: creates the repository.
  * - push TAG: pushes two blobs and a manifest, and prints `digest D`.
@@ -15,8 +16,20 @@ verb=$1 registry=$2 repository=$3 what=$4
 config=$(cat)
 case $registry in http://*) url=$registry ;; *) url=https://$registry ;; esac
 ca=/etc/docker/certs.d/$registry/ca.crt
-if [ -s "$ca" ]; then trust="--cacert $ca"; else trust=-k; fi
-get() { curl -sS $trust --connect-timeout 3 --max-time 8 "$@"; }
+trust=
+if [ -s "$ca" ]; then trust="--cacert $ca"
+elif [ -n "\${REGISTRY_CA-}" ]; then
+  copy=$(mktemp) || exit
+  trap 'rm -f "$copy"' EXIT
+  printf '%s\\n' "$REGISTRY_CA" >"$copy" || exit
+  trust="--cacert $copy"
+fi
+get() {
+  curl -sS $trust --connect-timeout 3 --max-time 8 "$@"
+  failure=$?
+  [ "$failure" != 60 ] || echo "runbook: a TLS certificate has expired, is for another name, or its CA is missing from $ca" >&2
+  return "$failure"
+}
 admin() { printf '%s\\n' "$config" | get --config - "$@"; }
 code() { tail -n 1; }
 space=\${repository%/*}

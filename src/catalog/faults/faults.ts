@@ -4,6 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { stepDefaults, execOp } from '../os/steps.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { getStorageFolder } from '../registry/config.ts'
+import { s3EndpointUrl } from '../storage/target.ts'
 import { injectFaultScript, undoScript } from './scripts.ts'
 
 const faultTitles: { readonly [kind in FaultKind]: (fault: FaultSpec, host: HostName) => string } = {
@@ -151,9 +152,7 @@ function getStorageLocation({ storage }: Topology): string {
     case 'nfs':
       return new URL(storage.url).hostname
     case 's3':
-      return storage.endpoint === undefined
-        ? `s3.${storage.region}.amazonaws.com`
-        : new URL(storage.endpoint).hostname
+      return new URL(s3EndpointUrl(storage)).hostname
     case 'swift':
       return new URL(storage.authUrl).hostname
     case 'azure':

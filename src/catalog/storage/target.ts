@@ -42,7 +42,7 @@ export function parseNfsUrl(url: string): { readonly server: string; readonly ex
   return server === undefined || exportPath === undefined ? undefined : { server, export: exportPath }
 }
 
-function s3EndpointUrl(storage: Extract<StorageSpec, { kind: 's3' }>): string {
+export function s3EndpointUrl(storage: Extract<StorageSpec, { kind: 's3' }>): string {
   const given = (storage.endpoint ?? buildAwsS3Endpoint(storage)).replace(/\/+$/, '')
   return given.includes('://') ? given : `${storage.secure ? 'https' : 'http'}://${given}`
 }

@@ -1,14 +1,21 @@
+import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openCanaryScript } from '../../../src/catalog/faults/canaryScript.ts'
+import { quote } from '../../../src/plan/quote.ts'
 import { Members, missing } from '../registry/real.ts'
 import { startTokenServer, type TokenServer } from '../registry/tokenServer.ts'
 import { bench } from '../sh.ts'
 
 if (missing !== undefined) process.stdout.write(`real registries are not tried: ${missing}\n`)
 
+const ca = readFileSync(new URL('../../../playbooks/files/registry-ca.pem', import.meta.url), 'utf8')
+const script = `REGISTRY_CA=${quote(ca)}\n${openCanaryScript}`
+/** The real curl, which finds the name in the example's certificate on loopback. */
+const curl = `PATH=\${PATH#*:} exec curl --noproxy '*' --connect-to registry.example.com::127.0.0.1: "$@"`
+
 describe.skipIf(missing !== undefined)('a client of a real open registry', () => {
   const members = new Members()
-  const sh = bench()
+  const sh = bench({ curl })
   beforeAll(async () => {
     await members.write('r1')
     await members.start('r1')
@@ -19,8 +26,8 @@ describe.skipIf(missing !== undefined)('a client of a real open registry', () =>
   })
   const client = (verb: string, ...words: readonly string[]) =>
     sh.run(
-      openCanaryScript,
-      [verb, `127.0.0.1:${String(members.ports.get('r1'))}`, 'runbook-drill/images', ...words],
+      script,
+      [verb, `registry.example.com:${String(members.ports.get('r1'))}`, 'runbook-drill/images', ...words],
       'user = "alice:al\\"ice $1"\n',
     )
 
@@ -42,8 +49,8 @@ describe.skipIf(missing !== undefined)('a client of a real open registry', () =>
   })
 
   it('says what it was told where it may not log in, and that nobody answers', async () => {
-    const words = ['push', `127.0.0.1:${String(members.ports.get('r1'))}`, 'a/b', 'x']
-    const refused = await sh.run(openCanaryScript, words, 'user = "alice:wrong"\n')
+    const words = ['push', `registry.example.com:${String(members.ports.get('r1'))}`, 'a/b', 'x']
+    const refused = await sh.run(script, words, 'user = "alice:wrong"\n')
     expect(refused.code).toBe(22)
     await members.stop('r1')
     const gone = await client('pull', `sha256:${'a'.repeat(64)}`)
@@ -53,7 +60,7 @@ describe.skipIf(missing !== undefined)('a client of a real open registry', () =>
 
 describe.skipIf(missing !== undefined)('a client of a registry with a token server', () => {
   const members = new Members()
-  const sh = bench()
+  const sh = bench({ curl })
   let server: TokenServer
   beforeAll(async () => {
     server = await startTokenServer('secret')
@@ -67,9 +74,13 @@ describe.skipIf(missing !== undefined)('a client of a registry with a token serv
   })
 
   it('gives its password to the server that the playbook names, and to no other', async () => {
-    const words = ['push', `127.0.0.1:${String(members.ports.get('r1'))}`, 'runbook-drill/images', 'drill-1']
-    const push = (realm: string) =>
-      sh.run(`REALM=${realm}\n${openCanaryScript}`, words, 'user = "runbook:secret"\n')
+    const words = [
+      'push',
+      `registry.example.com:${String(members.ports.get('r1'))}`,
+      'runbook-drill/images',
+      'drill-1',
+    ]
+    const push = (realm: string) => sh.run(`REALM=${realm}\n${script}`, words, 'user = "runbook:secret"\n')
     const { code, stderr } = await push(server.spec.realm)
     expect(code, stderr).toBe(0)
     const before = server.given.length
