@@ -7,6 +7,7 @@ import { machineQuery, fileFact, packageFact, serviceFact } from '../os/facts.ts
 import { listAddressFindings, addressFindingPages } from './address/findings.ts'
 import { balancerQuery, haproxyQuery } from './facts.ts'
 import { findRejectedLine, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
+import { nginxFact } from './nginx.ts'
 import { type ManagedSpec, MIGRATED_POOL, listPools } from './pools.ts'
 import { findTakenPorts, takenPortPage } from './ports.ts'
 import { renderBalancerConfig, sha256Hex } from './renderConfig.ts'
@@ -16,7 +17,11 @@ import type { ProgramName } from './programs.ts'
 type StateCheck = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]
 
 const CHECKS_BY_PROGRAM: Readonly<Record<ProgramName, readonly StateCheck[]>> = {
-  haproxy: [findOutdatedHaproxy, (_, spec, facts) => reportHaproxyCrashLoops(spec, facts), findPoolConflicts],
+  haproxy: [
+    findOutdatedHaproxy,
+    (_, spec, facts) => reportHaproxyCrashLoops(spec, facts),
+    findDrainedServers,
+  ],
   nginx: [],
 }
 
@@ -28,6 +33,7 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
     ...findTakenPorts(topology, spec, facts),
     ...listAddressFindings(topology, facts),
     ...CHECKS_BY_PROGRAM[spec.kind].flatMap(check => check(topology, spec, facts)),
+    ...findCutOffClients(topology, spec, facts),
   ])
 }
 
@@ -91,15 +97,14 @@ function reportHaproxyCrashLoops(spec: ManagedSpec, facts: Facts): readonly Find
   })
 }
 
-function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
-  return spec.hosts.flatMap(host => {
-    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers
-    if (!servers) return []
-    const migratedHosts = topology.loadBalancer?.dtr?.servedBy
-      ? []
-      : Object.keys(servers[MIGRATED_POOL] ?? {}).sort()
-    if (migratedHosts.length > 0)
-      return applyAcceptances(topology, balancerFindingPages, [
+/** Refuses to send clients away from the registry that the running balancer leads them to, be that HAProxy or NGINX. */
+function findCutOffClients(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return spec.hosts.flatMap((host): readonly Finding[] => {
+    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers ?? {}
+    const upstreams = lookUpAnswer(factQuery(nginxFact, host), facts)?.upstreams ?? {}
+    const migratedHosts = upstreams[MIGRATED_POOL] ?? Object.keys(servers[MIGRATED_POOL] ?? {}).sort()
+    if (migratedHosts.length > 0 && !spec.dtr?.servedBy)
+      return [
         {
           code: 'RB1061',
           severity: 'error',
@@ -108,19 +113,26 @@ function findPoolConflicts(topology: Topology, spec: ManagedSpec, facts: Facts):
           message: `clients were migrated from DTR to the open registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which lacks the images pushed since then`,
           help: 'to stay on the open registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`',
         },
-      ])
-    const unlistedReplicas = topology.dtr ? [] : listServingReplicas(servers)
-    if (unlistedReplicas.length > 0)
-      return applyAcceptances(topology, balancerFindingPages, [
-        {
-          code: 'RB0876',
-          severity: 'error',
-          path: ['loadBalancer'],
-          host,
-          message: `load balancer ${host} routes clients to a registry on ${unlistedReplicas.join(', ')} that is not in the playbook: apply would cut these clients off`,
-          help: 'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)',
-        },
-      ])
+      ]
+    const replicas = upstreams['dtr_https'] ?? listServingReplicas(servers)
+    if (topology.dtr || replicas.length === 0) return []
+    return [
+      {
+        code: 'RB0876',
+        severity: 'error',
+        path: ['loadBalancer'],
+        host,
+        message: `load balancer ${host} routes clients to a registry on ${replicas.join(', ')} that is not in the playbook: apply would cut these clients off`,
+        help: 'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)',
+      },
+    ]
+  })
+}
+
+function findDrainedServers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return spec.hosts.flatMap(host => {
+    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers
+    if (!servers) return []
     const drained = listPools(topology).flatMap(pool =>
       pool.servers
         .map(server => [`${pool.name}/${server.host}`, servers[pool.name]?.[server.host]] as const)

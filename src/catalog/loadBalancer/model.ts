@@ -5,7 +5,6 @@ import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { sharedAddressModel } from './address/model.ts'
 import { haproxyModel } from './haproxyModel.ts'
-import { nginxPaths } from './nginxConfig.ts'
 import { type ProgramName, programNames, balancerPrograms } from './programs.ts'
 import {
   findRunningBalancer,
@@ -17,7 +16,7 @@ import {
 const programModels: Readonly<Record<ProgramName, ProgramModel>> = {
   haproxy: haproxyModel,
   nginx: {
-    renderStatusPage: config => `${/return 200 "(runbook [0-9a-f]{16})/.exec(config)?.[1] ?? ''}\n`,
+    renderStatusPage: config => `${/return 200 "(runbook [0-9a-f]{16})/.exec(config)?.[1] ?? ''}\n${config}`,
     listUpServers: null,
   },
 }
@@ -54,8 +53,7 @@ export const balancerModel: CommandModel = (line, host, simulation) => {
   if (scriptName === 'runbook-balancer-end-old' || scriptName === 'runbook-balancer-reaches') return exit(0)
   if (scriptName.startsWith('runbook-balancer-'))
     return simulateExternalCommand(simulation, scriptName, firstArg, secondArg)
-  if (line.argv[0] === 'curl' && lastArg === `http://127.0.0.1:${nginxPaths.statusPort}/`)
-    return simulateStatusRequest(simulation, host)
+  if (scriptName === 'runbook-nginx-status') return simulateStatusRequest(simulation, host)
   return undefined
 }
 

@@ -3,22 +3,44 @@ import { exit } from '../os/model.ts'
 import { nginxActivate } from './activation.ts'
 import { isDnsName, renderNginxConfig, nginxPaths } from './nginxConfig.ts'
 import { nameFiles } from './nginxNames.ts'
-import { MIGRATED_POOL } from './pools.ts'
+import { MIGRATED_POOL, stripIpv6Brackets } from './pools.ts'
 import type { BalancerProgram, LoadedConfig } from './program.ts'
 
-const nginxFact: Fact<LoadedConfig> = {
+/** Prints the status page, then the lines of nginx.conf that name upstreams and their servers. */
+const STATUS_SCRIPT = `curl -sS --max-time 5 http://127.0.0.1:${nginxPaths.statusPort}/ || exit
+[ ! -e ${nginxPaths.config} ] || sed -nE '/^ *(upstream|server|# resolve) /p' ${nginxPaths.config}`
+
+/** The addresses or DNS names of the servers in nginx.conf, by pool. */
+type Upstreams = { readonly [pool: string]: readonly string[] }
+
+export const nginxFact: Fact<LoadedConfig & { readonly upstreams?: Upstreams }> = {
   name: 'loadBalancer.nginx',
   subject: (_, host) => `NGINX on ${host}`,
-  about: 'Which configuration the running NGINX has loaded: {description}. null: nothing of ours answers.',
+  about:
+    'Which configuration the running NGINX has loaded, and the servers in its configuration file: {description, upstreams: {pool: [address]}}. null: no NGINX that runbook configured answers.',
   scope: 'host',
-  probe: () => ({ argv: ['curl', '-sS', '--max-time', '5', `http://127.0.0.1:${nginxPaths.statusPort}/`] }),
+  probe: () => ({ argv: ['sh', '-c', STATUS_SCRIPT, 'runbook-nginx-status'] }),
   parse: exit => {
     if (exit.code === 7) return null
     // HAProxy's status frontend for keepalived uses the same port.
     if (exit.code === 0 && exit.stdout.includes('Service ready.')) return null
-    const description = /^(runbook [0-9a-f]{16})\s*$/.exec(exit.stdout)?.[1]
-    return exit.code === 0 && description !== undefined ? { description } : undefined
+    const description = /^(runbook [0-9a-f]{16})\s*(\n|$)/.exec(exit.stdout)?.[1]
+    if (exit.code !== 0 || description === undefined) return undefined
+    return { description, upstreams: parseUpstreams(exit.stdout) }
   },
+}
+
+/** Matches a server that is given by address, or by a DNS name in a `# resolve` comment. Skips the placeholder server. */
+const SERVER_LINE = /^ *(?:server (\S+):\d+ max_fails|# resolve \S+ (\S+) )/gm
+
+function parseUpstreams(config: string): Upstreams {
+  const [, ...blocks] = config.split(/^ *upstream /m)
+  return Object.fromEntries(
+    blocks.map(block => [
+      block.slice(0, block.indexOf(' ')),
+      [...block.matchAll(SERVER_LINE)].map(([, address, name = '']) => stripIpv6Brackets(address ?? name)),
+    ]),
+  )
 }
 
 /**

@@ -2,6 +2,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Frontend, LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
 import { findFlagValue } from '../extraFlags.ts'
 import { registryPools } from '../registry/pool.ts'
+import { bindsOverlap } from './bindAddress.ts'
 
 /** A balancer that runbook installs and configures. */
 export type ManagedSpec = Exclude<LoadBalancerSpec, { kind: 'external' }>
@@ -72,10 +73,7 @@ export function listPools(topology: Topology): readonly Pool[] {
     const http = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpPort, entry.httpsPort))
     pools.push(buildPool('dtr_https', 'dtr', frontend, frontend.port, https))
     // Port 80 only redirects to HTTPS, so DTR goes without it if another pool already uses that port.
-    const isPort80Taken = pools.some(
-      entry =>
-        entry.port === 80 && (entry.bind === frontend.bind || entry.bind === '*' || frontend.bind === '*'),
-    )
+    const isPort80Taken = pools.some(entry => entry.port === 80 && bindsOverlap(entry.bind, frontend.bind))
     if (!isPort80Taken) pools.push(buildPool('dtr_http', 'dtr', frontend, 80, http))
   }
   return [...pools, ...registryPools(topology)]

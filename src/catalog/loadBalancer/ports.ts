@@ -3,6 +3,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listenerQuery, describeListener } from '../os/listener.ts'
+import { isWildcardBind } from './bindAddress.ts'
 import { balancerQuery, findReplacedProgram } from './facts.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
@@ -23,7 +24,7 @@ function listBalancerPorts(topology: Topology, spec: ManagedSpec) {
   const frontendPorts = listPools(topology).map(({ bind, port, product }) => ({
     port,
     path: ['loadBalancer', product],
-    bindsAllAddresses: ['*', '::', '0.0.0.0'].includes(bind),
+    bindsAllAddresses: isWildcardBind(bind),
     isConfigurable: port === spec[product]?.port,
   }))
   if (!balancerPrograms[spec.kind].alwaysUsesStatusPort && !spec.address) return frontendPorts

@@ -4,6 +4,7 @@ import type { LoadBalancerSpec, Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
 import { addressRulePages, listAddressRuleFindings } from './address/rules.ts'
+import { bindsOverlap } from './bindAddress.ts'
 import { externalUrlPages, checkExternalUrl } from './urlRules.ts'
 import type { ManagedSpec } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
@@ -134,7 +135,7 @@ function checkSharedPorts(balancer: LoadBalancerSpec): readonly Finding[] {
     const isSameAddress =
       balancer.kind === 'external'
         ? a.name.toLowerCase() === b.name.toLowerCase()
-        : a.bind === b.bind || a.bind === '*' || b.bind === '*'
+        : bindsOverlap(a.bind, b.bind)
     if (!isSameAddress) return []
     const message = `${PRODUCT_LABELS[first]} and ${PRODUCT_LABELS[second]} would share port ${b.port} on one address`
     const help = "give one of them another 'port', or each its own 'bind' address"

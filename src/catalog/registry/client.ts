@@ -1,6 +1,7 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
+import { isWildcardBind } from '../loadBalancer/bindAddress.ts'
 import { formatEndpoint } from '../loadBalancer/pools.ts'
 import { noMasking, parseKeyValueLines, getProperty, requireStringArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
@@ -39,7 +40,7 @@ follow() {
   case $upload in http*://*) upload=/\${upload#*://*/} ;; esac
 }
 if [ $# -gt 5 ]; then
-  if ! call 200 --get --data-urlencode "service=$7" --data-urlencode scope=repository:runbook/check:pull,push "$6"; then
+  if ! call 200 --no-insecure --get --data-urlencode "service=$7" --data-urlencode scope=repository:runbook/check:pull,push "$6"; then
     body="no token from $6"; echo "pull=$(failure)"; exit
   fi
   token=$(printf %s "$body" | tr -d '\\n' | sed -n 's/.*"\\(access_\\)\\{0,1\\}token" *: *"\\([^"]*\\)".*/\\2/p')
@@ -135,7 +136,7 @@ function listClientUrls(
   const frontend = loadBalancer?.registry
   if (!frontend) return [`${scheme}://${formatEndpoint('127.0.0.1', port)}`]
   if (loadBalancer.kind === 'external') return [spec.externalUrl]
-  const balancerAddresses = ['*', '::', '0.0.0.0'].includes(frontend.bind)
+  const balancerAddresses = isWildcardBind(frontend.bind)
     ? loadBalancer.hosts.map(host => hosts[host]?.address ?? host)
     : [frontend.bind]
   return (loadBalancer.address ? [loadBalancer.address.ip] : balancerAddresses).map(

@@ -57,3 +57,10 @@ it('reads the address that balancers share out of the configuration of keepalive
   expect(read('192.0.2.10')).toBe('192.0.2.10')
   expect(read({ ip: '192.0.2.10/24', routerId: 51 })).toEqual({ ip: '192.0.2.10/24', routerId: 51 })
 })
+
+it('writes an IPv6 bind address without the brackets of HAProxy', () => {
+  const pools = listPools(example('dtr-ha')).map(pool => ({ ...pool, bind: '2001:db8::1' }))
+  const { text } = renderHaproxyConfig('dtr-ha', pools)
+  const facts = new Map(listBalancerConfigQueries(['lb1']).map(query => [factKey(query), { text }]))
+  expect(draftBalancerSection(['lb1'], facts, () => undefined)?.dtr?.bind).toBe('2001:db8::1')
+})

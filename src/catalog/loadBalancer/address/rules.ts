@@ -2,6 +2,7 @@ import { createFindingFactory } from '../../../plan/finder.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { bindIncludes } from '../bindAddress.ts'
 import { listFrontends, hasSharedAddress } from './plan.ts'
 
 export const addressRulePages: readonly RulePage[] = [
@@ -53,7 +54,7 @@ export function listAddressRuleFindings({ hosts, loadBalancer: spec }: Topology)
     findings.push(createFinding('RB0632', path, message, "name a second host under 'hosts'"))
   }
   for (const { product, bind } of listFrontends(spec)) {
-    if (['*', '::'].includes(bind) || isSameIp(bind, address.ip)) continue
+    if (bindIncludes(bind, address.ip)) continue
     const message = `the balancers listen for '${product}' on ${bind} and not on the shared address ${address.ip}`
     const help = `delete 'bind', or write ${address.ip}`
     findings.push(createFinding('RB0633', ['loadBalancer', product, 'bind'], message, help))
