@@ -4,8 +4,10 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery, getSwarmField, describeSwarmRecovery } from '../docker/preflight.ts'
+import { stoppedEngineQuery } from '../docker/stoppedEngine.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
 import { dtrReplicaQuery } from '../dtr/queries.ts'
+import { machineQuery } from '../os/facts.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpNodeQuery, getUcpVersion } from '../ucp/facts.ts'
 import { restorePages } from './pages.ts'
@@ -96,8 +98,12 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
       findings.push({ ...createFinding('RB0531', ['docker', 'version'], message, help), host })
     }
     if (!spec.managers.includes(host) || isInBackedUpSwarm(host)) return findings
-    const state = getSwarmField(facts, host, 'state') ?? 'inactive'
-    if (state !== 'inactive') {
+    const state = getSwarmField(facts, host, 'state')
+    if (state === undefined) {
+      // On the backup's own host, the restore script checks the swarm state itself before it changes anything.
+      if (survivors.length === 0 && host !== set.swarm.host)
+        findings.push(...checkManagerWithUnknownSwarm(topology, host, facts))
+    } else if (state !== 'inactive') {
       const message = `${host} is in a swarm (${state}), so a restore would create a second swarm`
       const help =
         describeSwarmRecovery(facts, [host], getClusterSectionName(topology))[0] ??
@@ -110,4 +116,15 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
     }
     return findings
   })
+}
+
+/** Reports a manager that could bring the old swarm back. Hosts that are unreachable or given up as lost are not judged here. */
+function checkManagerWithUnknownSwarm(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
+  if (!lookUpAnswer(machineQuery(host), facts)) return []
+  const isStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+  const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
+  if (isStopped && dataFolder?.readable && !dataFolder.member) return []
+  const message = `Docker Engine on ${host} ${isStopped ? 'is stopped' : 'does not answer'} and may still be in a swarm, so a restore could create a second swarm`
+  const help = `run \`systemctl restart docker\` on ${host}, then run the restore again`
+  return [{ ...createFinding('RB0534', ['hosts', host], message, help), host }]
 }

@@ -1,6 +1,6 @@
 import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import type { FactRef, HostName } from '../../plan/step.ts'
+import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { objectOrEmpty, requireStringArg, getProperty } from '../os/text.ts'
@@ -14,7 +14,7 @@ export const formerMemberPages: readonly RulePage[] = [
     code: 'RB1052',
     severity: 'error',
     title: 'A former registry host may still accept pushes',
-    why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there.',
+    why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there. runbook finds such hosts by their marker files in the shared folder, and also refuses if it cannot read them.',
     fix: 'Keep the host under `hosts`, and let `runbook apply FILE --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
@@ -29,7 +29,7 @@ export const formerMemberPages: readonly RulePage[] = [
 ]
 
 /** Each registry host leaves a marker file in the shared storage. Returns the query that lists them, if hosts can read the storage. */
-export function listStorageMarkerQueries(topology: Topology): readonly FactRef[] {
+export function listStorageMarkerQueries(topology: Topology) {
   const target = findDirectStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []
   return target === undefined || host === undefined ? [] : [storageMarkersQuery(topology, target, host)]
@@ -48,7 +48,20 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
   const findings = findFormerMembersByMarker(topology, facts).map(host =>
     reportFormerMember(topology, host, 'RB1052', 'error'),
   )
-  return applyAcceptances(topology, formerMemberPages, findings)
+  return applyAcceptances(topology, formerMemberPages, [...findings, ...reportUnreadMarkers(topology, facts)])
+}
+
+function reportUnreadMarkers(topology: Topology, facts: Facts): readonly Finding[] {
+  // In S3, only the markers of the current hosts are read, so a successful read would not show former hosts either.
+  if (topology.storage.kind === 's3') return []
+  return listStorageMarkerQueries(topology).flatMap(query => {
+    const listing = lookUpAnswer(query, facts)
+    if (listing !== undefined && listing?.unreadable === undefined) return []
+    const { host } = query
+    const message = `runbook cannot tell whether a former registry host still accepts pushes, because ${host} could not read the marker files in the storage: ${listing?.unreadable ?? 'no answer'}`
+    const help = `check the storage on ${host} with runbook status FILE, then run runbook collect FILE again`
+    return [{ code: 'RB1052', severity: 'error' as const, path: ['storage'], host, message, help }]
+  })
 }
 
 /** Warns of hosts removed from `registry.hosts` whose registry this run does not stop. */

@@ -106,11 +106,7 @@ function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
     return [createFinding('RB1002', ['registry'], message, 'move one of them to a playbook of its own')]
   }
   const path = ['storage', 'kind']
-  if (mirrorOf !== undefined && hosts.length > 1)
-    return storage.kind === 'local'
-      ? []
-      : [createFinding('RB1008', path, `${hosts.length} mirrors would share one storage`, "delete 'storage'")]
-  if (storage.kind === 'local' && hosts.length > 1) {
+  if (storage.kind === 'local' && hosts.length > 1 && mirrorOf === undefined) {
     const message = `${hosts.length} registry hosts would each store their own images: most pulls would fail`
     return [createFinding('RB1001', path, message, "write 'storage' with kind path, nfs, s3 or swift")]
   }
@@ -122,6 +118,10 @@ function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
     const message = `'${storage.url}' is not nfs://host/export/path`
     return [createFinding('RB1007', ['storage', 'url'], message, suggestNfsUrl(storage.url))]
   }
+  if (storage.kind !== 'local' && hosts.length > 1 && mirrorOf !== undefined)
+    return [
+      createFinding('RB1008', path, `${hosts.length} mirrors would share one storage`, "delete 'storage'"),
+    ]
   return []
 }
 

@@ -13,13 +13,18 @@ interface MarksArgs {
 
 /** The marker files that a host sees in the shared storage, or the error message if access was refused. */
 export const markersFact: Fact<
-  | { readonly marks: Json; readonly others?: readonly string[]; readonly unreadable?: never }
-  | { readonly unreadable: string; readonly others?: never }
+  | {
+      readonly marks: Json
+      readonly others?: readonly string[]
+      readonly unlisted?: true
+      readonly unreadable?: never
+    }
+  | { readonly unreadable: string; readonly others?: never; readonly unlisted?: never }
 > = {
   name: 'storage.marks',
   subject: (_, host) => `the shared storage, seen from ${host}`,
   about:
-    'The markers that a replica host sees in the shared storage: {marks: {host: text}}, and {others} if other clusters have markers there. null: the directory does not exist; {unreadable: text}: the mount or the object store refused. NFS is mounted read-only in a mount namespace of its own.',
+    'The markers that a replica host sees in the shared storage: {marks: {host: text}}, and {others} if other clusters have markers there, or {unlisted: true} if the object store did not list the bucket. null: the directory does not exist; {unreadable: text}: the mount or the object store refused. NFS is mounted read-only in a mount namespace of its own.',
   scope: 'cluster',
   probe: args => {
     const { target, cluster, hosts } = args as unknown as MarksArgs
@@ -34,7 +39,8 @@ export const markersFact: Fact<
     }
     const markers = parseMarkerListing(exit.stdout)
     const others = parseOtherClusters(exit.stdout)
-    return markers && { marks: markers, ...(others.length > 0 && { others }) }
+    const unlisted = /^unlisted$/m.test(exit.stdout)
+    return markers && { marks: markers, ...(others.length > 0 && { others }), ...(unlisted && { unlisted }) }
   },
 }
 

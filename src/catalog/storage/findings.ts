@@ -41,13 +41,18 @@ function findUnreadableStorage(topology: Topology, facts: Facts): readonly Findi
     const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
     // A host without an NFS client cannot read the storage yet; the plan installs the client first.
     if (target.kind === 'nfs' && lookUpAnswer(storageToolsQuery(host), facts)?.nfs === false) return []
+    const warning = { code: 'RB0871', severity: 'warning', path: ['storage'], host } as const
+    if (listing?.unlisted) {
+      const message = `${host} could not list the bucket, so runbook cannot tell whether another cluster uses it`
+      return [{ ...warning, message, help: 'allow these keys to list the bucket (s3:ListBucket)' }]
+    }
     if (listing?.unreadable === undefined) return []
     const message = `${host} could not read the shared storage: ${listing.unreadable}`
     const help =
       target.kind === 'nfs'
         ? 'try showmount -e SERVER and a trial mount on this host'
         : 'check the address, the keys and the network path from this host to the storage'
-    return [{ code: 'RB0871', severity: 'warning' as const, path: ['storage'], host, message, help }]
+    return [{ ...warning, message, help }]
   })
 }
 
@@ -64,7 +69,7 @@ export const storageFindingPages: readonly RulePage[] = [
     code: 'RB0870',
     title: 'The shared storage cannot be tested until the registry is running',
     severity: 'note',
-    why: 'runbook normally checks in advance that all DTR hosts see the same storage. Here it can only check once DTR is running. This applies to Azure, GCS and Swift. It also applies to S3 with an instance role, with version 2 signatures, or with curl older than 7.75.',
+    why: 'runbook normally checks in advance that all DTR hosts see the same storage. Here it can only check once DTR is running. This applies to Azure, GCS and Swift. It also applies to S3 with an instance role, with version 2 signatures, or with curl older than 7.87.',
     fix: 'Nothing. The last steps of apply push one image and pull it by digest through every replica.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',

@@ -13,7 +13,7 @@ export function parseMarkerListing(stdout: string): { readonly [host: string]: J
   const lines = stdout.split('\n').filter(line => line !== '')
   if (lines.pop() !== 'end') return undefined
   const contentByHost: Record<string, Json> = {}
-  for (const line of lines.filter(text => !/^other \S+$/.test(text))) {
+  for (const line of lines.filter(text => !/^(other \S+|unlisted)$/.test(text))) {
     const [, host, content] = /^mark (\S+) (.*)$/.exec(line) ?? []
     if (host === undefined || content === undefined) return undefined
     contentByHost[host] = content

@@ -75,8 +75,9 @@ function simulateS3Script(
   }
   const name = isUnshared ? `${url}@${host}` : url
   if (mode === 'write') return simulateWriteMarker(simulation, name, cluster, rest[0] ?? '', rest[1] ?? '')
-  const requestedFiles = Object.entries(getStore(simulation, name).files).filter(([file]) =>
-    rest.some(writerHost => file.endsWith(`.${writerHost}`)),
+  const requestedFiles = Object.entries(getStore(simulation, name).files).filter(
+    ([file]) =>
+      !file.startsWith(`.runbook-${cluster}.`) || rest.some(writerHost => file.endsWith(`.${writerHost}`)),
   )
   return simulateListMarkers({ files: Object.fromEntries(requestedFiles) }, cluster)
 }

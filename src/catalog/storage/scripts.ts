@@ -63,7 +63,9 @@ umount "$dir"
 /**
  * Lists or writes marker files in an S3 bucket, with curl 7.87 or later. Access key and secret key arrive on stdin, one
  * per line, to keep them out of the process list. Arguments: MODE (read or write) URL REGION INSECURE CLUSTER, then
- * the hosts whose markers to read, or HOST TEXT to write.
+ * the hosts whose markers to read, or HOST TEXT to write. Reading also prints `other CLUSTER` for the markers of other
+ * clusters, or `unlisted` if the store does not list the bucket. The query is written in its canonical form, because
+ * older releases of curl sign it as it is given (github.com/curl/curl/issues/9717).
  */
 export const s3Script = `set -u
 LC_ALL=C; export LC_ALL
@@ -74,20 +76,21 @@ encode() {
   s=$1 out=
   while [ -n "$s" ]; do
     rest=\${s#?} c=\${s%"\${s#?}"} s=$rest
-    case $c in [A-Za-z0-9]) out=$out$c ;; *) out=$out$(printf '%%%02X' "'$c") ;; esac
+    case $c in [A-Za-z0-9._~-]) out=$out$c ;; *) out=$out$(printf '%%%02X' "'$c") ;; esac
   done
   printf '%s' "$out"
 }
 user=$(encode "$key") pass=$(encode "$secret")
 k=; [ "$insecure" = yes ] && k=-k
+folder=\${url#*://}/
 request() {
-  object=$1; shift
-  printf 'url = "%s://%s:%s@%s/%s"\\n' "\${url%%://*}" "$user" "$pass" "\${url#*://}" "$object" |
+  resource=$1; shift
+  printf 'url = "%s://%s:%s@%s"\\n' "\${url%%://*}" "$user" "$pass" "$resource" |
     curl -sS $k --max-time 10 --aws-sigv4 "aws:amz:$region:s3" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \\
       -w '\\n%{http_code}' --config - "$@"
 }
 if [ "$mode" = write ]; then
-  answer=$(request ".runbook-$name.$1" -X PUT -H 'Content-Type: text/plain' --data-binary "$2") || exit
+  answer=$(request "$folder.runbook-$name.$1" -X PUT -H 'Content-Type: text/plain' --data-binary "$2") || exit
   code=\${answer##*
 }
   [ "$code" = 200 ] && exit 0
@@ -95,7 +98,7 @@ if [ "$mode" = write ]; then
   exit 22
 fi
 for host in "$@"; do
-  answer=$(request ".runbook-$name.$host") || exit
+  answer=$(request "$folder.runbook-$name.$host") || exit
   code=\${answer##*
 } body=\${answer%
 *}
@@ -105,4 +108,12 @@ for host in "$@"; do
     *) printf '%s\\n' "$answer" >&2; exit 22 ;;
   esac
 done
+root=\${folder#*/*/}
+bucket=\${folder%"/$root"}
+answer=$(request "$bucket?prefix=$(encode "$root.runbook-")") || exit
+case $answer in
+  *'<ListBucketResult'*200)
+    printf '%s\\n' "$answer" | tr '<' '\\n' | sed -n 's|^Key>\\(.*/\\)\\{0,1\\}\\.runbook-\\([a-z0-9-]*\\)\\.[^/]*$|other \\2|p' | grep -vxF "other $name" ;;
+  *) echo unlisted ;;
+esac
 echo end`

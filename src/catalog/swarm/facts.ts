@@ -32,7 +32,10 @@ export const swarmSettingsFact: Fact<{
       return typeof value === 'number' && value > 0 ? value : fallback
     }
     return {
-      pools: Array.isArray(pools) ? (pools as readonly Json[]).map(stringOrEmpty) : [],
+      pools:
+        Array.isArray(pools) && pools.length > 0
+          ? (pools as readonly Json[]).map(stringOrEmpty)
+          : SWARM_DEFAULTS.pools,
       subnetSize: readNumber('SubnetSize', SWARM_DEFAULTS.subnetSize),
       dataPathPort: readNumber('DataPathPort', SWARM_DEFAULTS.dataPathPort),
       autolock: state.autolock === true,

@@ -55,6 +55,20 @@ it('refuses while a former member may take pushes', () => {
   expect(seen({ r1: 'x', r4: 'x' })).toMatchObject([{ code: 'RB1052', severity: 'error', message: /'r4'/ }])
 })
 
+it('refuses while the markers of former members cannot be read', () => {
+  const topology = playbook('registry-ha')
+  const check = (answer?: Json) => {
+    const keys = listStorageMarkerQueries(topology).map(query => factKey(query))
+    const facts = new Map(answer === undefined ? [] : keys.map(key => [key, answer]))
+    return reportHostsBlockingGarbageCollection(topology, facts).map(
+      ({ code, severity }) => `${severity} ${code}`,
+    )
+  }
+  expect(check({ unreadable: 'mount.nfs: Connection refused' })).toEqual(['error RB1052'])
+  expect(check()).toEqual(['error RB1052'])
+  expect(check(null)).toEqual([])
+})
+
 it('has a way back to members that take pushes, wherever it fails', async () => {
   const { plan, stage } = await example('collect registry-ha')
   const failing: CommandModel = line =>

@@ -19,10 +19,21 @@ const byKeys = {
   account: { username: 'runbook', password: { secret: 'env:TOKEN' } },
 }
 const tokenServer = { ...byKeys, rootCertBundle: file }
+const mirrors = { ...topology, registry: { ...registry, mirrorOf: { url: 'https://registry-1.docker.io' } } }
 const accepts = [{ code: 'RB1005', reason: 'the network keeps others out' }]
 
 it.each<[string, Topology, string[]]>([
   ['nothing of the example', topology, []],
+  [
+    'mirrors on GCS',
+    { ...mirrors, storage: { kind: 'gcs', bucket: 'b', rootDirectory: '', keyFile: { secret: 'env:K' } } },
+    ['error RB1003'],
+  ],
+  [
+    'mirrors on a bad NFS URL',
+    { ...mirrors, storage: { kind: 'nfs', url: 'nfs://server' } },
+    ['error RB1007'],
+  ],
   ['members with a disk each', { ...topology, storage: { kind: 'local' } }, ['error RB1001']],
   [
     'one member with its own disk',

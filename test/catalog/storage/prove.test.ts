@@ -6,7 +6,7 @@ import {
   storageToolsFact,
   storageToolsQuery,
 } from '../../../src/catalog/storage/facts.ts'
-import { checkSharedStorage } from '../../../src/catalog/storage/findings.ts'
+import { checkSharedStorage, storageFindingPages } from '../../../src/catalog/storage/findings.ts'
 import { markerText, parseMarkerListing } from '../../../src/catalog/storage/markers.ts'
 import { convergeStorage } from '../../../src/catalog/storage/plays/converge.ts'
 import { findDirectStorage, parseNfsUrl, writeMarkerCommand } from '../../../src/catalog/storage/target.ts'
@@ -122,7 +122,18 @@ describe('answers', () => {
     ])
   })
 
+  it('warn if the bucket could not be searched for other clusters', () => {
+    const topology = with_(s3)
+    const target = findDirectStorage(s3)
+    if (!target) throw new Error('S3 with keys can be asked directly')
+    const seen = new Map([
+      [factKey(storageMarkersQuery(topology, target, 'd1')), { marks: {}, unlisted: true }],
+    ])
+    expect(checkSharedStorage(topology, seen)).toMatchObject([{ code: 'RB0871', host: 'd1' }])
+  })
+
   it('know which curl signs', () => {
+    expect(storageFindingPages.find(({ code }) => code === 'RB0870')?.why).toContain('older than 7.87')
     const seen = (text: string) => storageToolsFact.parse(exit(0, text), undefined)
     expect(seen('nfs=yes curl=7.88.1\n')).toEqual({ nfs: true, curl: true, sigv4: true })
     expect(seen('nfs=no curl=7.58.0\n')).toEqual({ nfs: false, curl: true, sigv4: false })

@@ -2,6 +2,7 @@ import { createHash, createHmac } from 'node:crypto'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { markersFact } from '../../../src/catalog/storage/facts.ts'
 import { parseOtherClusters, parseMarkerListing } from '../../../src/catalog/storage/markers.ts'
 import { nfsScript, pathScript, s3Script } from '../../../src/catalog/storage/scripts.ts'
 import { bench } from '../sh.ts'
@@ -38,6 +39,7 @@ describe('the S3 proof with a real curl', () => {
   const objects = new Map<string, string>()
   let server: Server
   let url = ''
+  let mayList = true
   beforeAll(async () => {
     server = createServer((request, response) => {
       let body = ''
@@ -50,6 +52,16 @@ describe('the S3 proof with a real curl', () => {
         if (request.method === 'PUT') {
           objects.set(request.url ?? '', body)
           response.writeHead(200).end()
+          return
+        }
+        const { pathname, searchParams } = new URL(request.url ?? '', url)
+        if (pathname === '/images') {
+          const keys = [...objects.keys()]
+            .map(path => path.slice('/images/'.length))
+            .filter(key => key.startsWith(searchParams.get('prefix') ?? ''))
+          const contents = keys.map(key => `<Contents><Key>${key}</Key></Contents>`).join('')
+          if (mayList) response.end(`<ListBucketResult>${contents}</ListBucketResult>`)
+          else response.writeHead(403).end('<Code>AccessDenied</Code>')
           return
         }
         const seen = objects.get(request.url ?? '')
@@ -72,6 +84,27 @@ describe('the S3 proof with a real curl', () => {
     expect(wrote).toEqual({ code: 0, stdout: '', stderr: '' })
     const read = await one.run(s3Script, ['read', ...words, 'd1', 'd2'], stdin)
     expect(parseMarkerListing(read.stdout)).toEqual({ d1: 'runbook site d1' })
+    one.done()
+  })
+
+  it('names other clusters with markers in the same folder, or says that it could not list them', async () => {
+    const one = bench()
+    const read = async (folder: string) => {
+      const args = ['read', folder, 'eu-west-1', 'no', 'site', 'd9']
+      const exit = await one.run(s3Script, args, `${KEY}\n${SECRET}\n`)
+      return markersFact.parse({ ...exit, code: exit.code ?? undefined }, undefined)
+    }
+    const keys = [
+      'dtr/.runbook-site.d2',
+      'dtr/.runbook-prod.a.example.com',
+      'dtr/.runbook-x',
+      '.runbook-top.d1',
+    ]
+    for (const key of keys) objects.set(`/images/${key}`, '')
+    expect(await read(url)).toEqual({ marks: {}, others: ['prod'] })
+    expect(await read(url.replace('/dtr', ''))).toEqual({ marks: {}, others: ['top'] })
+    mayList = false
+    expect(await read(url)).toEqual({ marks: {}, unlisted: true })
     one.done()
   })
 
