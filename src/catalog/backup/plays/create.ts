@@ -4,6 +4,7 @@ import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { UcpSpec, ReplicaSpec } from '../../../playbook/topology.ts'
 import { scriptOp } from '../../../steps/kinds/scripts.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
+import { buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 import { createUnlockWrapper } from '../../docker/unlock.ts'
 import { listExpectedOutagesDuringRestart } from '../../docker/upgrade.ts'
 import { listPassingHealthChecks } from '../../docker/voters.ts'
@@ -15,7 +16,6 @@ import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/dra
 import { stepDefaults } from '../../os/steps.ts'
 import { getStorageFolder } from '../../registry/config.ts'
 import { registryMemberQuery } from '../../registry/facts.ts'
-import { buildSeesLeaderCheck } from '../../swarm/plays/forceNewCluster.ts'
 import {
   buildDatabasesDownCheck,
   buildUcpHealthyCheck,
@@ -112,7 +112,7 @@ function describeConfigBackup(
       : 'Save the playbook, the certificate authority and the unlock key',
     // DTR's backup needs UCP to let admins schedule containers. Check that first, before any manager is stopped in vain.
     requires: [
-      ucp ? buildUcpHealthyCheck(ucp, manager) : buildSeesLeaderCheck(manager),
+      ucp ? buildUcpHealthyCheck(ucp, manager) : buildHasQuorumCheck(manager),
       ...(registry ? [buildAdminSchedulingCheck(registry.ucp, manager)] : []),
     ],
     script: ucp

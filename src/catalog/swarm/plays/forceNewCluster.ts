@@ -23,8 +23,6 @@ export interface SurvivingManager {
   readonly host: HostName
 }
 
-export const buildSeesLeaderCheck = buildHasQuorumCheck
-
 /** Makes a former manager leave its old swarm and removes UCP's leftovers. Does nothing if that swarm still has a leader. */
 export function buildLeaveStaleSwarmOp({ ucp }: Pick<Topology, 'ucp'>): Op {
   const exec = ucp ? buildClearManagerCommand() : buildLeaveStaleSwarmCommand()
@@ -52,7 +50,7 @@ export function buildForceNewClusterStep(
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
     ],
     run: [{ exec: buildForceNewClusterCommand(topology.hosts[host]?.address ?? host), timeoutSeconds: 600 }],
-    goal: [buildSeesLeaderCheck(host), { fact: 'docker.raft', host, is: { eager: false } }],
+    goal: [buildHasQuorumCheck(host), { fact: 'docker.raft', host, is: { eager: false } }],
     withinSeconds: 120,
     risk: 'irreversible',
     takes: { p50Seconds: 30, p90Seconds: 180 },
@@ -73,7 +71,7 @@ export function buildRemoveLostManagersStep(
     section: SURVIVOR_SECTION,
     host,
     needs,
-    requires: [buildSeesLeaderCheck(host)],
+    requires: [buildHasQuorumCheck(host)],
     run: lostManagers.map(name => buildRemoveDeadNodesOp(host, name)),
     goal: [buildNodesRemovedCheck(host, lostManagers)],
     withinSeconds: 60,
@@ -104,7 +102,7 @@ export function buildRejoinManagerStep(
     section: REJOIN_SECTION,
     host,
     needs,
-    requires: [buildSeesLeaderCheck(primary), ...healthChecks(primary)],
+    requires: [buildHasQuorumCheck(primary), ...healthChecks(primary)],
     run: [
       ...enableAndStartOps('docker', 300),
       { await: [engineRunningCheck(topology.docker, host)], withinSeconds: 120 },

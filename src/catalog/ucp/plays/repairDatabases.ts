@@ -2,12 +2,9 @@ import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
 import { buildUnlockKeyRef, withSwarmUnlock } from '../../docker/unlock.ts'
+import { buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import {
-  type SurvivingManager,
-  SURVIVOR_SECTION,
-  buildSeesLeaderCheck,
-} from '../../swarm/plays/forceNewCluster.ts'
+import { type SurvivingManager, SURVIVOR_SECTION } from '../../swarm/plays/forceNewCluster.ts'
 import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../cluster.ts'
 import { buildNodeAddressRef, buildRepairAuthStoreCommand, buildRebuildEtcdCommand } from '../repair.ts'
 
@@ -34,7 +31,7 @@ export function buildRebuildEtcdStep(
     host,
     needs,
     requires: [
-      buildSeesLeaderCheck(host),
+      buildHasQuorumCheck(host),
       { fact: 'docker.container', host, args: { name: 'ucp-kv' }, is: {} },
     ],
     run: [
@@ -61,7 +58,7 @@ export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: 
     section: SURVIVOR_SECTION,
     host,
     needs,
-    requires: [buildSeesLeaderCheck(host), buildEtcdHealthyCheck(host)],
+    requires: [buildHasQuorumCheck(host), buildEtcdHealthyCheck(host)],
     run: [
       {
         exec: buildRepairAuthStoreCommand(`${repository}/ucp-auth:${version}`, buildNodeAddressRef(host)),
@@ -72,7 +69,7 @@ export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: 
         exec: withSwarmUnlock({ argv: ['systemctl', 'restart', 'docker'] }, buildUnlockKeyRef(host)),
         timeoutSeconds: 420,
       },
-      { await: [engineRunningCheck(topology.docker, host), buildSeesLeaderCheck(host)], withinSeconds: 300 },
+      { await: [engineRunningCheck(topology.docker, host), buildHasQuorumCheck(host)], withinSeconds: 300 },
     ],
     goal: [buildUcpHealthyCheck(ucp, host), buildDatabasesRunningCheck(host), buildEtcdHealthyCheck(host)],
     withinSeconds: 900,
