@@ -11,7 +11,7 @@ export const errorHints: readonly ErrorHint[] = [
   ...serviceErrorHints,
   {
     pattern: /replicas that are not working correctly|Unhealthy replicas:/,
-    hint: 'another member is ill or was destroyed and not removed. A join waits for all to be well: heal or remove that one first, and never use --unsafe-join',
+    hint: 'another DTR replica is unhealthy, or was destroyed without being removed from DTR. A replica can only join if all others are healthy: repair or remove that replica first, and never use --unsafe-join',
   },
   {
     pattern: /failed to poll wait container|504 Gateway Time-?out/i,
@@ -19,101 +19,101 @@ export const errorHints: readonly ErrorHint[] = [
   },
   {
     pattern: /Failed to verify NFS|dtr-nfs-test/,
-    hint: 'the host cannot mount the NFS export: try showmount and mount there by hand, look at the firewall and the export list',
+    hint: "the host cannot mount the NFS export. Try `showmount -e SERVER` and a manual mount on the host, and check the firewall and the server's export list",
   },
   {
     pattern: /access denied by server while mounting/,
-    hint: "this host's address is not in the export list of the NFS server, or the path is not exported: /etc/exports there",
+    hint: 'the NFS server does not export this path to this host: check /etc/exports on the server',
   },
   {
     pattern: /mount\.nfs: (Protocol not supported|requested NFS version)/,
-    hint: "the server does not speak this version of NFS: say 'nfsvers=4.1' or 'nfsvers=3' in the options",
+    hint: "the NFS server does not support this NFS version: set 'nfsvers=4.1' or 'nfsvers=3' in storage.options",
   },
   {
     pattern: /Stale (NFS )?file handle/,
-    hint: 'the server has replaced what this host has mounted: it has to be mounted anew, as `runbook recover storage-loss` does',
+    hint: 'the NFS mount on this host is stale, because the export was replaced on the server. `runbook recover storage-loss` mounts it again',
   },
   {
     pattern: /\/\.runbook-\S+: Permission denied/,
-    hint: 'the NFS server maps root to the user nobody (root_squash). Export the folder with no_root_squash, or give it to the user that root becomes there: `chown 65534:65534` on the server',
+    hint: 'the NFS server maps root to the user nobody (root_squash), who may not write to the folder. On the server, export the folder with no_root_squash, or change its owner with `chown 65534:65534`',
   },
   {
     pattern: /could not find any nodes on which the container could be created/,
-    hint: 'UCP may not schedule there: administrators are not allowed to run containers on managers and DTR nodes, or the node is not ready',
+    hint: "UCP may not schedule containers on that node: either the node is not ready, or UCP's settings forbid administrators to run containers on managers and DTR nodes",
   },
   {
     pattern: /required ports are blocked/,
-    hint: 'something else listens on those ports of the host (`ss -lntp`), or a firewall closes them; on Red Hat and CentOS also where container-selinux is missing or old',
+    hint: 'another program uses these ports (`ss -lntp` on the host shows which), or a firewall blocks them. On Red Hat and CentOS, a missing or outdated container-selinux package causes the same error',
   },
   {
     pattern: /port 80 and port 443 are open|port is already allocated|address already in use|EADDRINUSE/i,
-    hint: 'something else listens on that port of the host: `ss -lntp` shows what',
+    hint: 'another program uses that port: `ss -lntp` on the host shows which',
   },
   {
     pattern: /permission denied while trying to connect to the Docker daemon socket/,
-    hint: 'the user is not in the docker group, or SELinux keeps the container from the socket',
+    hint: 'the user is not in the docker group, or SELinux denies the container access to the Docker socket',
   },
   {
     pattern: /Conflict\. The container name .* is already in use/,
-    hint: 'a container of an earlier run is left over: see whether it still runs, and remove it when it does not',
+    hint: 'a container with that name is left over from an earlier run. Check with `docker ps --all` that it has stopped, then remove it',
   },
   {
     pattern: /swarm does not have a leader|code = (4|DeadlineExceeded) desc = context deadline exceeded/,
-    hint: 'the swarm has lost the majority of its managers. Services go on; nothing can be changed until a majority is back',
+    hint: 'the swarm has lost the majority of its managers. Services keep running, but the swarm cannot be changed until more than half of the managers are back',
   },
   {
     pattern: /Timeout was reached before node joined/,
-    hint: 'the host does not reach port 2377 of the manager, or that manager has no leader to ask. The engine goes on trying: `docker info` there tells whether it got in',
+    hint: 'the host cannot reach port 2377 of the manager, or the swarm has no leader. Docker keeps trying to join in the background: `docker info` on the host shows whether it has succeeded',
   },
   {
     pattern: /Swarm is encrypted and needs to be unlocked/,
-    hint: 'autolock is on and the engine was restarted: `docker swarm unlock` there, with the key',
+    hint: 'the swarm has autolock on, and this manager locked itself when Docker restarted: run `docker swarm unlock` on the host and enter the unlock key',
   },
   {
     pattern: /could not choose an IP address to advertise/,
-    hint: 'the host has several addresses, and the engine was not told which one the others reach it under: --advertise-addr says it',
+    hint: 'the host has several IP addresses, and Docker cannot choose the one that other nodes should connect to: set it with --advertise-addr',
   },
   {
     pattern: /This node is already part of a swarm/,
-    hint: 'the host belongs to a swarm already, and it may be another one: `docker info` there tells',
+    hint: 'the host is already in a swarm, possibly a different one: `docker info` on the host shows which',
   },
   {
     pattern: /invalid join token/,
-    hint: 'the token was rotated, or belongs to another swarm. `runbook resume` fetches the current token',
+    hint: 'the join token was rotated, or belongs to another swarm. `runbook resume` fetches the current token',
   },
   {
     pattern: /402 Payment Required|doesn't have a license/,
-    hint: 'there is no valid licence: give one under ucp.license, then resume',
+    hint: 'the cluster has no valid licence: set ucp.license in the playbook, then run `runbook resume --replan`',
   },
   {
     pattern: /no space left on device/i,
-    hint: 'the disk of that host is full: `df -h` and `docker system df` there',
+    hint: "the host's disk is full: `df -h` and `docker system df` on the host show what uses the space",
   },
   {
     pattern: /(x509|SSL certificate problem): certificate (has expired|is not yet valid)/,
-    hint: 'a certificate is out of date, or the clock of one host is wrong',
+    hint: 'a TLS certificate has expired or is not valid yet, or the clock of a host is wrong',
   },
   {
     pattern:
       /x509: certificate is (valid for|not valid for any names)|x509: cannot validate certificate for|x509: certificate relies on legacy Common Name/,
-    hint: 'the certificate is for another name than the one that was asked: have it issued for that name or address too, or ask by the name that it has',
+    hint: 'the TLS certificate does not include the name or address that was used to connect. Reissue the certificate with that name, or connect with a name that it includes',
   },
   {
     pattern:
       /x509: certificate signed by unknown authority|SSL certificate problem: (unable to get local issuer|self.signed)/,
-    hint: 'that host does not trust the certificate: its CA is missing there, or another one answers',
+    hint: "the host does not trust the server's TLS certificate: the certificate's CA is not installed on the host, or a different server answered",
   },
   {
     pattern: /Cannot connect to the Docker daemon|Is the docker daemon running/,
-    hint: 'the engine is not running there: `systemctl status docker`, `journalctl -u docker`',
+    hint: 'Docker Engine is not running on the host: `systemctl status docker` and `journalctl -u docker` show why',
   },
   {
     pattern: /toomanyrequests|reached your (unauthenticated )?pull rate limit/,
-    hint: "Docker Hub counts pulls by address: wait, `docker login` on the host, or take the images from a mirror of your own ('repository')",
+    hint: "Docker Hub limits the pulls per IP address. Wait, run `docker login` on the host, or set 'repository' in the playbook to pull from your own mirror",
   },
   {
     pattern: /unauthorized: (incorrect username or password|authentication required)/,
-    hint: 'the registry refused the login: see user and password, and whether `docker login` was done on that host',
+    hint: 'the registry refused the login: check the user name and password, and that `docker login` was run on the host',
   },
   {
     pattern: /manifest (unknown|for .* not found)|pull access denied|repository does not exist/,
@@ -122,32 +122,28 @@ export const errorHints: readonly ErrorHint[] = [
   {
     pattern:
       /Temporary failure (in name resolution|resolving)|no such host|could not resolve (host|address)|host not found in upstream|Failed to resolve server|Name or service not known/i,
-    hint: 'the host cannot resolve a name: /etc/resolv.conf there',
+    hint: 'the host cannot resolve a DNS name: check the name, and /etc/resolv.conf on the host',
   },
   {
     pattern: /Argument list too long/,
-    hint:
-      'an argument of the command is longer than 128 kB, or all of them are too long together: Linux starts no such command. Hand it over as a file, ' +
-      'or on standard input',
+    hint: 'Linux cannot start the command, because one argument is longer than 128 kB or all arguments together are too long. Pass the data in a file or on standard input',
   },
   {
     pattern: /Packages need to be removed but remove is disabled/,
-    hint:
-      'the new packages conflict with installed ones that may be in use, such as the containerd of a Kubernetes. ' +
-      '`apt-get -s install` with the same names tells which; remove them yourself if they may go, then resume',
+    hint: 'the new packages conflict with installed packages that may be in use, such as the containerd of a Kubernetes node. `apt-get -s install PACKAGES` lists the conflicts. If those packages are not needed, remove them and run `runbook resume`',
   },
   {
     pattern: /Could not get lock|dpkg was interrupted/,
-    hint: 'another package manager runs or was interrupted there: wait, or `dpkg --configure -a`',
+    hint: 'another package manager is running on the host, or was interrupted: wait for it to finish, or run `dpkg --configure -a`',
   },
   {
     pattern: /connect(ion)?: connection refused|Connection refused/,
-    hint: 'nothing listens there: the service is down, still starting, or on another port',
+    hint: 'nothing listens on that address and port: the service is down, is still starting, or uses another port',
   },
   {
     pattern:
       /i\/o timeout|connection timed out|No route to host|Network is unreachable|TLS handshake timeout|Client\.Timeout exceeded/i,
-    hint: 'a firewall or a route is in the way between two hosts',
+    hint: 'the host cannot reach the other machine: check that the machine is up, and the firewalls and routes between the two',
   },
 ]
 

@@ -3,19 +3,19 @@ export const serviceErrorHints = [
   {
     pattern:
       /cgroup mountpoint does not exist|Devices cgroup isn't mounted|cannot find cgroup mount destination/i,
-    hint: 'the host has only cgroup v2, which engines before 20.10 cannot use: `runbook explain RB1144`',
+    hint: 'the host has only cgroup v2, which Docker Engine before 20.10 cannot use: see `runbook explain RB1144`',
   },
   {
     pattern: /status=21[67]\/(USER|GROUP)|Failed to determine (user|group) credentials/i,
-    hint: "the user or group in the service's unit does not exist on that host: `systemctl cat` shows which",
+    hint: "the user or group in the service's systemd unit does not exist on the host: `systemctl cat SERVICE` shows their names",
   },
   {
     pattern: /Start request repeated too quickly|start-limit-hit/i,
-    hint: 'the service failed several times in a row and systemd gave up: `journalctl -u` with its name shows the first error',
+    hint: 'the service failed several times in a row, so systemd stopped restarting it: `journalctl -u SERVICE` shows the first error',
   },
   {
     pattern: /Unit (file )?\S+ is masked/i,
-    hint: 'the service was masked on that host: `systemctl unmask` with its name',
+    hint: 'the service is masked in systemd, so it cannot start: run `systemctl unmask SERVICE` on the host',
   },
   {
     pattern: /System has not been booted with systemd/i,
@@ -23,7 +23,7 @@ export const serviceErrorHints = [
   },
   {
     pattern: /Cannot assign requested address/i,
-    hint: 'the address to listen on is not on that host: check `bind`; a shared address needs net.ipv4.ip_nonlocal_bind=1',
+    hint: 'the service is set to listen on an IP address that the host does not have: check `bind` in the playbook. A shared IP address needs the sysctl net.ipv4.ip_nonlocal_bind=1',
   },
   {
     pattern: /(cannot bind socket|bind\(\) to \S+ failed|listen tcp \S+ bind).*permission denied/i,
@@ -39,11 +39,11 @@ export const serviceErrorHints = [
   },
   {
     pattern: /interface \S+ .*doesn't exist|Non-existent interface/i,
-    hint: 'keepalived is set to a network interface that the host does not have: `ip -br address` lists them',
+    hint: "keepalived is configured for a network interface that the host does not have: `ip -br address` lists the host's interfaces",
   },
   {
     pattern: /invalid region provided/i,
-    hint: "the registry does not know this AWS region: write the region's `endpoint` under storage",
+    hint: "the registry does not know this AWS region: set storage.endpoint to the region's S3 URL",
   },
   {
     pattern: /InvalidAccessKeyId|SignatureDoesNotMatch/i,
@@ -51,7 +51,7 @@ export const serviceErrorHints = [
   },
   {
     pattern: /NoCredentialProviders/i,
-    hint: 'the registry has no keys for the object store: write accessKey and secretKey, or give the instance a role',
+    hint: 'the registry has no credentials for the object store: set storage.accessKey and storage.secretKey, or give the machine an IAM role',
   },
   {
     pattern: /NoSuchBucket/i,
@@ -59,7 +59,7 @@ export const serviceErrorHints = [
   },
   {
     pattern: /AuthorizationHeaderMalformed|PermanentRedirect|BucketRegionError/i,
-    hint: 'the bucket is in another region than storage.region',
+    hint: 'the bucket is not in the region that storage.region names',
   },
   {
     pattern: /RequestTimeTooSkewed/i,
@@ -67,31 +67,31 @@ export const serviceErrorHints = [
   },
   {
     pattern: /s3aws: AccessDenied|<Code>AccessDenied/i,
-    hint: 'the keys are valid but lack a right: the registry must list, read, write and delete in the bucket',
+    hint: 'the object store accepts the keys but denies access: the registry needs permission to list, read, write and delete in the bucket',
   },
   {
     pattern: /Swift authentication failed/i,
-    hint: 'the identity service refused the login: check username, password, tenant and domain under storage',
+    hint: "OpenStack's identity service refused the login to Swift: check username, password, tenant and domain in the playbook's storage section",
   },
   {
     pattern: /blob unknown to registry|MANIFEST_BLOB_UNKNOWN/i,
-    hint: 'one member does not see a layer that another one stored: all need the same storage, and NFS needs lookupcache=positive',
+    hint: 'a registry host cannot find a layer that another registry host stored: all hosts must use the same storage, and NFS needs the mount option lookupcache=positive',
   },
   {
     pattern: /blob upload invalid|BLOB_UPLOAD_INVALID/i,
-    hint: 'the members disagree on registry.secret, or do not share their storage: `runbook status` shows which member differs',
+    hint: 'the registry hosts run with different values of registry.secret, or do not share their storage: `runbook status` shows which host differs',
   },
   {
     pattern: /server gave HTTP response to HTTPS client|SSL routines.*wrong version number/i,
-    hint: "the server speaks plain HTTP and the client expects TLS: give the server certificates, or list it under the engine's insecure-registries",
+    hint: "the server uses plain HTTP, but the client expects TLS: give the server a certificate, or add it to insecure-registries in Docker's daemon.json",
   },
   {
     pattern: /Client sent an HTTP request to an HTTPS server|plain HTTP request was sent to HTTPS port/i,
-    hint: 'the server speaks TLS and the client does not: write https:// in the URL',
+    hint: 'the server expects TLS, but the client used plain HTTP: start the URL with https://',
   },
   {
     pattern: /private key does not match public key|key values mismatch/i,
-    hint: 'the key belongs to another certificate: `runbook explain RB0218`',
+    hint: 'the private key does not belong to the certificate: see `runbook explain RB0218`',
   },
   {
     pattern: /413 Request Entity Too Large/i,
@@ -99,7 +99,7 @@ export const serviceErrorHints = [
   },
   {
     pattern: /no basic auth credentials/i,
-    hint: 'the client has not logged in to that registry: `docker login` on that host',
+    hint: 'the client is not logged in to the registry: run `docker login` on the host',
   },
   {
     pattern: /token signed by untrusted key|unable to get token signing key/i,
@@ -111,7 +111,7 @@ export const serviceErrorHints = [
   },
   {
     pattern: /read-only file system/i,
-    hint: 'the file system is mounted or exported read-only, or the kernel made it so after an error: `findmnt` and `dmesg` on that host',
+    hint: 'the file system is mounted or exported read-only, or the kernel made it read-only after an error: check `findmnt` and `dmesg` on the host',
   },
   {
     pattern: /disk quota exceeded/i,
@@ -119,19 +119,19 @@ export const serviceErrorHints = [
   },
   {
     pattern: /There are no enabled repos/,
-    hint: 'the host has no package source. RHEL gets its sources by `subscription-manager register`, which runbook does not do; elsewhere add a `packageSource` step',
+    hint: 'the host has no package repository. On RHEL, run `subscription-manager register` yourself; on other distributions, add a `packageSource` step',
   },
   {
     pattern: /No repositories defined/,
-    hint: 'the host has no package source. SLES gets its sources by `SUSEConnect --regcode CODE`, which runbook does not do; elsewhere add a `packageSource` step',
+    hint: 'the host has no package repository. On SLES, run `SUSEConnect --regcode CODE` yourself; on other distributions, add a `packageSource` step',
   },
   {
     pattern: /This is a transactional-server|bootc system is configured to be read-only/,
-    hint: "the host's system is read-only, and runbook installs no packages there: use `transactional-update pkg install` or `rpm-ostree install`, reboot, then resume",
+    hint: "the host's root file system is read-only, so runbook cannot install packages. Install them with `transactional-update pkg install` or `rpm-ostree install`, reboot, then run `runbook resume`",
   },
   {
     pattern: /System management is locked by the application/,
-    hint: 'another zypper, YaST or PackageKit has held the lock for two minutes: wait for it, then resume',
+    hint: 'zypper, YaST or PackageKit has held the package lock for two minutes: wait for it to finish, then run `runbook resume`',
   },
   {
     pattern:
@@ -144,6 +144,6 @@ export const serviceErrorHints = [
   },
   {
     pattern: /does not have a Release file|no longer has a Release file/i,
-    hint: 'a package source does not offer this release of the distribution: `apt-get update` on that host names it',
+    hint: 'a package source does not support this release of the distribution: `apt-get update` on the host shows which source',
   },
 ]

@@ -5,7 +5,7 @@ describe('meaningOf', () => {
   it.each([
     [
       'FATA[0021] This DTR has replicas that are not working correctly. Make sure existing DTR replicas are healthy before joining new ones.',
-      /heal or remove/,
+      /repair or remove/,
     ],
     [
       "Failed to wait for container: failed to poll wait container 'ab': Error response from daemon: 504 Gateway Time-out",
@@ -60,20 +60,23 @@ it.each([
   ],
   [
     'Error response from daemon: could not choose an IP address to advertise since this system has multiple addresses on interface eth0 (10.0.0.5 and 10.0.0.6)',
-    /several addresses/,
+    /several IP addresses/,
   ],
   [
     'Get https://dtr.example.com/v2/: x509: certificate is valid for ucp.example.com, not dtr.example.com',
-    /another name/,
+    /does not include the name/,
   ],
-  ["x509: cannot validate certificate for 10.0.0.11 because it doesn't contain any IP SANs", /another name/],
+  [
+    "x509: cannot validate certificate for 10.0.0.11 because it doesn't contain any IP SANs",
+    /does not include the name/,
+  ],
   [
     'toomanyrequests: You have reached your pull rate limit. You may increase the limit by authenticating and upgrading: https://www.docker.com/increase-rate-limit',
     /docker login/,
   ],
-  ['mount.nfs: access denied by server while mounting 10.0.0.9:/export/dtr', /export list/],
+  ['mount.nfs: access denied by server while mounting 10.0.0.9:/export/dtr', /does not export this path/],
   ['mount.nfs: Protocol not supported', /nfsvers/],
-  ['ls: cannot access /srv/images: Stale file handle', /mounted anew/],
+  ['ls: cannot access /srv/images: Stale file handle', /mounts it again/],
   ['sh: 12: cannot create /mnt/.runbook-site.d1.new: Permission denied', /no_root_squash.*chown/],
   ['Get https://dtr.example.com/v2/: unauthorized: incorrect username or password', /password/],
 ])('knows what %s means', (line, means) => {

@@ -4,6 +4,7 @@ import type { FactRef, HostName } from '../../plan/step.ts'
 import type { FrontendSpec, ManagedBalancer, Playbook } from '../../playbook/schema.gen.ts'
 import { keepalivedPaths } from '../loadBalancer/address/keepalivedConfig.ts'
 import { haproxyPaths } from '../loadBalancer/haproxyConfig.ts'
+import { stripIpv6Brackets } from '../loadBalancer/pools.ts'
 import { fileTextFact } from '../os/facts.ts'
 import type { AddRemark } from './remarks.ts'
 
@@ -31,7 +32,7 @@ export function draftBalancerSection(
   if (foreign.length > 0) {
     todo(
       ['loadBalancer'],
-      `loadBalancer: ${foreign.join(', ')} has no HAProxy that runbook configured. Declare it when runbook shall replace its configuration, or as kind external with commands that take members in and out.`,
+      `loadBalancer: no HAProxy configuration written by runbook was found on ${foreign.join(', ')}. Add this section if runbook may replace the balancer's configuration, or use kind external with commands that add and remove servers.`,
     )
     return undefined
   }
@@ -43,7 +44,10 @@ export function draftBalancerSection(
   const [first] = fronts
   if (first === undefined) return undefined
   if (fronts.some(front => JSON.stringify(front) !== JSON.stringify(first)))
-    todo(['loadBalancer'], 'the balancers are not configured alike; the first one is written here')
+    todo(
+      ['loadBalancer'],
+      'the load balancers have different configurations; this section follows the first one',
+    )
   const address = parseVirtualAddress(
     hosts.map(host => lookUpAnswer(queryKeepalivedConfig(host), facts)?.text ?? ''),
   )
@@ -92,5 +96,9 @@ function parseFrontend(haproxyConfig: string, pool: string): FrontendSpec | unde
   const [, name] = healthCheckHost.exec(haproxyConfig) ?? []
   if (bind === undefined || port === undefined || name === undefined) return undefined
   const bindsAllAddresses = bind === '*' || bind === '[::]'
-  return { name, ...(port !== '443' && { port: Number(port) }), ...(!bindsAllAddresses && { bind }) }
+  return {
+    name,
+    ...(port !== '443' && { port: Number(port) }),
+    ...(!bindsAllAddresses && { bind: stripIpv6Brackets(bind) }),
+  }
 }

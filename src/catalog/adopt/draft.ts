@@ -48,14 +48,14 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const linuxNodes = nodes.filter(node => !isWindows(node))
   const keepNodes = nodes.filter(isWindows).map(node => node.hostname)
   const names = linuxNodes.map(node => node.hostname)
-  note(['ssh'], 'taken to be the same for all nodes as for the manager that was asked')
+  note(['ssh'], 'these SSH settings worked for the first manager, and are assumed for all nodes')
   for (const { hostname, address } of linuxNodes) {
     const failure = unreachable[hostname]
     if (address === null) todo(['hosts', hostname], `the managers do not know the address of ${hostname}`)
     if (failure !== undefined)
       todo(
         ['hosts', hostname],
-        `${hostname} could not be asked, so nothing is known of what it carries: ${failure}`,
+        `${hostname} could not be reached, so runbook does not know what runs on it: ${failure}`,
       )
   }
   const managers = linuxNodes.filter(node => node.role === 'manager').map(node => node.hostname)
@@ -81,7 +81,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   if (balancers.length === 0 && !swarm)
     todo(
       ['loadBalancer'],
-      'loadBalancer: no node knows of one. When a balancer stands before the managers or the registry, declare it (init --balancer NAME=ADDRESS reads one of runbook), so that nodes are taken out of it before they are changed.',
+      'loadBalancer: load balancers cannot be discovered from the nodes. If one is in front of the managers or the registry, add it, so that runbook drains nodes before changing them. init --balancer NAME=ADDRESS reads a balancer that runbook configured.',
     )
   const playbook: Playbook = {
     runbook: 1,
@@ -100,12 +100,12 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   }
   note(
     ['docker'],
-    'docker.install: where the engine came from, no host tells; it is needed when a bare host is to join',
+    'docker.install: the package source of Docker Engine cannot be discovered; add it before you add a host without Docker',
   )
   if (!swarm)
     note(
       ['ucp', 'adminUsername'],
-      `secrets are references: ${admin.password.secret} is read when runbook runs, and stands nowhere`,
+      `the password is not stored in this file: runbook reads it from ${admin.password.secret} on every run`,
     )
   return { playbook, remarks, head: cluster.head }
 }
@@ -118,14 +118,20 @@ function chooseEngineVersion(names: readonly HostName[], facts: Facts, todo: Add
   const versions = [...new Set(installedVersions)].sort(compareVersions)
   const [first] = versions
   if (first === undefined) {
-    todo(['docker', 'version'], 'no host told its version')
+    todo(
+      ['docker', 'version'],
+      'no host reported its Docker Engine version; this value is only a placeholder',
+    )
     return '19.03'
   }
   if (versions.length === 1) return first
   const lines = new Set(versions.map(version => version.split('.').slice(0, 2).join('.')))
   const [line] = lines
   if (lines.size === 1 && line !== undefined) return line
-  todo(['docker', 'version'], `the hosts run ${versions.join(', ')}: write the one they shall all have`)
+  todo(
+    ['docker', 'version'],
+    `the hosts run Docker Engine ${versions.join(', ')}: choose the version that all of them should have`,
+  )
   return versions.at(-1) ?? first
 }
 
@@ -143,17 +149,21 @@ function draftUcpSection(
   const version = versions.at(-1)
   if (version === undefined) {
     const addRemark = Object.keys(cluster.unreachable).length > 0 ? todo : note
-    addRemark(['hosts'], 'no node that was asked carries UCP: this is a swarm without it')
+    addRemark(
+      ['hosts'],
+      'UCP was not found on any reachable node, so this playbook describes a swarm without UCP',
+    )
     return undefined
   }
   if (versions.length > 1)
     todo(
       ['ucp', 'version'],
-      `nodes run ${versions.join(' and ')}: an upgrade stopped half way; the newer one is written here`,
+      `the nodes run UCP ${versions.join(' and ')}, as after an unfinished upgrade; the newest version is used here`,
     )
   const repository = repositoryPrefixOf(ucpNodes.find(node => node.version === version)?.image ?? '')
   const port = findControllerPort(names, facts)
-  if (port === undefined) todo(['ucp'], 'controllerPort: no controller that was asked runs; 443 is taken')
+  if (port === undefined)
+    todo(['ucp'], 'controllerPort: no running UCP controller was found, so port 443 is assumed')
   const defaultSans = new Set([
     ...managers,
     ...nodes.filter(node => node.role === 'manager').flatMap(node => node.address ?? []),
@@ -175,21 +185,21 @@ function draftUcpSection(
   if (sansByManager.length === 0)
     todo(
       ['ucp'],
-      'sans: the names in the certificate of UCP could not be read (openssl on a manager tells them); add those of its balancer',
+      "sans: the names in UCP's certificate could not be read (this needs openssl on a manager); add the names of UCP's load balancer",
     )
   const podCidr = names
     .map(host => lookUpAnswer(queryPodRange(host, port ?? 443, admin), facts)?.podCidr)
     .find(range => range !== undefined)
   note(
     ['ucp'],
-    `${podCidr === undefined ? 'podCidr, ' : ''}certificates, extraFlags and config are not read: they matter when UCP is installed or when you declare what they shall be`,
+    `${podCidr === undefined ? 'podCidr, ' : ''}certificates, extraFlags and config were not read from the cluster: add them if runbook should manage them, or needs them to reinstall UCP`,
   )
   const licensed = managers.some(host => lookUpAnswer(storedLicenseQuery(host), facts))
   note(
     ['ucp'],
     licensed
-      ? 'license: the cluster has one; name its file here to have it put back should it go missing'
-      : 'license: the cluster has none',
+      ? 'license: the cluster has a licence; name its file here if apply should reinstall a missing licence'
+      : 'license: the cluster has no licence',
   )
   return {
     version,
@@ -218,22 +228,25 @@ function draftDtrSection(
   if (versions.length > 1)
     todo(
       ['dtr', 'version'],
-      `replicas run ${versions.join(' and ')}: an upgrade stopped half way; the newer one is written here`,
+      `the replicas run DTR ${versions.join(' and ')}, as after an unfinished upgrade; the newest version is used here`,
     )
   const dtrSettings = findDtrSettings(cluster, replicas)
   const registered = dtrSettings?.replicas ?? {}
   const why =
     cluster.noLogin ??
     (dtrSettings?.code === undefined ? 'no replica answered' : `the registry answered ${dtrSettings.code}`)
-  if (!dtrSettings?.host) todo(['dtr', 'externalUrl'], `the name clients use could not be read: ${why}`)
+  if (!dtrSettings?.host) todo(['dtr', 'externalUrl'], `DTR's external URL could not be read: ${why}`)
   const unknownIds = Object.keys(registered).filter(id => !replicas.some(replica => replica.id === id))
   for (const id of unknownIds)
     todo(
       ['dtr', 'replicas'],
-      `the database knows a member ${id} of which no host that was asked carries anything: a ghost, or its host could not be asked`,
+      `DTR's database lists replica ${id}, which was not found on any reachable host: its host is unreachable, or the replica was destroyed without being removed from DTR`,
     )
   const repository = replicas.find(replica => replica.version === version)?.repository ?? ''
-  note(['dtr'], 'certificates and extraFlags are not read: declare them when runbook shall see to them')
+  note(
+    ['dtr'],
+    'certificates and extraFlags were not read from the cluster: add them if runbook should manage them',
+  )
   return {
     version,
     ...(repository !== '' && repository !== cluster.publicRepository('dtr', version) && { repository }),
@@ -241,7 +254,8 @@ function draftDtrSection(
     replicas: replicas.map(replica => {
       const httpPort = replica.httpPort ?? registered[replica.id]?.httpPort ?? 80
       const httpsPort = replica.httpsPort ?? registered[replica.id]?.httpsPort ?? 443
-      if (!replica.running) todo(['dtr', 'replicas'], `replica ${replica.id} on ${replica.host} does not run`)
+      if (!replica.running)
+        todo(['dtr', 'replicas'], `replica ${replica.id} on ${replica.host} is not running`)
       return {
         host: replica.host,
         id: replica.id,

@@ -41,7 +41,7 @@ export interface DiscoveredRegistry {
 export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
   const { facts, address, balancers } = discovered
   const settings = lookUpAnswer(dtrSettingsQuery(address), facts)
-  if (!settings) throw new Error(`${address} has no registry to tell of`)
+  if (!settings) throw new Error(`no registry was found on ${address}`)
   const { remarks, todo, note } = collectRemarks()
   note(['name'], discovered.nameFrom)
   const balancerHosts = Object.keys(balancers)
@@ -54,7 +54,7 @@ export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
   if (servers.length === 0)
     todo(
       ['registry', 'hosts'],
-      'a member knows no other one: add them, or have its balancer read, which names them (init --balancer NAME=ADDRESS)',
+      'only this registry host was found: add the others, or run init with --balancer NAME=ADDRESS to read them from the load balancer',
     )
   const memberNames = members.map(([host]) => host)
   const allHosts = [...members, ...Object.entries(balancers)]
@@ -79,22 +79,28 @@ function draftRegistrySection(
   const { port, uid, users, tls, mirrorOf, image, tokenServer } = settings
   todo(
     ['registry', 'secret'],
-    'secrets are references, and no registry gives them away: set this one to REGISTRY_HTTP_SECRET or http.secret of the members, or to a new one that all will get',
+    "runbook does not read the registry's secret: set this variable to the hosts' current REGISTRY_HTTP_SECRET or http.secret, or to a new value, which apply gives to all hosts",
   )
   const hasUsers = users !== null && users.length > 0
   if (hasUsers)
-    todo(['registry', 'users'], 'set these to the passwords that they have; another one will be changed')
+    todo(
+      ['registry', 'users'],
+      "set these variables to the users' current passwords; apply changes every password that differs",
+    )
   if (tls)
     todo(
       ['registry', 'certificates'],
-      `put copies of the certificate, its key and its authority here (on the members: ${registryPaths.certificate}, ${registryPaths.key})`,
+      `copy the TLS certificate, its key and its CA certificate to these paths (on the registry hosts: ${registryPaths.certificate}, ${registryPaths.key})`,
     )
   if (tokenServer)
     todo(
       ['registry', 'tokenServer'],
-      `put copies of what its tokens are verified by here (on the members: ${registryPaths.tokenCertificates}, ${registryPaths.tokenKeys}), and name a user who may push 'runbook/check'`,
+      `copy the certificates or keys that verify the tokens to these paths (on the registry hosts: ${registryPaths.tokenCertificates}, ${registryPaths.tokenKeys}), and name a user who may push to 'runbook/check'`,
     )
-  note(['registry'], 'what else its configuration says is replaced: `runbook plan` shows the difference')
+  note(
+    ['registry'],
+    "apply replaces all other settings in the registry's configuration file: `runbook plan` shows the difference",
+  )
   return {
     hosts: [...hosts],
     version: settings.version.split('.').slice(0, 2).join('.'),
@@ -140,7 +146,7 @@ function adoptExternalUrl(
   if (prefix !== undefined)
     addTodo(
       ['registry'],
-      `http.prefix is ${prefix}, and apply serves the registry at /v2/: change the proxy in front of it first`,
+      `the registry's http.prefix is ${prefix}, but after apply it serves /v2/ without a prefix: change the proxy in front of the registry first`,
     )
   if (externalUrl === undefined) return {}
   const isPlainOrigin = /^https?:\/\/[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:\d{1,5})?\/?$/i.test(externalUrl)

@@ -6,7 +6,7 @@ import type { AddRemark } from './remarks.ts'
 type StorageSection = NonNullable<Playbook['storage']>
 
 const MISSING_KEYS_REMARK =
-  'the registry does not give its keys away: set these where runbook runs, or name other references'
+  'the storage credentials cannot be read from the registry: provide these secrets on the machine that runs runbook, or change the references'
 
 /** Builds the `storage` section from a registry's storage settings, which are undefined if unreadable. */
 export function draftStorageSection(
@@ -23,11 +23,14 @@ export function draftStorageSection(
     case 'nfs':
       note(
         ['storage'],
-        'options: the registry does not tell how NFS is mounted; write them as they were given when they are not the default',
+        'options: the NFS mount options cannot be read from the registry; add them if they are not the defaults',
       )
       return { kind: 'nfs', url: text('url') }
     case 's3': {
-      todo(['storage'], `${MISSING_KEYS_REMARK}; leave both out where the role of the machine gives access`)
+      todo(
+        ['storage'],
+        `${MISSING_KEYS_REMARK}; delete accessKey and secretKey if the hosts get access through an IAM role`,
+      )
       return {
         kind: 's3',
         bucket: text('bucket'),
@@ -59,7 +62,10 @@ export function draftStorageSection(
         ...(text('rootdirectory') !== '' && { rootDirectory: text('rootdirectory') }),
       }
     case 'swift':
-      todo(['storage'], MISSING_KEYS_REMARK + (text('username') ? '' : '; the user name is not told either'))
+      todo(
+        ['storage'],
+        MISSING_KEYS_REMARK + (text('username') ? '' : '; the user name could not be read either'),
+      )
       return {
         kind: 'swift',
         authUrl: text('authurl'),
@@ -71,7 +77,7 @@ export function draftStorageSection(
         ...(text('region') !== '' && { region: text('region') }),
       }
     default:
-      todo(['storage'], 'where the registry keeps its images could not be read; local is only a placeholder')
+      todo(['storage'], "the registry's storage settings could not be read; 'local' is only a placeholder")
       return { kind: 'local' }
   }
 }

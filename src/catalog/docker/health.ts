@@ -56,7 +56,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   if (primary === undefined)
     return {
       ...QUORUM_LOST,
-      recipe: `the managers have no leader: bring engines of managers back; when they are gone for good, back up /var/lib/docker/swarm of ${activeManagers[0] ?? ''} and \`runbook recover ${section}-quorum-loss\`: the swarm${section === 'ucp' ? " and UCP's databases" : ''} anew from one manager, then the others`,
+      recipe: `the managers have no leader: start Docker Engine on the missing managers. If they are permanently lost, back up /var/lib/docker/swarm on ${activeManagers[0] ?? ''} and run \`runbook recover ${section}-quorum-loss\`, which rebuilds the swarm${section === 'ucp' ? " and UCP's databases" : ''} from one manager and then rejoins the others`,
     }
   // Ignore nodes named after their id: they are leftovers of retried joins that never connected. Finding RB0846 reports them.
   const nodes = (lookUpAnswer(swarmNodesQuery(primary), facts) ?? []).filter(
@@ -75,7 +75,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const isDegraded = downNodes.length > 0 || recoveryAdvice.length > 0 || !isEvenCount
   const generalAdvice =
     downNodes.length > 0
-      ? `bring back ${downNames}; remove permanently lost nodes with absent.nodes and apply, or with \`runbook recover ${section}-manager-loss\`${section === 'ucp' ? ' or dtr-node-loss' : ''}`
+      ? `bring back ${downNames}; to remove a permanently lost node, list it under absent.nodes and run apply, or run \`runbook recover ${section}-manager-loss\`${section === 'ucp' ? ' or dtr-node-loss' : ''}`
       : isEvenCount
         ? 'an even number of managers tolerates no more failures than one manager fewer: add or remove a manager'
         : 'run apply to start Docker Engine where it is stopped'

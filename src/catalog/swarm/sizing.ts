@@ -39,7 +39,7 @@ export const sizingPages: readonly RulePage[] = [
     severity: 'warning',
     title: 'Most of the managers are in a single site',
     why: 'The swarm loses its quorum if the site with most of the managers fails. Spread the managers over three sites: one per site for 3 managers, 2-2-1 for 5, or 3-2-2 for 7.',
-    fix: 'Move managers to other sites. Two sites are never enough: find a third.',
+    fix: 'Move managers to other sites. Three sites are needed, because with two, one site always has at least half of the managers.',
     acceptable: true,
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
   },
@@ -56,19 +56,27 @@ export function checkManagerCount(path: Finding['path'], count: number): readonl
   if (count > 0 && count % 2 === 0) {
     const help =
       count === 2
-        ? 'use 1, or 3 (tolerates 1)'
-        : `use ${count - 1} (tolerates ${tolerated}) or ${count + 1} (tolerates ${tolerated + 1})`
+        ? 'use 3 managers to survive the loss of one, or use only 1'
+        : `use ${count - 1} managers, or ${count + 1} to survive the loss of ${tolerated + 1}`
     report(
       'RB0321',
-      `${count} managers tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`,
+      `${count} is an even number of managers: the swarm survives the loss of ${tolerated}, no more than with ${count - 1}`,
       help,
     )
   }
   const majority = Math.floor(count / 2) + 1
   if (count > 7)
-    report('RB0322', `${count} managers: every write waits for ${majority} of them`, 'use 5, or 7 at most')
+    report(
+      'RB0322',
+      `${count} managers slow the swarm down, because every change waits for ${majority} of them`,
+      'use 5 managers, or at most 7',
+    )
   if (count === 1)
-    report('RB0324', 'one manager: the cluster does not survive its loss', 'three tolerate one lost')
+    report(
+      'RB0324',
+      'the swarm has only one manager, and does not survive its loss',
+      'use 3 managers to survive the loss of one',
+    )
   return findings
 }
 
@@ -80,6 +88,6 @@ export function checkManagerSites(
 ): readonly Finding[] {
   const majoritySite = findSiteWhoseLossBreaksQuorum(topology, managers)
   if (majoritySite === undefined) return []
-  const message = `${majoritySite.count} of ${managers.length} managers are in site '${majoritySite.site}': losing that site would lose the majority`
+  const message = `${majoritySite.count} of ${managers.length} managers are in site '${majoritySite.site}': if that site fails, the swarm loses its quorum`
   return [createFinding('RB0326', path, message, 'move managers to other sites')]
 }

@@ -7,7 +7,7 @@ docker:
   version: 19.03.15
 ucp:
   version: 3.2.6
-  managers: [m1]  # ! RB0324 three tolerate
+  managers: [m1]  # ! RB0324 use 3 managers
   adminPassword: env:UCP_ADMIN_PASSWORD
 swarm:  # ! RB0218 can be in only one swarm
-  managers: [m1]  # ! RB0324 three tolerate
+  managers: [m1]  # ! RB0324 use 3 managers

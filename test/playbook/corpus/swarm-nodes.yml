@@ -8,7 +8,7 @@ hosts:
 docker:
   version: '20.10'
 swarm:
-  managers: [m1, m2]  # ! RB0321 use 1, or 3
+  managers: [m1, m2]  # ! RB0321 use 3 managers
   workers: [w1, m2]  # ! RB0212 one of the two
   nodes:
     w2: { labels: { disk: ssd } }  # ! RB0217 nor a worker of this swarm

@@ -14,7 +14,7 @@ docker:
   version: '19.03'
 ucp:
   version: 3.2.6
-  managers: [m1, m2]  # ! RB0321 use 1, or 3
+  managers: [m1, m2]  # ! RB0321 use 3 managers
   workers: [w1, m3]
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:

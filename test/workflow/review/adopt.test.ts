@@ -187,7 +187,7 @@ describe('adopt', () => {
       given,
     )
     expect(foreign.topology?.loadBalancer).toBeUndefined()
-    expect(foreign.todo.join()).toContain('lb1 has no HAProxy that runbook configured')
+    expect(foreign.todo.join()).toContain('no HAProxy configuration written by runbook was found on lb1')
   })
 
   it('of an open registry starts from one member; its balancers name the others', async () => {
@@ -230,7 +230,7 @@ describe('adopt', () => {
     })
     expect(text).toContain('d3: { address: 198.51.100.23 }')
     expect(todo.join('\n')).toMatch(
-      /hosts\.d3: d3 could not be asked[^]*dtr\.replicas: the database knows a member 128f0a04acc7/,
+      /hosts\.d3: d3 could not be reached[^]*dtr\.replicas: DTR's database lists replica 128f0a04acc7/,
     )
   })
 
