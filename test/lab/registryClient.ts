@@ -28,7 +28,6 @@ interface Attempt {
   readonly failure?: string
 }
 
-const everyMs = 50
 /** Every fifth attempt is a push. */
 const pushEvery = 5
 /** A turn is left out while so many attempts are open, so that a registry that comes back is not overrun. Before the first image, all are pushes: then two. */
@@ -36,16 +35,18 @@ const mostOpen = 40
 /** A phase goes on for so long after its work, to see the state that the work left. */
 const afterwardsMs = 2000
 
-/** A client on this machine, outside the cluster, that pushes and pulls 20 times a second through the balancers' address. */
+/** A client on this machine, outside the cluster, that pushes and pulls through the balancers' address. */
 export class RegistryClient {
   /** Assign to its members at any time: the next request uses them. */
   readonly access: Access
   /** The digests of all pushes that the registry acknowledged. */
   readonly acknowledged: string[] = []
   readonly phases: Phase[] = []
+  private readonly everyMs: number
 
   /** Logs in as alice, and trusts the authority that the site has now. */
-  constructor(site: Site) {
+  constructor(site: Site, triesPerSecond = 20) {
+    this.everyMs = 1000 / triesPerSecond
     this.access = {
       ...{ scheme: 'https', name: openRegistryName, address: sharedAddress(site.lab.layout), port: 443 },
       ca: readFileSync(join(site.directory, 'files/registry-ca.pem'), 'utf8'),
@@ -61,12 +62,12 @@ export class RegistryClient {
     let [open, turns] = [0, 0]
     const timer = setInterval(() => {
       // A timer that fires late makes up for the turns that it missed.
-      for (; turns < (Date.now() - beganMs) / everyMs; turns++) {
+      for (; turns < (Date.now() - beganMs) / this.everyMs; turns++) {
         if (open >= (this.acknowledged.length === 0 ? 2 : mostOpen)) continue
         open++
         attempts.push(this.attempt(attempts.length).finally(() => open--))
       }
-    }, everyMs)
+    }, this.everyMs)
     let phase: Phase
     try {
       await work()
