@@ -7,7 +7,12 @@ import type { Digest, Json, Plan } from './step.ts'
  * @throws TypeError for values that JSON would silently lose, such as a function, a Map or NaN
  */
 export function canonicalJson(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`
+  if (typeof value === 'string') return quoteJson(value)
+  if (Array.isArray(value)) {
+    let items = ''
+    for (const item of value) items += items === '' ? canonicalJson(item) : `,${canonicalJson(item)}`
+    return `[${items}]`
+  }
   if (typeof value === 'object' && value !== null) {
     const prototype: unknown = Object.getPrototypeOf(value)
     if (prototype !== Object.prototype && prototype !== null) throw createNotJsonError(value)
@@ -15,13 +20,20 @@ export function canonicalJson(value: unknown): string {
     for (const key of Object.keys(value).sort()) {
       const member = (value as { readonly [key: string]: unknown })[key]
       if (member !== undefined)
-        members += `${members === '' ? '' : ','}${JSON.stringify(key)}:${canonicalJson(member)}`
+        members += `${members === '' ? '' : ','}${quoteJson(key)}:${canonicalJson(member)}`
     }
     return `{${members}}`
   }
-  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return JSON.stringify(value)
+  if (typeof value === 'boolean' || value === null) return JSON.stringify(value)
   if (typeof value === 'number' && Number.isFinite(value)) return JSON.stringify(value)
   throw createNotJsonError(value)
+}
+
+const MAY_NEED_ESCAPE = /["\\\u0000-\u001F\uD800-\uDFFF]/
+
+/** Gives the same result as `JSON.stringify`, which is slow to call for each of a plan's many short strings. */
+function quoteJson(text: string): string {
+  return MAY_NEED_ESCAPE.test(text) ? JSON.stringify(text) : `"${text}"`
 }
 
 function createNotJsonError(value: unknown): TypeError {

@@ -23,8 +23,15 @@ const MIN_FRAGMENT_LENGTH = 6
 /** All secrets registered in this process, with their patterns. Used to mask the crash message. */
 const knownSecrets = new Map<string, SecretPatterns>()
 
-/** Maps the source of each regular expression to the length of the text that it masks. */
-type SecretPatterns = ReadonlyMap<string, number>
+interface SecretForm {
+  /** Length of the text that is masked. */
+  readonly length: number
+  /** A text that every match contains. */
+  readonly literal: string
+}
+
+/** The forms of secrets, by the source of their regular expressions. */
+type SecretPatterns = ReadonlyMap<string, SecretForm>
 
 export function maskKnownSecrets(text: string): string {
   const redact = createRedact()
@@ -34,16 +41,21 @@ export function maskKnownSecrets(text: string): string {
 
 export function createRedact(): Redact {
   const known = new Set<string>()
-  const forms = new Map<string, number>()
-  let pattern: RegExp | undefined
+  const forms = new Map<string, SecretForm>()
+  /** Compiles only the forms that may occur in the input, because the pattern of a private key is slow to compile. */
+  const mask = (input: string): string => {
+    const candidates: [string, SecretForm][] = []
+    for (const [source, form] of forms)
+      if (form.literal.length <= input.length && input.includes(form.literal)) candidates.push([source, form])
+    return candidates.length === 0 ? input : input.replace(compileLongestFirst(candidates), MASK)
+  }
   const text = (input: string): string => {
     if (forms.size === 0) return input
-    pattern ??= compileLongestFirst(forms)
-    const masked = input.replace(pattern, MASK)
+    const masked = mask(input)
     if (!INVISIBLE.test(masked)) return masked
     // Escape sequences can split a secret in two. If stripping them reveals a secret, return the stripped, masked text.
     const visible = stripInvisible(masked)
-    const remasked = visible.replace(pattern, MASK)
+    const remasked = mask(visible)
     return remasked === visible ? masked : remasked
   }
   const maskValue = (value: unknown): unknown => {
@@ -65,30 +77,32 @@ export function createRedact(): Redact {
       if (known.has(secret)) return
       known.add(secret)
       const secretForms = getOrCompute(knownSecrets, secret, () => buildSecretPatterns(secret))
-      for (const [source, length] of secretForms) forms.set(source, length)
-      pattern = undefined
+      for (const [source, form] of secretForms) forms.set(source, form)
     },
     text,
     event: event => (forms.size === 0 ? event : (maskFields(event, UNMASKED_EVENT_KEYS) as Event)),
   }
 }
 
-function compileLongestFirst(patterns: SecretPatterns): RegExp {
-  const longestFirst = [...patterns].sort(([, lengthA], [, lengthB]) => lengthB - lengthA)
+function compileLongestFirst(patterns: readonly (readonly [string, SecretForm])[]): RegExp {
+  const longestFirst = patterns.toSorted(([, a], [, b]) => b.length - a.length)
   return new RegExp(longestFirst.map(([source]) => source).join('|'), 'g')
 }
 
 function buildSecretPatterns(secret: string): SecretPatterns {
-  const forms = new Map<string, number>()
+  const forms = new Map<string, SecretForm>()
   for (const part of [secret, ...secret.split('\n')]) {
     const trimmed = part.trim()
     if (trimmed.length < MIN_SECRET_LENGTH) continue
     // The BEGIN and END lines of a PEM block are not secret.
     if (/^-----(BEGIN|END)/.test(trimmed) && !trimmed.includes('\n')) continue
     for (const form of [part, trimmed, ...listEncodedForms(part), ...listEncodedForms(trimmed)]) {
-      if (form.length >= MIN_SECRET_LENGTH) forms.set(escapeRegExp(form), form.length)
+      if (form.length >= MIN_SECRET_LENGTH)
+        forms.set(escapeRegExp(form), { length: form.length, literal: form })
     }
-    forms.set(buildEscapedTextPattern(trimmed), trimmed.length)
+    // No escaping changes letters and digits.
+    const [literal = ''] = trimmed.split(/[^A-Za-z0-9]+/).sort((a, b) => b.length - a.length)
+    forms.set(buildEscapedTextPattern(trimmed), { length: trimmed.length, literal })
   }
   return forms
 }

@@ -20,6 +20,11 @@ describe('canonical', () => {
     expect(() => canonicalJson(value)).toThrow(TypeError)
   })
 
+  it('escapes every code unit as JSON.stringify does', () => {
+    const texts = Array.from({ length: 0x10000 }, (_, unit) => `a${String.fromCharCode(unit)}`)
+    expect(canonicalJson([...texts, '😀'])).toBe(JSON.stringify([...texts, '😀']))
+  })
+
   it('leaves out undefined members, as if they were not there', () => {
     expect(canonicalJson({ b: 1, a: undefined })).toBe('{"b":1}')
   })
