@@ -64,7 +64,7 @@ export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup 
     if (values.every((value, j) => value === steps[j]?.host)) {
       namesOwnHost = true
       if (title.endsWith(' on ')) title = title.slice(0, -' on '.length)
-      else if (part.startsWith(' as ')) title = title.trimEnd()
+      else if (title === 'Join ' && part.startsWith(' as ')) title = title.trimEnd()
       else title += distinct.length > 1 ? 'each host' : distinct.join('')
     } else {
       namesOtherHost ||= distinct.some(value => Object.hasOwn(plan.hosts, value))
