@@ -19,6 +19,13 @@ export const backupRequiredPages: readonly RulePage[] = [
     fix: '`runbook backup create FILE`, then repeat the command. Or accept the finding with the reason why no backup is needed.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
+  {
+    code: 'RB0539',
+    severity: 'error',
+    title: 'The managers are not healthy enough for a backup',
+    why: 'A backup is made through a manager that sees a leader, and it stops the engine of a manager for a moment. It would fail, or cost the swarm its quorum.',
+    fix: 'Repair the managers as `runbook status FILE` advises, then make a new backup.',
+  },
   ...lossPages,
 ]
 

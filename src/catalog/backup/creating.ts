@@ -4,11 +4,12 @@ import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getSwarmField } from '../docker/preflight.ts'
+import { engineQuery, getSwarmField } from '../docker/preflight.ts'
 import { dtrPingQuery, getReplicaRunState } from '../dtr/queries.ts'
 import { products } from '../index.ts'
 import { disableProduct } from '../idle.ts'
 import type { Product } from '../product.ts'
+import { ucpPingQuery } from '../ucp/facts.ts'
 import { buildArchiveUploadedCheck } from './facts.ts'
 import { checkRegistryBackup, planRegistryBackup } from './openRegistry.ts'
 import { restorePages } from './pages.ts'
@@ -41,6 +42,7 @@ export function productsForBackup(set: string, args: CreateBackupArgs): readonly
       findings: (topology, facts) => [
         ...checkRegistryBackup(topology, facts),
         ...checkSwarmExists(topology, facts),
+        ...checkManagersCanBeBackedUp(topology, facts, set),
         ...checkDtrReplicaCanBeBackedUp(topology, facts, set),
       ],
       plays: {
@@ -71,6 +73,22 @@ function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] 
   const message = `${managers.join(', ')} ${managers.length === 1 ? 'belongs' : 'belong'} to no swarm`
   const help = 'run `runbook apply` to create the cluster, or `runbook restore` to recover a lost cluster'
   return [createFinding('RB0537', ['backup'], message, help)]
+}
+
+function checkManagersCanBeBackedUp(topology: Topology, facts: Facts, set: string): readonly Finding[] {
+  const { manager, swarmHost, ucp } = createBackupContext(topology, facts, set) ?? {}
+  if (manager === undefined || swarmHost === undefined) return []
+  const report = (problem: string): readonly Finding[] => {
+    const help = 'repair the managers first, as `runbook status FILE` advises; then make a new backup'
+    const message = `the cluster cannot be backed up: ${problem}`
+    return [{ code: 'RB0539', severity: 'error', path: ['backup'], message, help }]
+  }
+  if (lookUpAnswer(engineQuery(topology, manager), facts)?.running === false)
+    return report(`Docker Engine is stopped on ${manager}`)
+  if (getSwarmField(facts, manager, 'state') === 'inactive') return []
+  if (getSwarmField(facts, manager, 'quorum') === false) return report(`${manager} sees no swarm leader`)
+  const ping = ucp && lookUpAnswer(ucpPingQuery(ucp, manager), facts)
+  return ping === null || ping?.healthy === false ? report(`UCP on ${manager} is not healthy`) : []
 }
 
 function checkDtrReplicaCanBeBackedUp(topology: Topology, facts: Facts, set: string): readonly Finding[] {

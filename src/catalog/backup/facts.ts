@@ -65,6 +65,9 @@ export type BackupRecord = {
   readonly versions?: { readonly [product: string]: string }
   /** The id of the swarm that was backed up. */
   readonly swarm?: string
+  /** The manager and the DTR replica that were archived. A restore needs both in the playbook. */
+  readonly manager?: string
+  readonly replica?: string
 }
 
 /** Lists the backups recorded on a host. Their ages come from that host's own clock, so clock skew does not matter. */

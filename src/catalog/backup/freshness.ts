@@ -6,13 +6,14 @@ import { asDtrTopology } from '../dtr/queries.ts'
 import { type BackupRecord, backupSetsFact } from './facts.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 
 export type BackupFreshness =
   /** Complete, verified, and younger than `backup.maxAgeHours`. */
   | { readonly is: 'fresh'; readonly set: string; readonly ageSeconds: number }
   /** The newest verified backup is older than `backup.maxAgeHours`. */
   | { readonly is: 'stale'; readonly set: string; readonly ageSeconds: number }
-  /** The backup was made with a product version that no longer runs, so it cannot be restored. */
+  /** The backup was made with a version, manager or replica that no longer runs, so this playbook cannot restore it. */
   | { readonly is: 'outdated'; readonly set: string; readonly of: string }
   /** Backups exist, but none is complete and verified. */
   | { readonly is: 'unverified'; readonly set: string }
@@ -77,6 +78,27 @@ function findOutdatedVersion(
   return undefined
 }
 
+/** Returns the archived manager or replica, such as 'manager m1', if it has left both the playbook and the cluster. */
+function findDepartedMember(
+  topology: Topology,
+  facts: Facts,
+  { manager, replica }: BackupRecord,
+): string | undefined {
+  const spec = getClusterSpec(topology)
+  const nodes = spec ? listSwarmNodes(spec, facts) : []
+  const managers = [
+    ...(spec?.managers ?? []),
+    ...nodes.flatMap(node => (node.role === 'manager' ? node.hostname : [])),
+  ]
+  if (manager !== undefined && nodes.length > 0 && !managers.includes(manager)) return `manager ${manager}`
+  const dtrTopology = asDtrTopology(topology)
+  if (replica === undefined || !dtrTopology) return undefined
+  const { members } = readDtrMembership(dtrTopology, facts)
+  const hasLeft =
+    members.length > 0 && ![...members, ...dtrTopology.dtr.replicas].some(({ id }) => id === replica)
+  return hasLeft ? `replica ${replica}` : undefined
+}
+
 /** Tells whether a recent, verified backup exists. If the playbook has DTR, only backups that include DTR count. */
 export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshness {
   const records = listBackupRecords(topology, facts)
@@ -88,8 +110,8 @@ export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshn
     record => record.complete && record.verified && (topology.dtr === undefined || includesDtr(record)),
   )
   if (usable === undefined) return { is: 'unverified', set: newest.set }
-  const outdatedVersion = findOutdatedVersion(topology, facts, usable)
-  if (outdatedVersion !== undefined) return { is: 'outdated', set: usable.set, of: outdatedVersion }
+  const outdated = findOutdatedVersion(topology, facts, usable) ?? findDepartedMember(topology, facts, usable)
+  if (outdated !== undefined) return { is: 'outdated', set: usable.set, of: outdated }
   const { ageSeconds, set } = usable
   const maxAgeSeconds = topology.backup?.maxAgeSeconds ?? DEFAULT_MAX_AGE_SECONDS
   return { is: ageSeconds <= maxAgeSeconds ? 'fresh' : 'stale', set, ageSeconds }

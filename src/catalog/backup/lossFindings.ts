@@ -37,11 +37,15 @@ export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Findin
   }
 }
 
+/** @param mismatches the findings that would make the restore refuse this playbook */
 export function reportRestorableBackup(
   { code, symptom, part }: Loss,
   set: { readonly name: string; readonly keptAt?: string },
   restoreCommand: string,
+  mismatches: readonly Finding[],
 ): Finding {
+  const edits = mismatches.map(({ code, message, help = '' }) => `${message} (${code}): ${help}. `).join('')
+  const firstEdit = edits === '' ? '' : `first make the playbook fit the backup, because ${edits}Then `
   const creationTime =
     set.keptAt === undefined ? '' : ` (made ${set.keptAt.slice(0, 16).replace('T', ' ')} UTC)`
   return {
@@ -49,7 +53,7 @@ export function reportRestorableBackup(
     severity: 'error',
     path: ['backup'],
     message: `${symptom}. apply would make a new, empty installation, although backup set ${set.name}${creationTime} can restore the lost ${part}`,
-    help: `to restore the backup, run \`${restoreCommand}\`. To start with an empty ${part} instead, accept ${code} in the playbook`,
+    help: `to restore the backup, ${firstEdit}run \`${restoreCommand}\`. To start with an empty ${part} instead, accept ${code} in the playbook`,
   }
 }
 

@@ -3,7 +3,8 @@ import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
 import { engineQuery, getSwarmField } from '../docker/preflight.ts'
 import { readDtrMembership } from '../dtr/members.ts'
-import { type DtrTopology, asDtrTopology } from '../dtr/queries.ts'
+import { type DtrTopology, asDtrTopology, chooseContactReplica, dtrSettingsQuery } from '../dtr/queries.ts'
+import type { StorageSettings } from '../dtr/settings.ts'
 import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableMembers } from './openRegistry.ts'
@@ -60,6 +61,7 @@ export function createBackupContext(
     ...(registry ? (['dtr'] as const) : []),
     ...((registry ?? open) && images?.kind === 'copy' ? (['images'] as const) : []),
   ]
+  const storage = registry && readDtrStorage(topology, facts)
   const set: BackupSet = {
     format: 'runbook.backup/1',
     set: name,
@@ -73,6 +75,7 @@ export function createBackupContext(
         host: registry.replica.host,
         replicaId: registry.replica.id,
         externalUrl: registry.dtr.externalUrl,
+        ...(storage && { storage }),
       },
     }),
     ...(open && { registry: open.description }),
@@ -80,6 +83,12 @@ export function createBackupContext(
   }
   const products = { ...(ucp && { ucp }), ...(registry && { registry }), ...(open && { open }) }
   return { ...common, ...products, managers: cluster.managers, manager, swarmHost, set }
+}
+
+function readDtrStorage(topology: Topology, facts: Facts): StorageSettings | undefined {
+  const dtrTopology = asDtrTopology(topology)
+  const query = dtrTopology && dtrSettingsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts))
+  return query && lookUpAnswer(query, facts)?.storage
 }
 
 function describeRegistryOnlyBackup(name: string, topology: Topology, registry: RegistryBackup): BackupSet {

@@ -12,6 +12,7 @@ import type { Context, StepPlanner, Product } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestore } from './plays/openImages.ts'
 import { checkSwarmRestore, createFinding, listRestoreQueries } from './restoreFindings.ts'
+import { checkRestoreStorage } from './restoreStorage.ts'
 import {
   type RestoreSource,
   buildAttachNfsExportSteps,
@@ -64,6 +65,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
       ],
       findings: (topology, facts) => [
         ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
+        ...checkRestoreStorage(topology, source.set, facts),
         ...checkRegistryRestore(topology, facts, source),
         ...warnOfSkippedSnapshot(topology, facts, source),
       ],

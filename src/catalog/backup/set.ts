@@ -1,3 +1,4 @@
+import type { StorageSettings } from '../dtr/settings.ts'
 import type { ArchiveCriteria } from '../../plan/step.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 
@@ -19,7 +20,13 @@ export interface BackupSet {
   readonly swarm: { readonly host: string; readonly address: string; readonly clusterId: string }
   /** Whether UCP encrypted its own archive. */
   readonly ucp: { readonly encrypted: boolean }
-  readonly dtr?: { readonly host: string; readonly replicaId: string; readonly externalUrl: string }
+  readonly dtr?: {
+    readonly host: string
+    readonly replicaId: string
+    readonly externalUrl: string
+    /** The storage that had the images, as DTR reported it. Absent if unknown. */
+    readonly storage?: StorageSettings
+  }
   readonly registry?: {
     readonly host: string
     readonly externalUrl: string

@@ -194,7 +194,7 @@ function checkReadOnlyMode(settings: SettingsAnswer, host: string): readonly Fin
   ]
 }
 
-function describeStorage({ kind, ...settings }: { readonly [name: string]: Json }): string {
+export function describeStorage({ kind, ...settings }: { readonly [name: string]: Json }): string {
   const details = Object.values(settings).filter(value => typeof value === 'string' && value !== '')
   return details.length === 0
     ? formatJsonValue(kind)

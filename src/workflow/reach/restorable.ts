@@ -6,12 +6,17 @@ import {
   reportUnreadableBackupStore,
   warnOfWipedStorage,
 } from '../../catalog/backup/lossFindings.ts'
+import { checkSwarmRestore } from '../../catalog/backup/restoreFindings.ts'
+import { checkRestoreStorage } from '../../catalog/backup/restoreStorage.ts'
+import type { BackupSet } from '../../catalog/backup/set.ts'
 import { dtrFindingPages } from '../../catalog/dtr/pages.ts'
 import type { RecipeName } from '../../catalog/recover/recipe.ts'
 import { Unreachable } from '../../hosts/session.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import type { StoreAddress } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { StoreError } from '../../run/store.ts'
 import type { Sessions, World } from '../../run/world.ts'
@@ -28,7 +33,7 @@ export interface Restorable {
   readonly finding: Finding
   /** The command to suggest. Set only if the finding blocks the plan. */
   readonly next?: string
-  /** The recovery procedure to suggest. Set only if the suggested command (`next`) is a restore. */
+  /** The recovery procedure to suggest. Set only if a backup can restore the loss. */
   readonly recipe?: RecipeName
 }
 
@@ -58,7 +63,7 @@ async function findRestorable(
   if (losses.length === 0) return undefined
 
   const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
-  const verdicts = losses.flatMap(loss => judgeLoss(loss, sets, playbook) ?? [])
+  const verdicts = losses.flatMap(loss => judgeLoss(loss, sets, playbook, facts) ?? [])
   return verdicts.find(({ next }) => next !== undefined) ?? verdicts[0]
 }
 
@@ -109,7 +114,23 @@ async function listSets(
   }
 }
 
-function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook): Restorable | undefined {
+/** Returns the errors for which a restore of the set would refuse the playbook. */
+function findMismatches(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+  if (!set.parts.includes('swarm')) return []
+  // Without facts, only the playbook is compared with the set.
+  const findings = [
+    ...checkSwarmRestore(topology, set, new Map()),
+    ...checkRestoreStorage(topology, set, facts),
+  ]
+  return findings.filter(({ severity }) => severity === 'error')
+}
+
+function judgeLoss(
+  loss: Loss,
+  sets: Listing,
+  { topology, file }: ValidPlaybook,
+  facts: Facts,
+): Restorable | undefined {
   const unlessAccepted = (restorable: Restorable): Restorable => {
     const pages = [...lossPages, ...dtrFindingPages]
     const [finding = restorable.finding] = applyAcceptances(topology, pages, [restorable.finding])
@@ -127,6 +148,12 @@ function judgeLoss(loss: Loss, sets: Listing, { topology, file }: ValidPlaybook)
   )
   if (newest === undefined) return undefined
   if (loss.code === 'RB1122') return { finding: warnOfWipedStorage(loss, newest.name) }
-  const next = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
-  return unlessAccepted({ finding: reportRestorableBackup(loss, newest, next), next, recipe: loss.recipe })
+  const restore = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
+  const mismatches = newest.set ? findMismatches(topology, newest.set, facts) : []
+  const next = mismatches[0] ? `runbook explain ${mismatches[0].code}` : restore
+  return unlessAccepted({
+    finding: reportRestorableBackup(loss, newest, restore, mismatches),
+    next,
+    recipe: loss.recipe,
+  })
 }

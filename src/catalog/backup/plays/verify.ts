@@ -22,6 +22,8 @@ export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [
     parts: set.parts,
     swarm: set.swarm.clusterId,
     versions: set.versions,
+    ...(set.swarm.host !== '' && { manager: set.swarm.host }),
+    ...(set.dtr && { replica: set.dtr.replicaId }),
     ...(restored && { restored }),
   }
 }
