@@ -5,7 +5,7 @@ import { exits } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
 /** Findings that a stopped cluster causes, and that may disappear once the cluster runs. */
-const STOPPED_CLUSTER_CODES = ['RB1101', 'RB1102', 'RB0885', 'RB0888', 'RB0893']
+const STOPPED_CLUSTER_CODES = ['RB1101', 'RB1102', 'RB0884', 'RB0885', 'RB0888', 'RB0893']
 
 /**
  * Plans and runs a request, and returns the exit code. A stopped cluster is first started with a separate plan, which

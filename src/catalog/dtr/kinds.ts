@@ -20,7 +20,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     kind: 'dtr.awake',
     title: 'Wait until restarted DTR replicas are healthy',
     when: 'So many replicas were stopped that the registry did not work.',
-    does: "Waits until DTR's database has a quorum and every replica has reported its health.",
+    does: "Waits until DTR's database has a quorum and every replica has reported its health: for up to ten minutes, or two if most of the playbook's replicas do not exist.",
     care: 'Changes nothing.',
   },
   {

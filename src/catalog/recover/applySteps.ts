@@ -14,6 +14,8 @@ const IGNORED_FINDING_CODES = [
   ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
   // A locked, failed or reconnecting node must not block a registry repair.
   ...['RB0810', 'RB0811', 'RB0812'],
+  // Each recovery procedure checks the managers' quorum itself.
+  'RB0809',
   // Stopped Docker Engines: each recovery procedure checks for them itself, and some must leave them stopped.
   ...['RB1101', 'RB1102'],
   // Storage and settings: safe to ignore, because the step that writes to the storage still refuses unknown hosts.

@@ -72,5 +72,8 @@ export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[]
       recipe.restores !== true &&
       recipe.applies(contextWithoutNewHosts).every(({ severity }) => severity !== 'error'),
   )
-  return matching.filter(recipe => !matching.some(other => other.includes?.includes(recipe.name)))
+  const outermost = matching.filter(recipe => !matching.some(other => other.includes?.includes(recipe.name)))
+  if (!outermost.includes(quorumLoss)) return outermost
+  // DTR's recipes come last while the managers have no quorum, because DTR's installer must log in to UCP.
+  return outermost.toSorted((a, b) => Number(a.name.startsWith('dtr-')) - Number(b.name.startsWith('dtr-')))
 }

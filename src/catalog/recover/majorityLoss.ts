@@ -3,6 +3,7 @@ import { usedHosts } from '../usedHosts.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
+import { getSwarmField } from '../docker/preflight.ts'
 import { dtr } from '../dtr/index.ts'
 import { listDtrQueries, listDtrFindings } from '../dtr/findings.ts'
 import { lastWriteQuery, databaseWorksQuery } from '../dtr/lossFacts.ts'
@@ -41,7 +42,15 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
         ? dtrTopology.dtr.replicas[0]
         : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
     if (!survivor) return []
-    const context = createDtrContext(dtrTopology, facts, survivor)
+    // A rebuilt host must join the swarm before its replica can join DTR. The next `apply` does both.
+    const replicas = dtrTopology.dtr.replicas.filter(
+      replica => replica === survivor || getSwarmField(facts, replica.host, 'state') !== 'inactive',
+    )
+    const context = createDtrContext(
+      { ...dtrTopology, dtr: { ...dtrTopology.dtr, replicas } },
+      facts,
+      survivor,
+    )
     const hostsWithHelper = usedHosts(dtrTopology.topology)
       .sort()
       .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
@@ -173,7 +182,7 @@ export const majorityLoss: Recipe = defineRecipe({
     'bring nodes back: engine, network, disk; with a majority at work nothing is lost (`runbook apply`)',
     'keep the survivor with the newest data: when its database files were last written decides; equal to the minute, one that runs, then the order of the playbook',
     'emergency-repair on it, once it has said again that the registry does not work: all other members are dropped, their volumes stay',
-    'the dropped replicas are wiped and joined again one at a time, except on lost hosts (`--without`)',
+    'the dropped replicas are wiped and joined again one at a time, except on lost hosts (`--without`); on rebuilt hosts the next `apply` joins them',
     'the repair fails: name its host with `--without`, which keeps the next best survivor',
     'no survivor is left: dtr-total-loss restores a backup',
   ],

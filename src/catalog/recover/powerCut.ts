@@ -1,9 +1,9 @@
-import { factKey } from '../../plan/fact.ts'
+import { factKey, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
-import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { stoppedEngineQuery, findStoppedSwarmHosts } from '../docker/stoppedEngine.ts'
 import { ensureEnginesRunning } from '../docker/converge.ts'
-import { getSwarmField } from '../docker/preflight.ts'
+import { findManagersWithQuorum, getSwarmField } from '../docker/preflight.ts'
 import { swarmQuery } from '../docker/swarmFacts.ts'
 import { listDtrQueries } from '../dtr/findings.ts'
 import { buildStartContainersStep } from '../dtr/plays/start.ts'
@@ -12,6 +12,7 @@ import { stepDefaults } from '../os/steps.ts'
 import type { StepPlanner } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
@@ -20,6 +21,8 @@ import { defineRecipe } from './products.ts'
 import { isEngineDown, refuseRecipe, assessDtr } from './verdicts.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
+/** Time limit if too few of the playbook's replicas exist for a quorum. The wait succeeds only if the others never joined. */
+const MINORITY_TIMEOUT_SECONDS = 120
 
 /** Starts the Docker Engines and waits for the managers. Nothing is installed or joined. */
 function startEngines(lost: readonly HostName[]): StepPlanner {
@@ -47,7 +50,7 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
       ...(ucp && 'ucp-controller' in containers ? [buildUcpHealthyCheck(ucp, host)] : []),
     ])
     const [first] = managers
-    if (!first || !canElectLeader(fullTopology, lost)) return starts
+    if (!first || !canElectLeader({ topology: fullTopology, facts, lost })) return starts
     const needs = starts.map(({ id }) => id)
     return [
       ...starts,
@@ -60,9 +63,11 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
 function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology: fullTopology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(fullTopology, lostHosts))
-    if (!dtrTopology || !canElectLeader(fullTopology, lostHosts)) return []
+    if (!dtrTopology || !canElectLeader({ topology: fullTopology, facts, lost: lostHosts })) return []
+    const nodes = listSwarmNodes(dtrTopology.ucp, facts).map(({ hostname }) => hostname)
+    // A replica whose host was removed from the swarm cannot reach the others.
     const completeReplicas = findInstalledReplicas(dtrTopology.topology, facts).filter(
-      replica => replica.complete,
+      ({ complete, host }) => complete && (nodes.length === 0 || nodes.includes(host)),
     )
     const starts = completeReplicas
       .filter(replica => !replica.running)
@@ -87,17 +92,37 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       ...(mayLoginFail ? [] : [{ ...dtrClusterQuery(dtrTopology, first), is: { members } }]),
     ]
     const needs = [...after, ...starts.map(({ id }) => id)]
+    const isMajority = completeReplicas.length > (fullTopology.dtr?.replicas.length ?? 0) / 2
+    const wait = buildWaitStep(
+      { kind: 'dtr.awake' },
+      first.host,
+      'the replicas see each other again',
+      goal,
+      needs,
+    )
     return [
       ...starts,
-      buildWaitStep({ kind: 'dtr.awake' }, first.host, 'the replicas see each other again', goal, needs),
+      isMajority ? wait : { ...wait, run: [{ await: goal, withinSeconds: MINORITY_TIMEOUT_SECONDS }] },
     ]
   }
 }
 
-/** True if a majority of the managers is not lost. */
-function canElectLeader(topology: Topology, lostHosts: readonly HostName[]): boolean {
+/** True if the host has answered, and neither its engine nor its disk has the state of a swarm manager. */
+function isKnownNonManager(host: HostName, facts: Facts): boolean {
+  const disk = lookUpAnswer(stoppedEngineQuery(host), facts)
+  return getSwarmField(facts, host, 'state') === 'inactive' || (disk?.readable === true && !disk.manager)
+}
+
+/** True if a majority of the managers is not lost. Without a leader, rebuilt and former managers count as lost. */
+function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
   const managers = getClusterSpec(topology)?.managers ?? []
-  return managers.filter(host => !lostHosts.includes(host)).length > managers.length / 2
+  const remaining = managers.filter(host => !lost.includes(host))
+  if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > managers.length / 2
+  const voters = remaining.filter(host => !isKnownNonManager(host, facts))
+  const stayingOff = findStoppedSwarmHosts(topology, facts).filter(
+    ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
+  )
+  return voters.length > (managers.length + stayingOff.length) / 2
 }
 
 function buildWaitStep(

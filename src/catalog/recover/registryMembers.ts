@@ -107,7 +107,7 @@ export const nodeLoss: Recipe = defineRecipe({
     reuseApplySteps(
       {
         ...hostSetupKinds,
-        ucp: ['ucp.strike', 'ucp.joinWorker'],
+        ucp: ['ucp.demote', 'ucp.strike', 'ucp.joinWorker'],
         storage: ['storage.client'],
         dtr: dtrMembershipKinds,
       },

@@ -11,7 +11,12 @@ import { swarmSettingsQuery } from './facts.ts'
 import { checkForeignSwarms } from './foreign.ts'
 import { checkRenamedHosts, checkDuplicateNodeNames, checkManagerAddresses } from './identity.ts'
 import { checkJoinKeepsQuorum } from './joinQuorum.ts'
-import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from './nodeFindings.ts'
+import {
+  checkDrainedNodes,
+  checkSwarmOutages,
+  checkOneManagerRemains,
+  checkQuorumCanReturn,
+} from './nodeFindings.ts'
 
 export const swarmFindingPages: readonly RulePage[] = [
   {
@@ -46,6 +51,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
   const lastManagerFindings = checkOneManagerRemains(topology, swarm, facts)
   const findings = [
     ...checkSwarmOutages(topology, facts),
+    ...checkQuorumCanReturn(topology, swarm, facts),
     ...lastManagerFindings,
     // Unrelated swarms can only be recognised if one of the playbook's managers already manages the right one.
     ...(lastManagerFindings.length > 0 ? [] : checkForeignSwarms(topology, swarm, primary, facts)),

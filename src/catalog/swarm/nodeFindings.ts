@@ -1,8 +1,8 @@
-import type { Facts } from '../../plan/fact.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
+import { engineQuery, getSwarmOutage, getSwarmField } from '../docker/preflight.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from './clusterSpec.ts'
 
@@ -35,6 +35,35 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
     }[outage]
     return [{ severity: 'error', path: ['hosts', host], host, code, message, help }]
   })
+}
+
+/** Reports managers that can never elect a leader, because half of them or more will not come back. */
+export function checkQuorumCanReturn(
+  topology: Topology,
+  spec: ClusterSpec,
+  facts: Facts,
+): readonly Finding[] {
+  if (spec.managers.some(host => getSwarmField(facts, host, 'quorum'))) return []
+  const survivor = spec.managers.find(host => getSwarmField(facts, host, 'manager'))
+  const peers = (survivor && getSwarmField(facts, survivor, 'managers')) || []
+  // No plan starts the engine of a host that has left the playbook.
+  const staysOff = (host: HostName): boolean =>
+    !topology.docker.hosts.includes(host) &&
+    lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+  const gone = Object.values(topology.hosts)
+    .filter(({ address }) => peers.some(peer => peer.startsWith(`${address}:`)))
+    .map(({ name }) => name)
+    .filter(host => getSwarmField(facts, host, 'state') === 'inactive' || staysOff(host))
+  if (gone.length === 0 || gone.length < peers.length / 2) return []
+  return [
+    {
+      code: 'RB0809',
+      severity: 'error',
+      message: `the swarm cannot regain its quorum: ${gone.length} of its ${peers.length} managers (${gone.sort().join(', ')}) were rebuilt, or are stopped and no longer in the playbook`,
+      path: [getClusterSectionName(topology), 'managers'],
+      help: 'run `runbook recover FILE`: it names the recipe that rebuilds the swarm from a surviving manager',
+    },
+  ]
 }
 
 /** Reports a playbook that would remove or demote all current managers before any new manager has joined. */

@@ -5,6 +5,13 @@ import { upgradeOrderPages } from '../upgrades/findings.ts'
 export const ucpFindingPages: readonly RulePage[] = [
   ...upgradeOrderPages,
   {
+    code: 'RB0809',
+    title: 'The swarm has lost its quorum, and too few managers are left to regain it',
+    severity: 'error',
+    why: 'Half of the managers or more were rebuilt, or are stopped and no longer in the playbook. The others cannot elect a leader, and no node can join a swarm without a leader.',
+    fix: 'Run `runbook recover FILE`. It names the recipe that rebuilds the swarm from a surviving manager.',
+  },
+  {
     code: 'RB0810',
     title: 'The swarm on a host is locked',
     severity: 'error',

@@ -10,7 +10,12 @@ import { swarmNodesQuery, nodeLabelsQuery, swarmQuery, swarmMembersFact } from '
 import { listPodRangeQueries, dtrContainersQuery, dtrNetworkQuery, checkUcpDrift } from './drift.ts'
 import { checkForeignSwarms } from '../swarm/foreign.ts'
 import { checkJoinKeepsQuorum } from '../swarm/joinQuorum.ts'
-import { checkDrainedNodes, checkSwarmOutages, checkOneManagerRemains } from '../swarm/nodeFindings.ts'
+import {
+  checkDrainedNodes,
+  checkSwarmOutages,
+  checkOneManagerRemains,
+  checkQuorumCanReturn,
+} from '../swarm/nodeFindings.ts'
 import { findHostsToRemove } from './nodesToRemove.ts'
 import { isIpAddress } from './address.ts'
 import { storedLicenseQuery, pickPrimaryManager } from './cluster.ts'
@@ -56,6 +61,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   const primary = pickPrimaryManager(ucp, facts)
   return applyAcceptances(topology, ucpFindingPages, [
     ...checkSwarmOutages(topology, facts),
+    ...checkQuorumCanReturn(topology, ucp, facts),
     ...checkForeignSwarms(topology, ucp, primary, facts),
     ...checkUcpDrift(topology, ucp, primary, facts),
     ...checkVersionChange(topology, ucp, primary, facts),

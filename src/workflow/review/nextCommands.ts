@@ -6,7 +6,7 @@ export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: st
   const unreachableHosts = Object.keys(report.unreachable).sort()
   const withoutFlag = unreachableHosts.length === 0 ? '' : ` --without ${unreachableHosts.join(',')}`
   const commandOf = (name: string): string => `runbook recover ${name} ${file}${withoutFlag} --dry-run`
-  const recipes = orderRecipes(report.recipes ?? [])
+  const recipes = report.recipes ?? []
   // After a power cut, `apply` must restart the stopped services before other failures can be diagnosed.
   if (recipes.includes('power-cut')) return [`runbook apply ${file}${withoutFlag}`]
   const recoveries = recipes.map(commandOf)
@@ -43,10 +43,4 @@ function hasWorkForApply({ drift, unreachable }: Omit<StatusReport, 'next'>): bo
   if (Object.keys(unreachable).length === 0) return drift.length > 0
   const getHost = (stepId: string): string => /@([^:]+)/.exec(stepId)?.[1] ?? ''
   return drift.some(({ step, will }) => will === 'run' && !(getHost(step) in unreachable))
-}
-
-/** Puts DTR's recipes last while the managers have no quorum, because DTR's installer must log in to UCP. */
-function orderRecipes(recipes: readonly string[]): readonly string[] {
-  if (!recipes.includes('ucp-quorum-loss')) return recipes
-  return recipes.toSorted((a, b) => Number(a.startsWith('dtr-')) - Number(b.startsWith('dtr-')))
 }

@@ -135,6 +135,15 @@ describe('a swarm of plain engines', () => {
     ])
   })
 
+  it('is refused before any change when two of its three managers were rebuilt', async () => {
+    const simulation = await standing(plainSwarm())
+    const { m2, m3 } = createBareSimulation(plainSwarm()).hosts
+    Object.assign(simulation.hosts, { m2, m3 })
+    expect(await refused(plainSwarm(), simulation)).toEqual([
+      expect.stringContaining('RB0809 the swarm cannot regain its quorum: 2 of its 3 managers (m2, m3)'),
+    ])
+  })
+
   it('waits for its managers after all engines were off, and starts no second one', async () => {
     const simulation = await standing(plainSwarm())
     for (const host of ['m1', 'm2', 'm3', 'w1', 'w2'])

@@ -53,9 +53,17 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
   for (const host of swarm.workers.filter(worker => nodes.get(worker)?.role !== 'manager'))
     memberSteps.push(buildJoinStep(topology, [host, 'worker'], primary, afterManagers))
   const configureSteps = buildConfigureNodeSteps(swarm, primary, memberSteps, nodes)
-  return [...removalSteps, ...memberSteps, ...configureSteps, ...autolockSteps]
+  const rejoining = configureSteps.filter(({ host }) => !nodes.has(host))
+  return [...withLostSettings(removalSteps, rejoining), ...memberSteps, ...configureSteps, ...autolockSteps]
     .map(step => (hasStuckJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
     .map(step => markIfAlreadyMember(step, topology, swarm, primary, facts))
+}
+
+/** Tells the forecast that a rebuilt host's labels and availability are deleted with its old node. */
+function withLostSettings(removalSteps: readonly Step[], configureSteps: readonly Step[]): readonly Step[] {
+  const last = removalSteps.at(-1)
+  const leaves = configureSteps.flatMap(({ goal }) => goal.map(check => ({ ...check, is: null })))
+  return last && leaves.length > 0 ? removalSteps.with(-1, { ...last, leaves }) : removalSteps
 }
 
 function buildJoinStep(
