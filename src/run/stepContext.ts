@@ -6,6 +6,9 @@ import type { Event, Failure } from './event.ts'
 import type { FactCache } from './factCache.ts'
 import type { Sessions, World } from './world.ts'
 
+export const CHANGED_INPUT_HELP =
+  'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan'
+
 /** An event without its timestamp, which the recorder adds. */
 export type UntimedEvent = Event extends infer E ? (E extends Event ? Omit<E, 'at'> : never) : never
 
@@ -50,9 +53,7 @@ export function toFailure(error: unknown, step: Step): Failure {
     return { why: 'unobservable', host: error.ref.host, detail: error.message, help }
   }
   if (error instanceof UnresolvedReferenceError) {
-    const help =
-      'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan'
-    return { why: 'interrupted', host: step.host, detail: error.message, help }
+    return { why: 'interrupted', host: step.host, detail: error.message, help: CHANGED_INPUT_HELP }
   }
   throw error instanceof Error ? Object.assign(error, { step: step.id }) : error
 }

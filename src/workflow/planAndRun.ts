@@ -34,7 +34,7 @@ import {
 } from './runs/runFolder.ts'
 import { lockAndRun, listHostsToLock } from './runs/runLocked.ts'
 import { countPendingSteps } from './terminal/consent.ts'
-import { exits, Quit } from './terminal/exit.ts'
+import { exits, Quit, withPlaybookPath } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 import type { OnFailure } from './terminal/options.ts'
 import { parseDurationFlag } from './terminal/seconds.ts'
@@ -116,6 +116,8 @@ export async function planAndRun(
     await request.agree(report, saved)
     const code = await runPlan(request, hosts, report, args, io)
     return { code: reportSkippedHosts(request, hosts, code, io), steps: countPendingSteps(report) }
+  } catch (error) {
+    throw withPlaybookPath(error, request.playbook.file)
   } finally {
     await hosts.sessions.closeAll()
   }

@@ -28,7 +28,7 @@ import {
 } from '../../workflow/runs/runFolder.ts'
 import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
-import { exits, Quit } from '../../workflow/terminal/exit.ts'
+import { exits, Quit, withPlaybookPath } from '../../workflow/terminal/exit.ts'
 import { rememberSetValues } from '../../workflow/terminal/setValues.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { OnFailure } from '../../workflow/terminal/options.ts'
@@ -120,6 +120,8 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     if (code === exits.ok && origin.by?.verb === 'backup')
       await (await import('../../workflow/backups.ts')).pruneBackups(origin.playbook, origin.by.set, io)
     return await rollBackIfRequested(code, args.onFailure, at.id, { ...args, runsDir }, io)
+  } catch (error) {
+    throw withPlaybookPath(error, origin.named)
   } finally {
     await sessions.closeAll()
   }
@@ -130,7 +132,9 @@ function describeEdit({ origin, at }: StoredRun): string {
 }
 
 /** Refuses to resume a failed run whose playbook has changed, because the old plan would ignore the edit. */
-function refuseToResumeOutdatedPlan(storedRun: StoredRun, io: Io): never {
+async function refuseToResumeOutdatedPlan(storedRun: StoredRun, io: Io): Promise<never> {
+  // A host that was down when the run failed still has the run's lock, which would block the new run.
+  await releaseRun(storedRun, 'failed', io)
   const applyCommand = formatApplyCommand(storedRun, io.cwd)
   throw new Quit(
     'stale',
@@ -167,6 +171,12 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   const scopeFlags = getScopeFlags(plan)
   // The user already confirmed the cluster's name when the run started.
   const confirmation = yes && { yesName: plan.name }
+  // A half-finished recovery or backup may no longer meet its own preconditions, and its locks block other commands.
+  const adviseAbandon = (verb: string) => (error: unknown) => {
+    if (!(error instanceof Quit) || error.exit !== 'refused') throw error
+    const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do`
+    throw new Quit('refused', error.message, next)
+  }
   switch (by?.verb) {
     case undefined: {
       const { apply } = await import('./apply.ts')
@@ -175,15 +185,9 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     }
     case 'recover': {
       const { recover } = await import('./recover.ts')
-      try {
-        return await recover({ ...common, scenario: by.recipe, yes, ...scopeFlags }, io)
-      } catch (error) {
-        // A half-finished recovery may no longer match its own preconditions, so tell the user how to find the next
-        // step.
-        if (!(error instanceof Quit) || error.exit !== 'refused') throw error
-        const next = `runbook abandon ${at.id}, then runbook recover ${common.file} says what is left to do`
-        throw new Quit('refused', error.message, next)
-      }
+      return recover({ ...common, scenario: by.recipe, yes, ...scopeFlags }, io).catch(
+        adviseAbandon('recover'),
+      )
     }
     case 'reset':
       return (await import('./reset.ts')).reset({ ...common, ...confirmation }, io)
@@ -206,10 +210,9 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     case 'restore':
       return (await import('./restore.ts')).restore({ ...common, set: by.set, ...confirmation }, io)
     case 'backup':
-      return (await import('./backup.ts')).backup(
-        { ...common, what: 'create', set: by.set, yes, json: false },
-        io,
-      )
+      return (await import('./backup.ts'))
+        .backup({ ...common, what: 'create', set: by.set, yes, json: false }, io)
+        .catch(adviseAbandon('status'))
   }
 }
 

@@ -4,6 +4,7 @@ import { quote } from '../../plan/quote.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
+import { CHANGED_INPUT_HELP } from '../../run/stepContext.ts'
 import { BAD_ARCHIVE_HELP, UNREAD_ARCHIVE_HELP } from '../../run/transfer.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -101,11 +102,28 @@ export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): s
   ].join(' ')
 }
 
-/** Returns a function that suggests making a new plan after a failure that resuming the old plan would only repeat. */
+function needsChangedInput({ steps }: Pick<Run, 'steps'>): boolean {
+  return [...steps.values()].some(
+    ({ failure }) => failure?.why === 'interrupted' && failure.help === CHANGED_INPUT_HELP,
+  )
+}
+
+/** True if a cluster was started and has not got its quorum back. */
+function hasFailedToAwake({ steps }: Pick<Run, 'steps'>): boolean {
+  return [...steps].some(([id, { failure }]) => failure !== undefined && /^(docker|dtr)\.awake@/.test(id))
+}
+
+/** Returns a function that suggests another command after a failure that resuming the old plan would only repeat. */
 export function createFailureAdvisor(
   started: StartedRun,
   cwd: string,
   isOutdated = false,
 ): (run: Run) => string | undefined {
-  return run => (isOutdated || hasUnusableBackupArchive(run) ? formatReplanCommand(started, cwd) : undefined)
+  return run => {
+    if (run.outcome !== 'failed')
+      return isOutdated && needsChangedInput(run) ? formatReplanCommand(started, cwd) : undefined
+    if (isOutdated || hasUnusableBackupArchive(run)) return formatReplanCommand(started, cwd)
+    if (!hasFailedToAwake(run) || hasUnresolvedSteps(started)) return undefined
+    return `runbook recover ${formatPlaybookArgument(started.origin, cwd)}`
+  }
 }

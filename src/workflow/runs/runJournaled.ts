@@ -249,7 +249,7 @@ function chooseExitCode(
 function suggestNextCommand(run: Run, { next, io }: JournaledRun): string {
   if (run.outcome === 'done') return next.done
   if (run.outcome === 'stopped') return io.insteadOfResume ?? next.resume
-  return (run.outcome === 'failed' ? next.failed?.(run) : undefined) ?? next.resume
+  return next.failed?.(run) ?? next.resume
 }
 
 /** Registers all secrets of the plan for masking up front, because any step may print another step's secret. */

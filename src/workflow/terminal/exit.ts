@@ -1,3 +1,4 @@
+import { insertPlaybookPath } from '../../plan/quote.ts'
 import type { Outcome } from '../../run/event.ts'
 
 /** All exit codes. Scripts rely on them, so codes may be added but never changed. */
@@ -55,6 +56,12 @@ export class Quit extends Error {
     this.exit = exit
     this.help = help
   }
+}
+
+/** Puts the playbook's path in the place of FILE in a refusal's help. Returns other errors as they are. */
+export function withPlaybookPath(error: unknown, file: string): unknown {
+  if (!(error instanceof Quit) || !error.help?.includes('FILE')) return error
+  return new Quit(error.exit, error.message, insertPlaybookPath(error.help, file))
 }
 
 export function exitCodeOfRun(outcome: Outcome | undefined, stoppedBy: NodeJS.Signals | undefined): number {
