@@ -1,6 +1,6 @@
 // Runs a program of this repository as one file: `node scripts/runBundled.mjs test/sweep/sweep.ts [ARGUMENT …]`. What computes for minutes
 // takes a sixth less processor time so than by tsx, which loads each module by itself and names each function anew as it is made.
-import { readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
@@ -11,6 +11,12 @@ const entry = resolve(program)
 // Packages are found from there. Two runs at once each have a file.
 const file = join(root, 'node_modules/.cache/bundled', `${basename(entry, '.ts')}-${process.pid}.mjs`)
 
+/** A `rewrite.mjs` beside the program may change each module's source. */
+const rewriter = join(dirname(entry), 'rewrite.mjs')
+const { rewrite = (_, source) => source } = existsSync(rewriter)
+  ? await import(pathToFileURL(rewriter).href)
+  : {}
+
 /** Modules go on finding what lies beside their sources. The program itself starts others of itself: those are the bundle. */
 const inTheirPlaces = {
   name: 'in their places',
@@ -18,8 +24,9 @@ const inTheirPlaces = {
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
       if (path === entry) return undefined
       const places = { dirname: dirname(path), url: pathToFileURL(path).href }
-      const contents = readFileSync(path, 'utf8').replace(/\bimport\.meta\.(dirname|url)\b/g, (_, name) =>
-        JSON.stringify(places[name]),
+      const contents = rewrite(path, readFileSync(path, 'utf8')).replace(
+        /\bimport\.meta\.(dirname|url)\b/g,
+        (_, name) => JSON.stringify(places[name]),
       )
       return { contents, loader: 'ts' }
     })

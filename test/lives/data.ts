@@ -1,6 +1,8 @@
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createHash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import type { BackupSet } from '../../src/catalog/backup/set.ts'
 import {
   findNodeOfHost,
   findSwarmOfHost,
@@ -12,7 +14,7 @@ import { getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { simulateDtrCanary } from '../../src/catalog/faults/canaryModel.ts'
 import { simulateRegistryCanary } from '../../src/catalog/faults/openCanaryModel.ts'
 import { listOutages } from './damage.ts'
-import { backupsFolder, listManagers, type Site } from './site.ts'
+import { backupsFolder, listManagers, savePlaybook, type Site } from './site.ts'
 
 const REPOSITORY = 'team/app'
 
@@ -82,6 +84,29 @@ export function forgetDataSinceBackup(site: Site): void {
   const newest = listSets().findLast(set => existsSync(join(backupsFolder, set, 'SHA256SUMS')))
   site.acknowledged = [...(site.backedUp[newest ?? ''] ?? [])]
   site.hasLostData = true
+}
+
+/** Edits the playbook so that it has the versions, manager, replica and storage of a backup set. Returns false if it has them. */
+export function fitPlaybookToBackup(site: Site, name: string): boolean {
+  const set = JSON.parse(readFileSync(join(backupsFolder, name, 'set.json'), 'utf8')) as BackupSet
+  const including = (hosts: readonly string[], host: string) =>
+    hosts.includes(host) ? hosts : hosts.with(-1, host)
+  const { ucp, swarm, dtr } = site.playbook
+  const managers = including(listManagers(site.playbook), set.swarm.host)
+  const replicaHosts = including(dtr?.replicas.map(({ host }) => host) ?? [''], set.dtr?.host ?? '')
+  const replicas = replicaHosts.map(host => dtr?.replicas.find(replica => replica.host === host) ?? { host })
+  const fitting = {
+    ...site.playbook,
+    ...(swarm && {
+      swarm: { ...swarm, managers, workers: swarm.workers.filter(host => host !== set.swarm.host) },
+    }),
+    ...(ucp && { ucp: { ...ucp, managers, version: set.versions.ucp } }),
+    ...(dtr && { dtr: { ...dtr, replicas, version: set.versions.dtr } }),
+    ...(set.dtr?.storage && { storage: { ...site.playbook.storage, url: set.dtr.storage['url'] as string } }),
+  }
+  if (isDeepStrictEqual(fitting, site.playbook)) return false
+  savePlaybook(site, fitting)
+  return true
 }
 
 /** True if the playbook names another storage, and no host is left that knows the open registry's old one. */

@@ -23,4 +23,26 @@ export const knownLives: { readonly [promise: string]: string } = {
     'dtr-ha: next-run killed 6 6; backup create; stop-replica d1; stop-replica d3',
   "no manager joins while UCP's certificate lacks its address":
     'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1","m2","m3","m4","m5"]',
+  'no restore is advised that the playbook does not fit':
+    'swarm-ha: set swarm.managers ["m1","m2","m4"]; apply --prune; lose-all-hosts',
+  'a backup of a manager that has left is renewed':
+    'swarm-ha: set swarm.managers ["m1","m2","m4"]; follow-advice; lose-all-hosts',
+  'nobody waits for a leader that cannot come':
+    'swarm-ha: replace-disk m2; replace-disk m3; stop-engines; apply',
+  'a minority of replicas gets a short wait, and is repaired without the rebuilt hosts':
+    'dtr-ha: replace-disk d2; replace-disk d3; stop-replica d1; apply',
+  'DTR is not restored onto a storage without its images':
+    'dtr-ha: set storage.url "nfs://198.51.100.41/export/dtr"; lose-all-hosts',
+  'stopped replicas are started before the storage is compared':
+    'dtr-ha: set storage.url "nfs://198.51.100.41/export/dtr"; stop-replica d2; stop-replica d3; apply',
+  'the recovery of a DTR host demotes a rebuilt manager before it removes its node':
+    'dtr-ha: power-off d1; follow-advice; replace-disk m2; set storage.url "nfs://198.51.100.41/export/dtr"; follow-advice',
+  'the plan shows that a rebuilt node gets its labels again':
+    'swarm-ha: set swarm.nodes.w1.labels.disk "hdd"; set swarm.nodes.w1.availability "drain"; apply; replace-disk w1; apply',
+  'a failed run of an edited playbook releases the host that was down':
+    'swarm-ha: next-run host-dies 2 7; stop m2 docker; follow-advice; set backup.keep 1',
+  'no backup is planned while the engines are stopped':
+    'dtr-ha: next-run killed 1 0; backup create; stop-engines; set backup.keep 1',
+  'nobody waits for a replica that was given up':
+    'dtr-ha: power-off d2; follow-advice; stop-replica d3; power-on d2; apply',
 }

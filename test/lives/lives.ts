@@ -1,12 +1,14 @@
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { exits } from '../../src/workflow/terminal/exit.ts'
 import { random } from '../faults/random.ts'
 import { drawEvent } from './draw.ts'
 import { type Kind, kinds } from './kinds.ts'
 import { knownLives } from './known.ts'
 import { type Life, playLife, replayLife } from './life.ts'
 import { shrink } from './shrink.ts'
+import type { Screen } from './terminal.ts'
 import { time } from './virtualTime.ts'
 
 /** Plays lives of simulated clusters. README.md in this folder explains the options. */
@@ -22,6 +24,8 @@ const { values } = parseArgs({
     'no-shrink': { type: 'boolean' },
     'cpu-seconds': { type: 'string', default: 'Infinity' },
     bail: { type: 'boolean' },
+    /** Read by rewrite.mjs. */
+    'no-cache': { type: 'boolean' },
     jobs: { type: 'string', default: '1' },
     /** Set for child processes: the index of this one. */
     share: { type: 'string' },
@@ -62,11 +66,17 @@ function drawLife(kind: Kind, seed: number): Promise<Life> {
 function printStory({ events, screens, firstScreens }: Life): void {
   firstScreens.forEach((first, i) => {
     console.log(events[i] ?? '(the life ends: outages are repaired, and the operator follows the advice)')
-    for (const { command, code, effects, text } of screens.slice(first, firstScreens[i + 1])) {
-      console.log(`    $ ${command}   # exit ${code}, ${effects} effects`)
+    for (const { command, code, effects, seconds, text } of screens.slice(first, firstScreens[i + 1])) {
+      console.log(`    $ ${command}   # exit ${code}, ${effects} effects, ${seconds} s`)
       if (values.screens) console.log(text.replaceAll(/^/gm, '    | '))
     }
   })
+}
+
+/** Describes a command that failed after five minutes or more, although nothing went wrong while it ran. */
+function describeWaitInVain({ code, seconds, hadMishap, text }: Screen): readonly string[] {
+  if (code !== exits.failed || seconds < 300 || hadMishap) return []
+  return [`after ${seconds} s ${/^failed: .*/m.exec(text)?.[0] ?? 'a command failed'}`]
 }
 
 /** Counts a life. Prints a life that went wrong, shortened if it is the first with its fault. */
@@ -77,6 +87,10 @@ async function record(life: Life, label: string): Promise<void> {
   count('commands', life.screens.length)
   count('mishaps', life.mishaps)
   for (const answer of life.answered) count(`times a person ${answer}`)
+  for (const wait of life.screens.flatMap(describeWaitInVain)) {
+    count(label.startsWith('seed') ? 'long waits in vain' : 'wrong')
+    console.log(`slow ${kind.name} ${label}: ${wait}`)
+  }
   if (!violation) return
   count('wrong')
   const fault = `${violation.invariant}: ${violation.message}`

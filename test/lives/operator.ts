@@ -1,6 +1,7 @@
 import type { StatusReport } from '../../src/views/status.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
 import { activateNode, listOutages, renewCertificates } from './damage.ts'
+import { fitPlaybookToBackup } from './data.ts'
 import { fileOf, savePlaybook } from './site.ts'
 import { KILLED, type Screen, type Terminal } from './terminal.ts'
 import { Violation } from './witness.ts'
@@ -87,7 +88,7 @@ async function typeAndFollow(terminal: Terminal, first: string, mostChanges: num
 /** Types a command, and notes if the program has accepted the playbook. */
 export async function typeCommand(terminal: Terminal, line: string): Promise<Screen> {
   const screen = await terminal.type(line)
-  if (screen.code === exits.refused && /runbook [a-z -]+ FILE/.test(screen.refusal))
+  if (screen.code !== exits.usage && /runbook [\w -]+ FILE/.test(screen.refusal))
     throw new Violation('advice', 'a refusal advises a command with FILE in place of the playbook')
   const kinds = screen.plan?.plan.steps.map(({ kind }) => kind) ?? []
   const isRefused = screen.plan?.findings.some(({ finding }) => finding.severity === 'error') !== false
@@ -137,6 +138,8 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
     renewCertificates(site)
     return 'renews a certificate'
   }
+  const [, set] = /first make the playbook fit the backup.*?--set ([\w-]+)/.exec(text) ?? []
+  if (set !== undefined && fitPlaybookToBackup(site, set)) return 'makes the playbook fit a backup'
   const prune = `runbook apply ${fileOf(site)} --prune`
   if (text.includes('--prune') && !screens.some(({ command }) => command === prune)) {
     if ((await typeAndFollow(terminal, prune, MOST_CHANGES)) > 0)

@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
@@ -50,8 +50,8 @@ export interface Site {
 export const START_MS = Date.UTC(2027, 0, 1)
 export const root = join(import.meta.dirname, '../..')
 
-/** The operator's folder. All lives of this process use it in turn. */
-export const folder = mkdtempSync(join(tmpdir(), 'runbook-lives-'))
+/** The operator's folder, in memory if possible. All lives of this process use it in turn. */
+export const folder = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'runbook-lives-'))
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 cpSync(join(root, 'playbooks/files'), join(folder, 'files'), { recursive: true })
 for (const product of ['registry', 'dtr', 'ucp']) chmodSync(join(folder, `files/${product}-key.pem`), 0o600)

@@ -45,6 +45,9 @@ export interface Screen {
   /** Number of commands and file writes that were sent to hosts. */
   readonly effects: number
   readonly plan: PlanReport | undefined
+  /** Duration on the virtual clock. */
+  readonly seconds: number
+  readonly hadMishap: boolean
 }
 
 /** Exit code of a process that got SIGKILL. */
@@ -99,6 +102,7 @@ export class Terminal {
         onPlan: report => (controller.plan = report),
       },
     })
+    const [startMs, struckBefore] = [time.now(), this.struck]
     let refusal = ''
     const code = await runLine(command, said.io).catch((error: unknown) => {
       if (controller.isDead) return KILLED
@@ -111,7 +115,11 @@ export class Terminal {
     const text = controller.isDead ? '' : said.out + said.err + refusal
     this.witness.checkSecrets(`the output of ${command}`, [text])
     const { effects, plan, isDead } = controller
-    const screen = { command, code: isDead ? KILLED : code, out: said.out, text, refusal, effects, plan }
+    const screen = {
+      ...{ command, code: isDead ? KILLED : code, out: said.out, text, refusal, effects, plan },
+      seconds: Math.round((time.now() - startMs) / 1000),
+      hadMishap: this.struck > struckBefore,
+    }
     this.screens.push(screen)
     return screen
   }

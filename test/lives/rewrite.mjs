@@ -1,0 +1,30 @@
+// Gives pure functions of the program a cache while lives are bundled. A life asks for the same plan dozens of times.
+import { join, relative } from 'node:path'
+
+/** The cached functions by file, each with the comparison of its arguments (see cache.ts). */
+const cachedFunctions = {
+  'src/catalog/compile.ts': { buildProductSteps: ['value', 'identity', 'facts'] },
+  'src/steps/expand.ts': { expandSteps: ['value', 'facts'] },
+  'src/plan/preview.ts': { forecastPlan: ['identity', 'identity'] },
+  'src/playbook/yaml.ts': { parseYaml: ['value'] },
+  'src/steps/rules.ts': { validatePlaybookSteps: ['value'] },
+  'src/workflow/reach/survey.ts': { surveyOffline: ['value', 'value', 'identity', 'facts'] },
+}
+
+export function rewrite(path, source) {
+  const functions = cachedFunctions[relative(join(import.meta.dirname, '../..'), path)]
+  if (functions === undefined || process.argv.includes('--no-cache')) return source
+  let rewritten = `import { cacheResults } from ${JSON.stringify(join(import.meta.dirname, 'cache.ts'))}\n${source}`
+  for (const [name, comparisons] of Object.entries(functions)) {
+    const head = `export function ${name}(`
+    if (!source.includes(head))
+      throw new Error(`${path} no longer exports ${name}: edit ${import.meta.filename}`)
+    rewritten = rewritten.replace(
+      head,
+      `const ${name}Cached = cacheResults(${name}Uncached, ${JSON.stringify(comparisons)})
+      ${head}...args) { return ${name}Cached(args) }
+      function ${name}Uncached(`,
+    )
+  }
+  return rewritten
+}
