@@ -128,11 +128,10 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   const { playbook, maySilent } = request
   const hosts = await readHosts(playbook, request.of, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
-    // Like `apply`, `recover` checks the backup store first: starting a registry on empty storage would hide a data loss.
-    const surveyed =
-      request.by?.verb === 'recover'
-        ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
-        : hosts.seen
+    // Like `apply`, these commands check the backup store first: on empty storage they would hide a loss of data.
+    const surveyed = ['recover', 'collect', 'backup'].includes(request.by?.verb ?? '')
+      ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
+      : hosts.seen
     const reachable =
       request.withoutIdle === true
         ? excludeUnneededUnreachable(surveyed)

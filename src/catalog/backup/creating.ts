@@ -2,7 +2,7 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { createFindingFactory } from '../../plan/finder.ts'
 import type { Finding } from '../../plan/finding.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery, getSwarmField } from '../docker/preflight.ts'
 import { dtrPingQuery, getReplicaRunState } from '../dtr/queries.ts'
@@ -75,20 +75,23 @@ function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] 
   return [createFinding('RB0537', ['backup'], message, help)]
 }
 
+function describeManagerProblem(topology: Topology, facts: Facts, host: HostName): string | undefined {
+  if (lookUpAnswer(engineQuery(topology, host), facts)?.running === false)
+    return `Docker Engine is stopped on ${host}`
+  if (getSwarmField(facts, host, 'state') === 'inactive') return undefined
+  if (getSwarmField(facts, host, 'quorum') === false) return `${host} sees no swarm leader`
+  const ping = topology.ucp && lookUpAnswer(ucpPingQuery(topology.ucp, host), facts)
+  return ping === null || ping?.healthy === false ? `UCP on ${host} is not healthy` : undefined
+}
+
 function checkManagersCanBeBackedUp(topology: Topology, facts: Facts, set: string): readonly Finding[] {
-  const { manager, swarmHost, ucp } = createBackupContext(topology, facts, set) ?? {}
-  if (manager === undefined || swarmHost === undefined) return []
-  const report = (problem: string): readonly Finding[] => {
-    const help = 'repair the managers first, as `runbook status FILE` advises; then make a new backup'
-    const message = `the cluster cannot be backed up: ${problem}`
-    return [{ code: 'RB0539', severity: 'error', path: ['backup'], message, help }]
-  }
-  if (lookUpAnswer(engineQuery(topology, manager), facts)?.running === false)
-    return report(`Docker Engine is stopped on ${manager}`)
-  if (getSwarmField(facts, manager, 'state') === 'inactive') return []
-  if (getSwarmField(facts, manager, 'quorum') === false) return report(`${manager} sees no swarm leader`)
-  const ping = ucp && lookUpAnswer(ucpPingQuery(ucp, manager), facts)
-  return ping === null || ping?.healthy === false ? report(`UCP on ${manager} is not healthy`) : []
+  const backup = createBackupContext(topology, facts, set)
+  const managers = backup?.swarmHost === undefined ? [] : backup.managers
+  const problems = managers.flatMap(host => describeManagerProblem(topology, facts, host) ?? [])
+  if (problems.length === 0) return []
+  const message = `the cluster cannot be backed up: ${problems.join('; ')}`
+  const help = 'repair the managers first, as `runbook status FILE` advises; then make a new backup'
+  return [{ code: 'RB0539', severity: 'error', path: ['backup'], message, help }]
 }
 
 function checkDtrReplicaCanBeBackedUp(topology: Topology, facts: Facts, set: string): readonly Finding[] {

@@ -115,7 +115,7 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
   }
 }
 
-/** Returns the registry's settings if no host finds its test image and the plan changes the registry: its storage may be lost. */
+/** Returns the registry's settings if no host finds its test image and the plan changes or backs up the registry: its storage may be lost. */
 function findRegistryMissingTestImages(
   topology: Topology,
   planWithFacts: PlanWithFacts,
@@ -125,7 +125,7 @@ function findRegistryMissingTestImages(
   const findsTestImage = (host: HostName): boolean =>
     checkHolds(buildSeesTestImageCheck(topology, registry, host, host), planWithFacts.facts)
   if (registry.hosts.some(findsTestImage)) return undefined
-  return wouldRunStepOfKind(planWithFacts, /^registry\./) ? registry : undefined
+  return wouldRunStepOfKind(planWithFacts, /^(registry|backup)\./) ? registry : undefined
 }
 
 function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {

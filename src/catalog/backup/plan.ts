@@ -10,6 +10,7 @@ import { pickPrimaryManager } from '../ucp/cluster.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableMembers } from './openRegistry.ts'
 import type { BackupSet, PartName } from './set.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
+import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 
 /** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */
@@ -105,12 +106,15 @@ function describeRegistryOnlyBackup(name: string, topology: Topology, registry: 
   }
 }
 
-/** Returns the swarm's settings without the managers that have not joined or been promoted yet. */
+/** Returns the swarm's settings without the managers that are no members or have not been promoted yet. */
 function findJoinedCluster(topology: Topology, facts: Facts): ClusterSpec | undefined {
   const cluster = getClusterSpec(topology)
+  const listed = cluster ? listSwarmNodes(cluster, facts).map(({ hostname }) => hostname) : []
   const managers = (cluster?.managers ?? []).filter(
     host =>
-      getSwarmField(facts, host, 'state') !== 'inactive' && getSwarmField(facts, host, 'worker') !== true,
+      getSwarmField(facts, host, 'state') !== 'inactive' &&
+      getSwarmField(facts, host, 'worker') !== true &&
+      (listed.length === 0 || listed.includes(host)),
   )
   return cluster && managers.length > 0 ? { ...cluster, managers } : cluster
 }
@@ -119,7 +123,11 @@ function findJoinedCluster(topology: Topology, facts: Facts): ClusterSpec | unde
 function pickNonLeaderManager({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
   const nodes = lookUpAnswer(swarmNodesQuery(manager), facts) ?? []
   const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
-  return managers.findLast(host => host !== manager && !isLeader(host)) ?? managers.at(-1) ?? manager
+  return (
+    managers.findLast(host => host !== manager && !isLeader(host)) ??
+    managers.findLast(host => !isLeader(host)) ??
+    manager
+  )
 }
 
 /** Picks the DTR replica to back up, and reads its running version and port, which may differ from the playbook's. */

@@ -92,7 +92,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
     const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
     const isOtherEngine =
       version !== undefined && set.versions.engine !== '' && version !== set.versions.engine
-    if (host === set.swarm.host && isOtherEngine) {
+    if (host === set.swarm.host && isOtherEngine && !isInBackedUpSwarm(host)) {
       const message = `${host} runs Docker Engine ${version}, but the swarm was backed up with ${set.versions.engine}`
       const help = 'install that Docker version first: a restore needs the same engine version'
       findings.push({ ...createFinding('RB0531', ['docker', 'version'], message, help), host })

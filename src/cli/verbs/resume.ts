@@ -5,6 +5,7 @@ import { getScopeFlags } from '../../workflow/reach/onlyFlag.ts'
 import { fetchRun } from '../../workflow/runs/fetchRun.ts'
 import { hasUnresolvedSteps } from '../../workflow/runs/openCommands.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
+import { requireImagesNotLost } from '../../workflow/runs/lostImages.ts'
 import {
   requireNewestCopy,
   requireNoLaterRun,
@@ -81,6 +82,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !hasUnresolvedSteps(storedRun)
   // Only a failed `apply` is refused after a playbook edit. Other commands may be impossible to plan again halfway.
   if (isEdited && hasFailed && origin.by === undefined) return refuseToResumeOutdatedPlan(storedRun, io)
+  await requireImagesNotLost(storedRun, io)
   await loadToolsToRun(plan)
   const { world, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
@@ -174,7 +176,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   // A half-finished recovery or backup may no longer meet its own preconditions, and its locks block other commands.
   const adviseAbandon = (verb: string) => (error: unknown) => {
     if (!(error instanceof Quit) || error.exit !== 'refused') throw error
-    const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do`
+    const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do\nnext: runbook abandon ${at.id}`
     throw new Quit('refused', error.message, next)
   }
   switch (by?.verb) {

@@ -1,0 +1,37 @@
+import { products } from '../../catalog/index.ts'
+import { loadValidPlaybook } from '../reach/load.ts'
+import { getScopeFlags } from '../reach/onlyFlag.ts'
+import { readHosts } from '../reach/readHosts.ts'
+import { Quit } from '../terminal/exit.ts'
+import type { Io } from '../terminal/io.ts'
+import { replayJournal } from './openCommands.ts'
+import { formatRunArgument, type StoredRun } from './runFolder.ts'
+
+/**
+ * Refuses to resume a run on the open registry if its storage has lost the images meanwhile, and a backup has them.
+ * The run would push test images or back up the empty storage, and the loss would no longer show.
+ */
+export async function requireImagesNotLost(run: StoredRun, io: Io): Promise<void> {
+  const { at, plan, origin } = run
+  const { steps } = replayJournal(run)
+  const usesRegistry = plan.steps.some(
+    ({ id, kind }) => steps.get(id)?.state !== 'done' && /^(registry\.|backup\.(images|snapshot))/.test(kind),
+  )
+  if (!usesRegistry || origin.by?.verb === 'restore' || origin.by?.verb === 'migrate') return
+  const quiet = { ...io, err: () => undefined }
+  const playbook = await loadValidPlaybook(origin.playbook, quiet, false, getScopeFlags(plan).without).catch(
+    (error: unknown) => {
+      if (!(error instanceof Quit)) throw error
+    },
+  )
+  if (!playbook?.topology.registry || !playbook.topology.backup) return
+  const { seen, sessions } = await readHosts(playbook, products, 'look', io)
+  await sessions.closeAll()
+  const { recipe, finding, next = '' } = seen.restorable ?? {}
+  if (recipe !== 'registry-total-loss' || !finding) return
+  throw new Quit(
+    'refused',
+    `${finding.code}: ${finding.message}`,
+    `nothing was changed. Give up this run, then restore: ${next}\nnext: runbook abandon ${formatRunArgument(at, io.cwd)}`,
+  )
+}
