@@ -1,6 +1,6 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Finding, RulePage } from '../../plan/finding.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { engineQuery, getSwarmField, getSwarmOutage } from '../docker/preflight.ts'
@@ -14,7 +14,7 @@ export const formerManagersPage: RulePage = {
   title: "The swarm's only managers are hosts that the playbook no longer lists as managers",
   severity: 'error',
   acceptable: true,
-  why: 'The hosts that the playbook lists as managers are in no swarm, but its other hosts still manage one. If that swarm is this cluster, the cluster is not lost. Creating a new swarm or restoring a backup would start a second cluster beside it.',
+  why: 'The hosts that the playbook lists as managers manage no swarm, but its other hosts still manage one. If that swarm is this cluster, the cluster is not lost. Creating a new swarm or restoring a backup would start a second cluster beside it.',
   fix: 'List one of these hosts among the managers and apply, so that the new managers join through it. Then take it out again. If these hosts manage an unrelated swarm, accept this finding.',
 }
 
@@ -29,7 +29,11 @@ export function listFormerManagerQueries(topology: Topology): readonly FactRef[]
 /** Refuses to create or restore a swarm while a host that was removed from the playbook's managers still manages one. */
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = getClusterSpec(topology)?.managers ?? []
-  if (!managers.every(host => getSwarmField(facts, host, 'state') === 'inactive')) return []
+  // A manager that was removed from the swarm while it was off still has its old state, but manages nothing.
+  const managesNothing = (host: HostName): boolean =>
+    getSwarmField(facts, host, 'manager') === false &&
+    !['locked', 'error'].includes(getSwarmOutage(facts, host) ?? '')
+  if (!managers.every(managesNothing)) return []
   const former = listSpareHosts(topology).filter(host =>
     lookUpAnswer(engineQuery(topology, host), facts)?.running === false
       ? lookUpAnswer(stoppedEngineQuery(host), facts)?.manager
@@ -41,7 +45,7 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
     code: formerManagersPage.code,
     severity: 'error',
     path: [section, 'managers'],
-    message: `none of the playbook's managers is in a swarm, but a swarm is still managed by ${former.join(', ')}`,
+    message: `none of the playbook's managers manages a swarm, but one is still managed by ${former.join(', ')}`,
     help: `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`,
   }
   return applyAcceptances(topology, [formerManagersPage], [finding])
