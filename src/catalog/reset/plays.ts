@@ -74,7 +74,7 @@ export function listAddressQueries({ loadBalancer: spec }: Topology): readonly F
 /** Removes the load balancers' virtual IP address and leaves the load balancers themselves installed. */
 export const removeSharedAddress: StepPlanner = ({ topology: { loadBalancer: spec }, facts, after }) =>
   hasSharedAddress(spec)
-    ? buildRemoveAddressSteps(listKeepalivedHostsHolderLast(spec.hosts, facts), after)
+    ? buildRemoveAddressSteps(listKeepalivedHostsHolderLast(spec.hosts, facts), after, facts)
     : []
 
 /** Makes the workers, then each manager, leave the swarm, and removes UCP's leftovers from each host. */

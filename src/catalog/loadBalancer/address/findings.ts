@@ -1,9 +1,11 @@
+import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { createFindingFactory } from '../../../plan/finder.ts'
 import type { Finding, RulePage } from '../../../plan/finding.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { serviceRunningCheck } from '../../os/steps.ts'
 import { findUndeliveredAddress, undeliveredPage } from './delivery.ts'
 import {
   keepalivedQuery,
@@ -105,7 +107,9 @@ function reportAddressConflictsOnHost({ address }: SharedAddressSpec, facts: Fac
       'take a free address; or wait a minute if it was given up just now, until the ARP caches expire'
     findings.push(createFinding('RB0635', path, message, help))
   }
-  if (config === null && lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds) {
+  // A running keepalived keeps the address after its configuration file was deleted.
+  const isRunning = checkHolds({ ...serviceRunningCheck(host, 'keepalived'), is: { active: true } }, facts)
+  if (config === null && !isRunning && lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds) {
     const message = `${host} has ${address.ip} as a static address, so keepalived could not move it`
     const help = `remove the address from the network configuration of ${host}, or choose a free address`
     findings.push(createFinding('RB0635', path, message, help))

@@ -117,10 +117,10 @@ export function addSharedAddressSteps(
   const { topology, facts, after } = context
   if (!hasSharedAddress(spec)) {
     const hostsToPrune = topology.prune ? listKeepalivedHostsHolderLast(spec.hosts, facts) : []
-    return [...steps, ...buildRemoveAddressSteps(hostsToPrune, after)]
+    return [...steps, ...buildRemoveAddressSteps(hostsToPrune, after, facts)]
   }
   const former = topology.prune ? listFormerBalancers(spec, facts).filter(host => topology.hosts[host]) : []
-  const removals = buildRemoveAddressSteps(former, after)
+  const removals = buildRemoveAddressSteps(former, after, facts)
   const order = planUpdateOrder(spec, facts)
   return [
     ...removals,
@@ -242,8 +242,14 @@ function buildConfigureKeepalivedStep(
 export function buildRemoveAddressSteps(
   hosts: readonly HostName[],
   needs: readonly string[],
+  facts: Facts,
 ): readonly Step[] {
   const idOf = (host: HostName): string => `loadBalancer.addressGone@${host}`
+  const stoppedCheck = (host: HostName): Check => {
+    const service = { fact: 'os.service', host, args: { name: 'keepalived' } }
+    // A host that was rebuilt has no such unit.
+    return { ...service, is: lookUpAnswer(service, facts) === null ? null : { active: false } }
+  }
   return hosts.map((host, i) => ({
     ...stepDefaults,
     id: idOf(host),
@@ -253,10 +259,7 @@ export function buildRemoveAddressSteps(
     host,
     needs: i === 0 ? needs : [idOf(hosts[i - 1] ?? '')],
     run: [scriptOp(removeKeepalivedScript, 'runbook-address-gone', [], 120)],
-    goal: [
-      { fact: 'os.file', host, args: { path: keepalivedPaths.config }, is: null },
-      { fact: 'os.service', host, args: { name: 'keepalived' }, is: { active: false } },
-    ],
+    goal: [{ fact: 'os.file', host, args: { path: keepalivedPaths.config }, is: null }, stoppedCheck(host)],
     risk: 'irreversible',
     withinSeconds: 10,
     takes: { p50Seconds: 2, p90Seconds: 15 },
