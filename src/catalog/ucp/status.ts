@@ -75,6 +75,10 @@ function buildCertificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts):
   if (!certificate) return []
   const { expires, missing } = certificate
   const lacksNames = missing.length > 0
-  const detail = `ends ${expires.slice(0, 10)}${lacksNames ? `, lacks ${missing.join(', ')}` : ''}`
+  // `apply` reissues only UCP's own certificates.
+  const advice = ucp.certificates
+    ? ": put a certificate with these names into 'ucp.certificates', or remove them from 'ucp.sans'"
+    : ''
+  const detail = `ends ${expires.slice(0, 10)}${lacksNames ? `, lacks ${missing.join(', ')}${advice}` : ''}`
   return [{ item: 'UCP certificate', host, state: lacksNames ? 'degraded' : 'ok', detail, endsAt: expires }]
 }

@@ -31,6 +31,10 @@ export function addUnfinishedRun(
   let resume = existsSync(join(runsDir, id))
     ? `resume ${quote(id)}`
     : `resume --from-host ${host} ${quote(file)}`
-  if (holder.drill) resume = `drill resume ${quote(id)}`
+  // A drill can be resumed only where its journal is.
+  if (holder.drill)
+    resume = existsSync(join(runsDir, '../drills', id))
+      ? `drill resume ${quote(id)}`
+      : `drill stop ${quote(file)}`
   return { ...report, run, next: [`runbook ${resume}`] }
 }

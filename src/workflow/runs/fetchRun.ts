@@ -49,8 +49,11 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
   if (!Object.hasOwn(hosts, named))
     throw new Quit('usage', `${file} has no host '${named}'`, `its hosts: ${Object.keys(hosts).join(', ')}`)
   const otherNames = new Set<string>()
+  let damaged: { readonly id: string; readonly message: string } | undefined
   try {
     for await (const [host, id] of listCopies(named, playbook, sessions)) {
+      // Another host may have the damaged run whole. An older run must not take its place.
+      if (damaged && damaged.id !== id) break
       const download = async (part: string): Promise<Buffer | undefined> => {
         try {
           const content = await fetchReplica(host, `${id}/${part}.kept`, sessions)
@@ -59,11 +62,8 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
         } catch (error) {
           if (error instanceof Unreachable) throw error
           const reason = error instanceof Error ? error.message : String(error)
-          throw new Quit(
-            'invalid',
-            `the copy of run ${id} on ${host} is damaged: ${reason}`,
-            'two hosts have a copy of each run: try --from-host with the other host',
-          )
+          damaged ??= { id, message: `the copy of run ${id} on ${host} is damaged: ${reason}` }
+          return undefined
         }
       }
       const [plan, run, journal] = [await download('plan'), await download('run'), await download('journal')]
@@ -89,6 +89,13 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
   } finally {
     await sessions.closeAll()
   }
+  const withoutCopy = `If no copy is left: check with ps that no host still runs its commands, then runbook lock break ${file} --reason WHY, and runbook plan ${file}`
+  if (damaged)
+    throw new Quit(
+      'invalid',
+      damaged.message,
+      `two hosts have a copy of each run: try --from-host with the other host. ${withoutCopy}`,
+    )
   if (otherNames.size > 0)
     throw new Quit(
       'usage',
@@ -98,7 +105,6 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
   throw new Quit(
     'usage',
     `${named} keeps no run of ${name}`,
-    'two hosts have a copy of each run: the first host by name, and the next host (in another site, if there is one); try the other one. If no copy is left: ' +
-      `check with ps that no host still runs its commands, then runbook lock break ${file} --reason WHY, and runbook plan ${file}`,
+    `two hosts have a copy of each run: the first host by name, and the next host (in another site, if there is one); try the other one. ${withoutCopy}`,
   )
 }

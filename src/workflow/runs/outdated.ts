@@ -108,6 +108,14 @@ function needsChangedInput({ steps }: Pick<Run, 'steps'>): boolean {
   )
 }
 
+/** True if a precondition failed before anything was changed. After a new plan, yet another plan would fail alike. */
+function couldNotBegin({ steps }: Pick<Run, 'steps'>): boolean {
+  const states = [...steps.values()]
+  return (
+    states.some(({ failure }) => failure?.why === 'diverged') && states.every(({ how }) => how !== 'changed')
+  )
+}
+
 /** True if a cluster was started and has not got its quorum back. */
 function hasFailedToAwake({ steps }: Pick<Run, 'steps'>): boolean {
   return [...steps].some(([id, { failure }]) => failure !== undefined && /^(docker|dtr)\.awake@/.test(id))
@@ -123,7 +131,9 @@ export function createFailureAdvisor(
     if (run.outcome !== 'failed')
       return isOutdated && needsChangedInput(run) ? formatReplanCommand(started, cwd) : undefined
     if (isOutdated || hasUnusableBackupArchive(run)) return formatReplanCommand(started, cwd)
-    if (!hasFailedToAwake(run) || hasUnresolvedSteps(started)) return undefined
-    return `runbook recover ${formatPlaybookArgument(started.origin, cwd)}`
+    if (hasUnresolvedSteps(started)) return undefined
+    const file = formatPlaybookArgument(started.origin, cwd)
+    if (hasFailedToAwake(run)) return `runbook recover ${file}`
+    return started.origin.winds && couldNotBegin(run) ? `runbook status ${file}` : undefined
   }
 }

@@ -220,7 +220,10 @@ async function printSummary(
   if (job.output === 'json') io.err(text)
   else io.out(text)
   if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, formatRunArgument(at, io.cwd)))
-  if ([...run.steps.values()].some(step => step.failure?.why === 'diverged'))
+  if (
+    report.next === job.next.resume &&
+    [...run.steps.values()].some(step => step.failure?.why === 'diverged')
+  )
     io.err(
       `or, to make a new plan from the current state: runbook resume ${formatRunArgument(at, io.cwd)} --replan\n`,
     )
