@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { BackupSet } from '../../src/catalog/backup/set.ts'
+import { dockerModel } from '../../src/catalog/docker/model.ts'
 import {
   findNodeOfHost,
   findSwarmOfHost,
@@ -113,6 +114,16 @@ export function fitPlaybookToBackup(site: Site, name: string): boolean {
 export function isStorageForgotten({ simulation, playbook, acceptedPlaybook }: Site): boolean {
   const isMoved = playbook.registry !== undefined && playbook.storage?.url !== acceptedPlaybook.storage?.url
   return isMoved && Object.values(simulation.hosts).every(({ state }) => state['registry'] === undefined)
+}
+
+/** Does what `docker swarm leave --force` does, on a host that was removed from the working swarm. Returns false for other hosts. */
+export function leaveOldSwarm(site: Site, host: string): boolean {
+  const { simulation } = site
+  const working = findWorkingSwarm(site)
+  const isMember = findSwarmOfHost(simulation, host)?.swarm === working && findNodeOfHost(simulation, host)
+  if (!working || isMember) return false
+  const answer = dockerModel({ argv: ['docker', 'swarm', 'leave', '--force'], env: {} }, host, simulation)
+  return (answer && 'finish' in answer ? answer.finish(simulation) : answer)?.code === 0
 }
 
 /** Stores the swarm's unlock key where the playbook expects it, as an operator does after turning on autolock. */

@@ -45,4 +45,24 @@ export const knownLives: { readonly [promise: string]: string } = {
     'dtr-ha: next-run killed 1 0; backup create; stop-engines; set backup.keep 1',
   'nobody waits for a replica that was given up':
     'dtr-ha: power-off d2; follow-advice; stop-replica d3; power-on d2; apply',
+  'a new plan that cannot begin is not made again and again':
+    'swarm-ha: power-off m1; follow-advice; replace-disk m3; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; power-on m1; power-off m2; follow-advice',
+  'DTR is restored into a running swarm whose engine is newer than the backup':
+    'dtr-ha: set docker.install.packages ["docker-ee=5:19.03.15~3-0~ubuntu-bionic"]; replace-disk m3; apply; wipe-replica d1; wipe-replica d2; wipe-replica d3',
+  "status says what to do about a name that UCP's own certificate lacks":
+    'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.sans ["one.example.com"]',
+  'the address of a keepalived without its file is not taken for a static one':
+    'registry-ha: delete-file lb1 /etc/keepalived/keepalived.conf; delete-file lb2 /etc/keepalived/keepalived.conf',
+  'collect does not hide that the storage was wiped': 'registry-ha: lose-storage; collect',
+  'no backup is made of a wiped storage': 'registry-ha: lose-storage; backup create',
+  'a resume does not hide that the storage was wiped':
+    'registry-ha: set registry.port 5001; next-run killed 2 0; apply; lose-storage',
+  'no UCP is installed on a removed manager beside the running swarm':
+    'dtr-ha: power-off m1; follow-advice; set ucp.managers ["m1"]; power-on m1',
+  'a drill whose journal is lost can be given up':
+    'registry-ha: next-run controller-lost 2 0; drill registry-member-loss',
+  'a former balancer that was rebuilt can be pruned':
+    'registry-ha: replace-disk lb2; set loadBalancer.hosts ["lb1","lb3"]',
+  'a stopped manager is started although apply needs a backup first':
+    'swarm-ha: days-pass 40; replace-disk w1; stop m3 docker',
 }

@@ -88,7 +88,8 @@ async function record(life: Life, label: string): Promise<void> {
   count('mishaps', life.mishaps)
   for (const answer of life.answered) count(`times a person ${answer}`)
   for (const wait of life.screens.flatMap(describeWaitInVain)) {
-    count(label.startsWith('seed') ? 'long waits in vain' : 'wrong')
+    // A known life may stand for such a wait.
+    count(label.startsWith('"') ? 'wrong' : 'long waits in vain')
     console.log(`slow ${kind.name} ${label}: ${wait}`)
   }
   if (!violation) return

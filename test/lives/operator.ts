@@ -1,7 +1,8 @@
+import type { SimulatedHost } from '../../src/twin/simulation.ts'
 import type { StatusReport } from '../../src/views/status.ts'
 import { exits } from '../../src/workflow/terminal/exit.ts'
-import { activateNode, listOutages, renewCertificates } from './damage.ts'
-import { fitPlaybookToBackup } from './data.ts'
+import { answerByHand } from './byHand.ts'
+import { listOutages } from './damage.ts'
 import { fileOf, savePlaybook } from './site.ts'
 import { KILLED, type Screen, type Terminal } from './terminal.ts'
 import { Violation } from './witness.ts'
@@ -127,23 +128,20 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
   const [lockBreak] = /runbook lock break \S+\.yml --reason/.exec(text) ?? []
   if (lockBreak !== undefined && listOutages(site).length === 0) {
     const [, lostRun = ''] = /"id":"([^"]+)","interrupted":true/.exec(text) ?? []
-    if (Object.values(site.simulation.hosts).some(({ custody }) => custody?.kept[`${lostRun}/journal.kept`]))
+    const hasCopy = ({ custody }: SimulatedHost): boolean =>
+      ['plan', 'run', 'journal'].every(part => custody?.kept[`${lostRun}/${part}.kept`])
+    if (Object.values(site.simulation.hosts).some(hasCopy))
       throw new Violation('advice', 'the lock is to be broken, although a host has a copy of the run')
     await terminal.type(`${lockBreak} 'no command runs any more'`)
     return 'breaks the lock of a lost run'
   }
-  const [, drained] = /docker node update --availability active (\w+)/.exec(text) ?? []
-  if (drained !== undefined && activateNode(site, drained)) return 'ends a drain that was not intended'
-  if (/(ENDED|ends in) \d+ days[^}]*"item":"[^"]*certificate/.test(text)) {
-    renewCertificates(site)
-    return 'renews a certificate'
-  }
-  const [, set] = /first make the playbook fit the backup.*?--set ([\w-]+)/.exec(text) ?? []
-  if (set !== undefined && fitPlaybookToBackup(site, set)) return 'makes the playbook fit a backup'
+  const answer = answerByHand(site, text)
+  if (answer !== undefined) return answer
   const prune = `runbook apply ${fileOf(site)} --prune`
   if (text.includes('--prune') && !screens.some(({ command }) => command === prune)) {
-    if ((await typeAndFollow(terminal, prune, MOST_CHANGES)) > 0)
-      return 'agrees to remove what has left the playbook'
+    const changes = await typeAndFollow(terminal, prune, MOST_CHANGES)
+    const isInVain = listOutages(site).length > 0 && terminal.screens.at(-1)?.code === exits.failed
+    if (changes > 0 && !isInVain) return 'agrees to remove what has left the playbook'
     return answerAsPerson(terminal, [
       ...screens,
       ...terminal.screens.slice(terminal.screens.findLastIndex(({ command }) => command === prune)),

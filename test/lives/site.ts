@@ -11,7 +11,7 @@ export interface Playbook {
   readonly hosts: {
     readonly [name: string]: { readonly address: string; readonly roles?: readonly string[] }
   }
-  readonly ucp?: SwarmKeys & { readonly version: string }
+  readonly ucp?: SwarmKeys & { readonly version: string; readonly sans?: readonly string[] }
   readonly swarm?: SwarmKeys
   readonly dtr?: { readonly version: string; readonly replicas: readonly { readonly host: string }[] }
   readonly registry?: { readonly hosts: readonly string[]; readonly port?: number }

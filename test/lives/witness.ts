@@ -71,6 +71,8 @@ export class Witness {
     if (shown && !this.plans.has(run)) this.plans.set(run, { plan: shown, disturbances: this.disturbances })
     const { plan, disturbances } = this.plans.get(run) ?? {}
     if (plan === undefined) return undefined
+    // `collect` takes back its steps after a failure, by the undo that its plan has for them.
+    if (plan.plan.steps.some(step => step.undo !== undefined && `undo:${step.id}` === id)) return undefined
     const step = plan.plan.steps.find(step => step.id === id)
     if (step === undefined) {
       this.report('as planned', `${id} ran, but is not in the plan`)

@@ -1,0 +1,76 @@
+import { activateNode, renewCertificates } from './damage.ts'
+import { fitPlaybookToBackup, leaveOldSwarm } from './data.ts'
+import { listManagers, savePlaybook, type Site, withKey } from './site.ts'
+
+/** Something that the program asks a person to decide and to do. `act` returns false if there is nothing to do. */
+interface Request {
+  readonly answer: string
+  readonly pattern: RegExp
+  readonly act: (site: Site, ...groups: string[]) => boolean
+}
+
+/** Edits the playbook, unless an edit that was never accepted is to be taken back first. */
+function editAccepted(site: Site, key: string, value: unknown): boolean {
+  if (site.playbook !== site.acceptedPlaybook) return false
+  savePlaybook(site, withKey(site.playbook, key, value))
+  return true
+}
+
+const requests: readonly Request[] = [
+  {
+    answer: 'ends a drain that was not intended',
+    pattern: /docker node update --availability active (\w+)/g,
+    act: activateNode,
+  },
+  {
+    answer: 'renews a certificate',
+    pattern: /(?:ENDED|ends in) \d+ days[^}]*"item":"[^"]*certificate/g,
+    act(site) {
+      renewCertificates(site)
+      return true
+    },
+  },
+  {
+    answer: 'does without a name that the certificate lacks',
+    pattern: /or remove them from 'ucp\.sans'/g,
+    act(site) {
+      if (site.playbook.ucp?.sans === undefined) return false
+      savePlaybook(site, withKey(site.playbook, 'ucp.sans', null))
+      return true
+    },
+  },
+  {
+    answer: 'clears a locked swarm off a removed node',
+    pattern: /host (\w+) has swarm data that is locked/g,
+    act: leaveOldSwarm,
+  },
+  {
+    answer: 'makes the playbook fit a backup',
+    pattern: /first make the playbook fit the backup.*?--set ([\w-]+)/g,
+    act: fitPlaybookToBackup,
+  },
+  {
+    answer: 'lists former managers again',
+    pattern: /list ([\w, ]+) under (\w+)\.managers in the playbook/g,
+    act(site, former, section) {
+      const managers = [...new Set([...former.split(', '), ...listManagers(site.playbook)])]
+      return editAccepted(
+        site,
+        `${section}.managers`,
+        managers.length % 2 === 0 ? managers.slice(0, -1) : managers,
+      )
+    },
+  },
+  {
+    answer: 'takes back a refused edit',
+    pattern: /created with the setting (\w+) = (\d+)/g,
+    act: (site, key, value) => editAccepted(site, `swarm.${key}`, Number(value)),
+  },
+]
+
+/** Does the first thing that the screens ask of a person and that needs no runbook command. Returns the answer's name. */
+export function answerByHand(site: Site, text: string): string | undefined {
+  return requests.find(({ pattern, act }) =>
+    [...text.matchAll(pattern)].some(([, ...groups]) => act(site, ...groups)),
+  )?.answer
+}
