@@ -20,37 +20,15 @@ export interface Draft {
   readonly head: readonly string[]
 }
 
-/** Order of the top-level sections, matching the example playbooks. */
-const sections = [
-  'runbook',
-  'name',
-  'ssh',
-  'hosts',
-  'roles',
-  'varsFiles',
-  'vars',
-  'facts',
-  'docker',
-  'ucp',
-  'swarm',
-  'dtr',
-  'registry',
-  'storage',
-  'loadBalancer',
-  'absent',
-  'accept',
-  'steps',
-]
+/** Order of the top-level sections, matching the example playbooks. Other sections come before `steps`. */
+const SECTION_ORDER =
+  'runbook name ssh hosts roles varsFiles vars facts docker ucp swarm dtr registry storage loadBalancer absent accept'
 
 /** Renders a generated playbook as YAML with its remarks as comments. `schema` is the JSON schema's path, for editors. */
 export function renderDraft({ playbook, remarks, head }: Draft, schema: string): string {
-  const ordered = Object.fromEntries(
-    sections.flatMap(name => {
-      const value = (playbook as unknown as { readonly [name: string]: unknown })[name]
-      return value === undefined ? [] : [[name, value] as const]
-    }),
-  )
-  const document = new Document(ordered)
+  const { steps, ...others } = playbook
+  const places = Object.fromEntries(SECTION_ORDER.split(' ').map(name => [name, undefined]))
+  const document = new Document({ ...places, ...others, steps })
   for (const path of [['hosts'], ['dtr', 'replicas']]) useFlowStyleForItems(document.getIn(path))
   useFlowStyleForActions(document.getIn(['steps']))
   visit(document, {
@@ -61,7 +39,7 @@ export function renderDraft({ playbook, remarks, head }: Draft, schema: string):
   const unplaced: Remark[] = []
   for (const remark of remarks) if (!insertRemark(document, remark)) unplaced.push(remark)
   // Add a blank line before every section except `runbook` and `name`.
-  for (const section of sections.slice(sections.indexOf('ssh'))) {
+  for (const section of Object.keys(playbook).filter(name => name !== 'runbook' && name !== 'name')) {
     const key = findYamlPair(document, [section])?.key
     if (isScalar(key)) key.spaceBefore = true
   }

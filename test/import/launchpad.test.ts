@@ -333,7 +333,7 @@ spec:
   - { role: worker, ssh: { address: 198.51.100.12 }, imageDir: ./others }
   mke: { version: 3.7.3 }
 `)
-    expect(draft.playbook.bundle).toBe('./images')
+    expect(renderDraft(draft, 'x.json')).toContain('\nbundle: ./images\n')
     expect(draft.remarks.find(({ path }) => path[0] === 'bundle')?.text).toContain('runbook bundle')
     expect(said.filter(({ at }) => at.endsWith('imageDir')).map(({ became }) => became)).toEqual([
       'changed',
