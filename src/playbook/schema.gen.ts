@@ -522,6 +522,10 @@ export type PackageAction =
        */
       state?: 'present' | 'latest' | 'absent'
       /**
+       * With apt: also install the packages that these recommend, unless apt on the host is set not to.
+       */
+      recommends?: boolean
+      /**
        * Packages that are removed in the same step, because those under `names` take their place.
        *
        * @minItems 1

@@ -278,6 +278,8 @@ export interface PackageSpec {
   readonly state: 'present' | 'latest' | 'absent'
   /** Packages to remove when the new ones are installed. */
   readonly replaces?: readonly Interpolated[]
+  /** Lets apt install recommended packages too. */
+  readonly recommends?: boolean
   /** Upgrades all packages, or only those with security fixes. Used instead of `names`. */
   readonly upgrade?: 'all' | 'security'
 }

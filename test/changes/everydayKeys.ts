@@ -134,6 +134,11 @@ export const everyday: {
     'steps[].cron.schedule': ['steps.8.cron.schedule', '@hourly', 'step.cron'],
     'steps[].cron.command': ['steps.8.cron.command', 'false', 'step.cron'],
     'steps[].cron.user': ['steps.8.cron.user', 'daemon', 'step.cron'],
+    'steps[].package.recommends': [
+      'steps.11.package',
+      { names: ['chrony'], recommends: true },
+      { silent: 'it only counts when something is installed' },
+    ],
     'steps[].package.replaces': [
       'steps.11.package',
       { names: ['chrony'], replaces: ['tzdata'] },

@@ -111,10 +111,12 @@ function draftPackageStep(
         'the name of a package, which goes when the others come',
       )
   const upgrade = spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [] }
+  const withOptions = (script: string): string =>
+    spec.recommends === true ? script.replaceAll(' --no-install-recommends', '') : script
   const installOp =
     replaced.length === 0
-      ? scriptOp(INSTALL_SCRIPT, 'runbook-step-install', names, 1_200)
-      : scriptOp(REPLACE_SCRIPT, 'runbook-step-replace', [...names, '--', ...replaced], 1_200)
+      ? scriptOp(withOptions(INSTALL_SCRIPT), 'runbook-step-install', names, 1_200)
+      : scriptOp(withOptions(REPLACE_SCRIPT), 'runbook-step-replace', [...names, '--', ...replaced], 1_200)
   const namesWithoutVersion = names.map(entry => entry.replace(/=.*/, ''))
   const removeOp = scriptOp(REMOVE_SCRIPT, 'runbook-step-remove', namesWithoutVersion, 1_200)
   return {
