@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { stringify } from 'yaml'
+import { parse, stringify } from 'yaml'
 import { importAnsiblePlaybook, writeTemplates } from '../../src/cli/verbs/importPlaybook.ts'
 import { showValue } from '../../src/plan/show.ts'
 import type { Json } from '../../src/plan/step.ts'
@@ -161,14 +161,123 @@ describe('variables', () => {
   })
 })
 
-it('runs a command at planning time only if it is known to read', () => {
-  const factsOf = (line: string) =>
+describe('a registered command runs at planning time', () => {
+  const isFact = (module: string, line: string): boolean => {
+    const tasks = [
+      { [module]: line, register: 'r', changed_when: false },
+      { shell: 'id', when: 'r.stdout == "a"' },
+    ]
+    const vars = { path: '/etc/x', more: 'x; touch /etc/y', program: '/srv/deploy', java: '/opt/bin/java' }
+    const { playbook } = importFiles({ 'site.yml': JSON.stringify([{ hosts: 'all', vars, tasks }]) })
+    return playbook.facts !== undefined
+  }
+
+  it.each([
+    'cat {{ path }} | grep "a|b" 2>/dev/null',
+    'docker version',
+    '{{ java }} -version 2>&1 | head -n 1',
+    `php --version | awk -F . '{print $1"."$2}' | sed -e 's/^v//'`,
+    'find /etc -name "*.conf" | sort -u',
+  ])('if it is known to read: %s', line => {
+    expect(isFact('shell', line)).toBe(true)
+  })
+
+  it.each([
+    ...['touch version', 'mkdir -V', '/srv/deploy --version', '{{ program }} --version', 'make version'],
+    ...[
+      '/srv/migrate',
+      'cat x >y',
+      'cat x >/dev/null.old',
+      'cat x; rm x',
+      'echo "$(reboot)"',
+      'cat {{ more }}',
+    ],
+    ...["cat x # it's\nrm x #'", 'sort -o x y', 'uniq x y', 'sed -i s/a/b/ x', "sed 's/a/b/w y' x"],
+    ...[`awk '{ system("rm x") }'`, 'find /tmp -delete', 'find /tmp $OPTIONS', 'rpm -q --pipe reboot x'],
+  ])('not otherwise: %s', line => {
+    expect(isFact('shell', line)).toBe(false)
+  })
+
+  it("not if only the word after another program's -c looks harmless", () => {
+    expect(isFact('command', 'tar -c cat -f /srv/x.tar')).toBe(false)
+  })
+})
+
+it('copies and unpacks on the host as the user that the task becomes', () => {
+  const { steps } = importFiles({
+    'site.yml': `- hosts: all
+  become_user: ann
+  tasks:
+  - copy: { src: /a, dest: /b, remote_src: true }
+  - unarchive: { src: /a.tgz, dest: /b, remote_src: true }`,
+  })
+  expect(steps).toMatchObject([{ command: { user: 'ann' } }, { command: { user: 'ann' } }])
+})
+
+it('keeps nested lists and nulls of the inventory', () => {
+  const { playbook, expand } = importFiles({
+    'group_vars/all.yml': 'pairs: [[a, 1], [], [b, null], null]',
+    'site.yml': '- { hosts: w1, tasks: [{ copy: { dest: /x, content: "is {{ pairs }}", mode: "0644" } }] }',
+  })
+  expect(playbook.vars).toEqual({ pairs: [['a', 1], [], ['b', null], null] })
+  expect(expand().effects).toEqual(["w1: is [['a', 1], [], ['b', None], None]"])
+})
+
+it('leaves the slashes in an expression alone when it takes a path apart', () => {
+  const { expand } = importFiles({
+    'site.yml': `- hosts: w1
+  vars: { socket: /run/app/x.sock, url: "http://a" }
+  tasks:
+  - file: { path: "{{ socket | dirname }}", state: directory, owner: app }
+  - copy: { dest: "/srv/{{ url | replace('http://', '') }}", content: "", mode: "0644", validate: "true %s" }`,
+  })
+  expect(expand().effects.join()).toMatch(/\/run\/app\b.*\/srv\/a\b/)
+})
+
+describe('a delegated task', () => {
+  const importTask = (keys: string) =>
     importFiles({
-      'site.yml': `- hosts: all\n  tasks:\n  - { shell: "${line}", register: r, changed_when: false }\n  - { shell: id, when: r.stdout == "a" }`,
-    }).playbook.facts
-  expect(factsOf('cat /etc/x | grep a')).toHaveProperty('r_stdout')
-  for (const line of ['/srv/migrate', 'cat /etc/x >/etc/y', 'cat /etc/x; rm /etc/x', 'echo $(reboot)'])
-    expect(factsOf(line)).toBeUndefined()
+      'site.yml': `- hosts: all\n  vars: { target: "{{ inventory_hostname }}", word: a }\n  tasks: [{ ${keys} }]`,
+    })
+
+  it('stays on its host if that is the delegate, until the value changes', () => {
+    const { expand } = importTask('command: touch /x, delegate_to: "{{ target }}"')
+    expect(expand().effects).toEqual(['w1: touch /x', 'w2: touch /x'])
+    expect(expand({ target: 'w2' }).codes).toContain('RB0962')
+  })
+
+  it('runs once on another host of the play', () => {
+    const { expand, said } = importTask('command: "touch /{{ word }}", delegate_to: w2')
+    expect(expand().effects).toEqual(['w2: touch /a'])
+    expect(said).toContain('the step runs once on w2, and the task once for each host')
+  })
+
+  it.each([
+    ['command: "touch /{{ inventory_hostname }}", delegate_to: w2', 'with values of each host'],
+    ['command: "touch /{{ size | default(1) }}", delegate_to: w2', 'with values of each host'],
+    ['command: touch /x, delegate_to: lb', 'outside of the play'],
+    ['local_action: command touch /x', 'runs on this machine'],
+    ['command: cat /x, register: r, delegate_to: w2', 'a result from another host'],
+  ])('is not translated: %s', (keys, why) => {
+    expect(importTask(keys).said.join()).toContain(why)
+  })
+})
+
+it('prints YAML that has the data of the variable', () => {
+  const config = { z: ['no', '010', 1, null], a: { 'b: c': 'x\ny', on: true } }
+  const tasks = [{ copy: { dest: '/x', content: '{{ config | to_nice_yaml }}', mode: '0644' } }]
+  const [effect = ''] = importFiles({
+    'site.yml': JSON.stringify([{ hosts: 'w1', vars: { config }, tasks }]),
+  }).expand().effects
+  expect(parse(effect.replace('w1: ', ''), { version: '1.1' })).toEqual(config)
+})
+
+it('finds a role of a collection beside the playbook', () => {
+  const { expand } = importFiles({
+    'site.yml': '- { hosts: w1, roles: [acme.base.motd] }',
+    'collections/ansible_collections/acme/base/roles/motd/tasks/main.yml': '- command: touch /x',
+  })
+  expect(expand().effects).toEqual(['w1: touch /x'])
 })
 
 it('refuses a task that is not translated only on the hosts that need it', () => {

@@ -96,6 +96,18 @@ describe('a task becomes a step', () => {
       'apt: { name: "{{ tags }}", state: absent }',
       { package: { names: ['${{ vars.tags }}'], state: 'absent' } },
     ],
+    ['apt: name=a', { package: { names: ['a'], recommends: true } }],
+    [
+      'deb822_repository: { name: Our_Tools, uris: "https://a.example.org", suites: [b], signed_by: "https://a.example.org/key" }',
+      {
+        packageSource: {
+          name: 'our-tools',
+          url: 'https://a.example.org',
+          suites: ['b'],
+          keyUrl: 'https://a.example.org/key',
+        },
+      },
+    ],
     ['apt: upgrade=dist', { package: { upgrade: 'all' } }],
     ['service: { name: cron, state: started, enabled: yes }', { service: { name: 'cron' } }],
     ['file: { path: /x, mode: "0600" }', { permissions: { path: '/x', mode: '0600' } }],
@@ -192,7 +204,7 @@ describe('what has no counterpart is no step, and says why', () => {
       'copy: { src: motd, dest: /x, mode: 644 }',
       "mode 644 without quotes is another number to Ansible: write it as in '0644'",
     ],
-    ['copy: { src: motd, dest: /x, mode: u+x }', "mode 'u+x' depends on the current mode of the file"],
+    ['lineinfile: { path: /x, line: a, mode: u+x }', "mode 'u+x' depends on the current mode of the file"],
     ['copy: { src: none, dest: /x }', "there is no 'none'"],
     ['copy: { src: motd, dest: /x, follow: yes }', "'follow: true' has no runbook equivalent"],
     ['copy: { src: motd, dset: /x }', "there is no 'dest'"],
@@ -228,7 +240,7 @@ describe('what has no counterpart is no step, and says why', () => {
 
 it('shows beside it what was written, without secrets', () => {
   const all = play(`- name: Account of the database
-  mysql_user:
+  mongodb_user:
     name: app   # the program
     password: hunter2
     token: "{{ db_password }}"
@@ -237,9 +249,9 @@ it('shows beside it what was written, without secrets', () => {
       6231336539
     login: user=root password=hunter2
     other: user={{ base }} password={{ db_password }} priv=all`)
-  expect(renderDraft(all.draft, 'x.json')).toContain(`  # TODO not translated: the module 'mysql_user'
+  expect(renderDraft(all.draft, 'x.json')).toContain(`  # TODO not translated: the module 'mongodb_user'
   #   name: Account of the database
-  #   mysql_user:
+  #   mongodb_user:
   #     name: app   # the program
   #     password: (hidden)
   #     token: "{{ db_password }}"
@@ -382,10 +394,10 @@ describe('around tasks', () => {
   })
 
   it('refuses a block or another file as a whole where what is said of it has no counterpart', () => {
-    expect(whys(play('- import_tasks: more.yml\n  delegate_to: db1'))).toEqual([
-      "'delegate_to': name the hosts of the step, or 'drain' around a change behind a balancer",
+    expect(whys(play('- import_tasks: more.yml\n  remote_user: ann'))).toEqual(["'remote_user'"])
+    expect(whys(play('- import_tasks: more.yml\n  run_once: yes'))).toEqual([
+      "'run_once' without an inventory",
     ])
-    expect(whys(play('- import_tasks: more.yml\n  run_once: yes'))).toEqual(["'run_once' around other tasks"])
   })
 
   it('gives a role what it is called with, whatever another one has under that name', () => {

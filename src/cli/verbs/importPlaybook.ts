@@ -106,8 +106,10 @@ function createAnsibleFileLookup(folder: string, outputFolder: string): Playbook
   const toRelativePath = (path: string): string => relative(outputFolder, path) || '.'
   const roleFolders = ['roles', ...(readAnsibleConfigSetting(folder, 'roles_path')?.split(':') ?? []), '.']
   const findRoleFolder = (role: string): string =>
-    roleFolders.map(roles => resolve(folder, roles, role)).find(path => existsSync(path)) ??
-    resolve(folder, role)
+    [
+      ...roleFolders.map(roles => resolve(folder, roles, role)),
+      resolve(folder, role.replace(/^(\w+)\.(\w+)\./, 'collections/ansible_collections/$1/$2/roles/')),
+    ].find(path => existsSync(path)) ?? resolve(folder, role)
   const describeFile = (path: string): FoundFile | undefined => {
     if (!existsSync(path)) return undefined
     const stat = statSync(path)

@@ -43,6 +43,11 @@ export class ModuleArgs {
     this.#decided = decided
   }
 
+  /** Returns the raw value of a key without consuming it. */
+  peek(key: string): Json | undefined {
+    return this.#values.get(key)
+  }
+
   /** Consumes a key and its aliases, and returns the raw value of the first one that is present. */
   take(...keys: readonly string[]): Json | undefined {
     const key = keys.find(alias => this.#values.has(alias))

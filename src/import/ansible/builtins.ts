@@ -1,4 +1,14 @@
-import { asOperand, type CelValue, createLiteral, requireOperand, stringifyValue } from './celValue.ts'
+import {
+  allOf,
+  anyOf,
+  asOperand,
+  type CelValue,
+  createCall,
+  createLiteral,
+  createTernary,
+  requireOperand,
+  stringifyValue,
+} from './celValue.ts'
 import { toRoleName } from './importInventory.ts'
 import type { Scope } from './scope.ts'
 import { buildSystemName } from './systems.ts'
@@ -22,9 +32,11 @@ const EXPRESSIONS = new Map<string, CelValue>([
   ['ansible_distribution_major_version', { cel: 'machine.release.split(".")[0]', kind: 'text' }],
 ])
 
-const CONSTANTS: { readonly [name: string]: string | boolean } = {
+const CONSTANTS: { readonly [name: string]: string | number | boolean } = {
   ansible_managed: 'Ansible managed',
   ansible_check_mode: false,
+  ansible_diff_mode: false,
+  ansible_verbosity: 0,
   ansible_system: 'Linux',
   ansible_service_mgr: 'systemd',
 }
@@ -40,11 +52,19 @@ const COMMANDS: { readonly [name: string]: string } = {
   ansible_fqdn: 'hostname -f 2>/dev/null || uname -n',
   ansible_domain: '{ hostname -f 2>/dev/null || uname -n; } | cut -s -d . -f 2-',
   ansible_python_version: 'python3 -c "import platform; print(platform.python_version())"',
+  ansible_python_executable: 'command -v python3',
+  ansible_userspace_bits: 'getconf LONG_BIT',
   ansible_selinux_status: 'if selinuxenabled 2>/dev/null; then echo enabled; else echo disabled; fi',
   ansible_machine_id: 'cat /etc/machine-id',
   ansible_default_ipv4_address: `${ROUTE} 's/.* src \\([^ ]*\\).*/\\1/p'`,
   ansible_default_ipv4_interface: `${ROUTE} 's/.* dev \\([^ ]*\\).*/\\1/p'`,
   ansible_default_ipv4_gateway: `${ROUTE} 's/.* via \\([^ ]*\\).*/\\1/p'`,
+}
+
+/** For each Ansible fact that is a list, a shell command that prints one item in each line. */
+const LISTS: { readonly [name: string]: string } = {
+  ansible_all_ipv4_addresses: String.raw`ip -4 -o address | sed -n '/ inet 127[.]/!s/.* inet \([0-9.]*\).*/\1/p'`,
+  ansible_interfaces: 'ls /sys/class/net',
 }
 
 const SAME_FACT: { readonly [name: string]: string } = {
@@ -56,33 +76,61 @@ const SAME_FACT: { readonly [name: string]: string } = {
 
 /** Translates Ansible's built-in variables and facts. Returns undefined for a user-defined name. */
 export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined {
-  const { store, role, vars, defaults } = scope.fields
-  const define = (cel: string): CelValue => ({
-    cel: `vars.${store.define(name, `\${{ ${cel} }}`)}`,
-    kind: 'text',
-  })
+  const { role, vars, defaults } = scope.fields
   const expression = EXPRESSIONS.get(name)
+  if (name === 'ansible_distribution_version')
+    scope.warn("Debian's version has no point release here: it is '12' where Ansible may say '12.11'")
   if (expression !== undefined) return { ...expression }
   if (name === 'omit') return { cel: 'null', mayBeOmitted: true }
-  if (name === 'role_name' && role !== undefined) return createLiteral(role)
+  if (/^(ansible_)?role_name$/.test(name) && role !== undefined) return createLiteral(role)
   if (name === 'groups')
     return { cel: 'roles', kind: 'map', member: key => translateGroupsLookup(key, scope) }
   if (name === 'hostvars')
     return createFieldOnlyValue(host =>
       createFieldOnlyValue(key => translateHostvarsLookup(host, key, scope)),
     )
-  if (/^(playbook_dir|role_path|inventory_dir|play_hosts|vars)$/.test(name)) throw noEquivalent(name)
-  if (!name.startsWith('ansible_') || Object.hasOwn(vars, name) || Object.hasOwn(defaults, name))
+  if (name === 'vars') return createFieldOnlyValue(key => resolveComputedName(key, scope))
+  if (/^(playbook_dir|role_path|inventory_dir|play_hosts)$/.test(name)) throw noEquivalent(name)
+  const isSetting = name === 'ansible_python_interpreter'
+  if (!name.startsWith('ansible_') || isSetting || Object.hasOwn(vars, name) || Object.hasOwn(defaults, name))
     return undefined
-  const [constant, shell, same] = [CONSTANTS[name], COMMANDS[name], SAME_FACT[name]]
+  return resolveFact(name, scope)
+}
+
+function resolveFact(name: string, scope: Scope): CelValue {
+  const { store } = scope.fields
+  const define = (cel: string): CelValue => ({
+    cel: `vars.${store.define(name, `\${{ ${cel} }}`)}`,
+    kind: 'text',
+  })
+  const [constant, shell, list, same] = [CONSTANTS[name], COMMANDS[name], LISTS[name], SAME_FACT[name]]
+  if (list !== undefined) {
+    scope.warn(`'${name}' can have another order than in Ansible`)
+    return createCall('lines', [store.facts.defineFixed(name, list)], 'list')
+  }
   if (constant !== undefined) return createLiteral(constant)
   if (shell !== undefined) return { cel: store.facts.defineFixed(name, shell), kind: 'text' }
   if (same !== undefined) return scope.resolve(same)
   switch (name) {
     case 'ansible_facts':
-      return createFieldOnlyValue(key =>
-        scope.resolve(`ansible_${requireName(key).replace(/^ansible_/, '')}`),
+      return createFieldOnlyValue(
+        key =>
+          store.gathered.get(requireName(key)) ??
+          scope.resolve(`ansible_${requireName(key).replace(/^ansible_/, '')}`),
       )
+    case 'ansible_python': {
+      const version = scope.resolve('ansible_python_version').cel
+      const readVersion = (key: CelValue): CelValue => {
+        const index = ['major', 'minor', 'micro'].indexOf(requireName(key))
+        if (index < 0) throw noEquivalent(`${name}.version.${requireName(key)}`)
+        return createCall('toInt', [`${version}.split(".")[${index}]`], 'number')
+      }
+      return createFieldOnlyValue(key =>
+        key.constant === 'version'
+          ? createFieldOnlyValue(readVersion)
+          : scope.resolve(`${name}_${requireName(key)}`),
+      )
+    }
     case 'ansible_default_ipv4':
     case 'ansible_lsb':
     case 'ansible_selinux':
@@ -111,6 +159,21 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
     default:
       throw noEquivalent(name)
   }
+}
+
+/** Translates `vars[name]`, for the names that the expression gives now. */
+export function resolveComputedName(key: CelValue, scope: Scope): CelValue {
+  if (key.constant !== undefined) return scope.resolve(requireName(key))
+  const names = scope.listValues(requireOperand(key).cel).map(stringifyValue)
+  if (names.length === 0) throw new UnsupportedError(`the name of a variable is given by '${key.cel}'`)
+  const known = `oneOf(${key.cel}, ${createLiteral(names).cel})`
+  const branches = names.map(name => [`${known} == ${JSON.stringify(name)}`, scope.resolve(name)] as const)
+  const { cel } = branches.reduceRight(
+    (rest, [condition, { onUse, ...value }]) => createTernary(condition, requireOperand(value), rest),
+    createLiteral(null),
+  )
+  const definedIf = anyOf(branches.map(([condition, value]) => allOf([condition, value.definedIf ?? 'true'])))
+  return { cel, needsParentheses: true, definedIf }
 }
 
 function noEquivalent(name: string): UnsupportedError {

@@ -104,6 +104,16 @@ export function fromPlaybookValue(value: Json): CelValue {
   return createCompound(stringOperands.join(' + '), 'text')
 }
 
+/** Edits a playbook string without touching its `${{ … }}` expressions, which `edit` sees as opaque words. */
+export function editAroundExpressions(text: string, edit: (masked: string) => string): string {
+  const pieces = splitExpressions(text, [])
+  const masked = pieces.map((piece, i) => (typeof piece === 'string' ? piece : `\u0001${i}\u0001`)).join('')
+  return edit(masked).replaceAll(/\u0001(\d+)\u0001/g, (_, index: string) => {
+    const piece = pieces[Number(index)]
+    return typeof piece === 'object' ? `\${{ ${piece.expression} }}` : ''
+  })
+}
+
 export function withoutUndefinedCase({ definedIf, optional, ...value }: CelValue): CelValue {
   return value
 }

@@ -15,6 +15,7 @@ import {
 import type { CallArguments, Expression } from './expression.ts'
 import { translateTest } from './jinjaTests.ts'
 import type { Scope } from './scope.ts'
+import { createSecret } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
 
 /** CEL templates for Jinja filters. `$0` is the filter's input and `$1` its first argument; `#0` and `#1` are their string forms. */
@@ -43,6 +44,11 @@ const SIMPLE_FILTERS: {
   indent: ['width=4 first=false', 'indent(#0, $1, $2)', 'text'],
   int: ['', 'toInt($0)', 'number'],
   intersect: ['other', 'unique(items($0).filter(one, items($1).exists(other, other == one)))', 'list'],
+  items2dict: [
+    'key_name="key" value_name="value"',
+    'toMap(items($0).map(pair, [dyn(pair[$1]), dyn(pair[$2])]))',
+    'map',
+  ],
   last: ['', 'slice(items($0), -1, null)[0]'],
   length: ['', 'size($0)', 'number'],
   list: ['', 'items($0)', 'list'],
@@ -51,6 +57,8 @@ const SIMPLE_FILTERS: {
   max: ['', 'slice(sortBy($0, $0), -1, null)[0]'],
   min: ['', 'sortBy($0, $0)[0]'],
   quote: ['', 'quote(#0)', 'text'],
+  regex_escape: ['', String.raw`replaceMatches(#0, "[][(){}?*+|^$\\\\.&~#\\s-]", "\\\\\\0")`, 'text'],
+  regex_findall: ['regex', 'findMatches(#0, #1)', 'list'],
   regex_replace: ['pattern replacement=""', 'replaceMatches(#0, #1, #2)', 'text'],
   regex_search: ['pattern', 'findMatch(#0, #1)'],
   replace: ['old new', 'replace(#0, #1, #2)', 'text'],
@@ -70,6 +78,7 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
   if (input.isSecret && name === 'string') return input
   if (name === 'list' && input.hasTuples) return input
   if (name === 'bool' && input.kind === 'truth') return input
+  if (name === 'regex_search' && call.given.length === 2) return translateGroupSearch(input, call, scope)
   if (simple !== undefined)
     return fillPattern(simple, input, readArguments(name, simple[0], call, scope), scope)
   switch (name) {
@@ -88,6 +97,21 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
         requireStandaloneValue,
       )
       return createTernary(toCondition(input, scope), yes, no)
+    }
+    case 'to_yaml':
+    case 'to_nice_yaml': {
+      const signature = `indent=${name === 'to_yaml' ? 2 : 4} width=80 sort_keys=true`
+      const [indent = input, , sorts = input] = readArguments(name, signature, call, scope)
+      scope.warn(
+        'YAML has the same data as with Ansible, but its quotes, indentation and line breaks can differ',
+      )
+      return createCall('toYaml', [requireOperand(input), indent, sorts], 'text')
+    }
+    case 'password_hash': {
+      const [, variable] = /^secret\("env:(\w+)"\)$/.exec(input.cel) ?? []
+      if (variable === undefined) throw new UnsupportedError(`the filter '${name}'`)
+      scope.warn(`no password is hashed: put the output of 'openssl passwd -6' into ${variable}_HASH`)
+      return createSecret(variable, 'hash')
     }
     case 'join': {
       const [separator = input, attribute] = readArguments(name, 'd="" attribute=null', call, scope)
@@ -127,6 +151,15 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
     default:
       throw new UnsupportedError(`the filter '${name}'`)
   }
+}
+
+/** Translates `regex_search(pattern, '\\1')`, which gives a list of the group's text, or null. */
+function translateGroupSearch(input: CelValue, call: CallArguments, scope: Scope): CelValue {
+  const [pattern = input, group] = readArguments('regex_search', 'pattern group', call, scope)
+  if (!/^\\+1$/.test(stringifyValue(group?.constant)))
+    throw new UnsupportedError("'regex_search' with these arguments")
+  const { cel } = fillPattern(['', 'slice(findMatches(#0, #1), 0, 1)'], input, [pattern], scope)
+  return { cel: `(size(${cel}) > 0 ? ${cel} : null)` }
 }
 
 export function fillPattern(

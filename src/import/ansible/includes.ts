@@ -1,9 +1,8 @@
 import { dirname, join } from 'node:path/posix'
 import type { Json } from '../../plan/step.ts'
 import { translateCondition } from './cel.ts'
-import { allOf, createLiteral, fromPlaybookValue, stringifyValue } from './celValue.ts'
+import { createLiteral, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import { type InheritedContext, withTaskVariables } from './keywords.ts'
-import { assignVariable } from './names.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { type SourceLocation, loadSourceRoot, valueAt } from './source.ts'
@@ -155,39 +154,6 @@ export function loadVariables(path: string, { fields: { files, store } }: Scope)
   if (!isEncrypted) return asMap(valueAt(loadSourceRoot(path, files)))
   store.hasVault = true
   return {}
-}
-
-/** Handles an Ansible `set_fact` task. With `when: NAME is not defined`, the value becomes an overridable default. */
-export function setFacts(
-  task: VariableMap,
-  args: VariableMap,
-  enclosingCondition: string,
-  scope: Scope,
-): void {
-  const { cacheable, ...values } = args
-  const { assigned } = scope.fields.store
-  const before = new Map(assigned)
-  // Evaluate all values of a `set_fact` task against the variables from before the task, as Ansible does.
-  const after = Object.entries(values).map(([name, raw]) => {
-    if (!/^[A-Za-z_]\w*$/.test(name)) throw new UnsupportedError(`'${name}' as the name of a variable`)
-    const isUndefinedTest = (term: Json): boolean =>
-      new RegExp(`^\\s*${name} is (not defined|undefined)\\s*$`).test(stringifyValue(term))
-    const terms = asList(task['when'])
-    const isDefault = Object.keys(values).length === 1 && terms.some(isUndefinedTest)
-    const taskCondition = translateCondition(
-      isDefault ? terms.filter(term => !isUndefinedTest(term)) : terms,
-      scope,
-    )
-    const value =
-      typeof raw === 'string' && /^(true|false|yes|no)$/i.test(raw) ? /^(true|yes)$/i.test(raw) : raw
-    assignVariable(name, value, allOf([enclosingCondition, taskCondition]), scope, isDefault)
-    const result = assigned.get(name)
-    const old = before.get(name)
-    if (old === undefined) assigned.delete(name)
-    else assigned.set(name, old)
-    return [name, result] as const
-  })
-  for (const [name, value] of after) if (value !== undefined) assigned.set(name, value)
 }
 
 /** Loads one entry of an Ansible play's `vars_files`. If the entry is a list, the first existing file is used. */

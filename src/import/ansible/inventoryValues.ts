@@ -25,7 +25,9 @@ export function convertInventoryValue(name: string, value: Json): ConvertedValue
     if (current === null && path.length === 1) return drop('it has no value: write one, or leave it out')
     if (isSecretVariable(key, current)) return drop(SECRET_NOT_COPIED)
     if (Array.isArray(current))
-      return current.flatMap((item, i) => visit('', item as Json, [...path, String(i)]) ?? [])
+      return current
+        .map((item, i) => visit('', item as Json, [...path, String(i)]))
+        .filter(item => item !== undefined)
     if (isObject(current))
       return Object.fromEntries(
         Object.entries(current).flatMap(([member, inner]) => {

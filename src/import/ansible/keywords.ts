@@ -4,7 +4,7 @@ import { parseKeyValuePairs } from './args.ts'
 import { stringifyValue } from './celValue.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { convertString } from './strings.ts'
+import { convertString, translateSingleExpression } from './strings.ts'
 import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList, asMap } from './variables.ts'
@@ -23,8 +23,11 @@ export interface InheritedContext {
   readonly ignoresErrors?: true
   /** For handlers: the steps that trigger the handler when they change something. */
   readonly causes?: readonly string[]
-  /** First host of the Ansible play, on which `run_once` tasks run. */
-  readonly first?: string
+  readonly runsOnce?: true
+  /** The unconverted value of `delegate_to`. */
+  readonly delegate?: string
+  /** The hosts of the Ansible play, if there is an inventory. `run_once` tasks run on the first. */
+  readonly targets?: readonly string[]
   /** CEL condition that selects the hosts which the Ansible play targets. */
   readonly onHosts: string
 }
@@ -41,10 +44,7 @@ const KEYWORDS = new Set(
 const UNSUPPORTED_KEYWORDS: { readonly [key: string]: string } = {
   async: "'async'",
   become_flags: "'become_flags'",
-  connection: "'connection'",
-  delegate_to: "'delegate_to': name the hosts of the step, or 'drain' around a change behind a balancer",
   ignore_unreachable: "'ignore_unreachable': a group has 'mayFail'",
-  local_action: "'local_action': steps run on hosts",
   module_defaults: "'module_defaults'",
   port: "'port'",
   remote_user: "'remote_user'",
@@ -72,13 +72,18 @@ const FREE_FORM = /^(command|shell|raw|script|meta|include|(include|import)_(tas
 
 /** Finds the module of a task, and accepts its arguments as a map or as a `key=value` string. */
 export function parseModuleCall(task: VariableMap): ModuleCall {
-  if (task['local_action'] !== undefined) throw new UnsupportedError(UNSUPPORTED_KEYWORDS['local_action'])
   const [key, another] = Object.keys(task).filter(name => !KEYWORDS.has(name) && !name.startsWith('with_'))
   if (another !== undefined) throw new UnsupportedError(`it names two modules, '${key}' and '${another}'`)
-  const action = stringifyValue(task['action']).replace(/^\{\{ *ansible_pkg_mgr *\}\}/, 'package')
+  const action = stringifyValue(task['action'] ?? task['local_action']).replace(
+    /^\{\{ *ansible_pkg_mgr *\}\}/,
+    'package',
+  )
   const [, name = key, line] = /^([\w.]+)(?:\s+([^]*))?$/.exec(action) ?? []
   if (name === undefined) throw new UnsupportedError(action === '' ? 'it names no module' : "'action'")
-  const module = name.replace(/^(ansible\.(builtin|legacy|posix)|community\.(general|postgresql))\./, '')
+  const module = name.replace(
+    /^(ansible\.(builtin|legacy|posix)|community\.(general|mysql|postgresql))\./,
+    '',
+  )
   const raw = line ?? task[name] ?? null
   if (typeof task['args'] === 'string') throw new UnsupportedError("'args' that are given by a variable")
   const extra = asMap(task['args'])
@@ -96,28 +101,40 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
     if (task[key] !== undefined && task[key] !== false) throw new UnsupportedError(why)
   if (task['check_mode'] === true) throw new UnsupportedError("'check_mode: yes', which changes nothing")
   const { scope } = inherited
+  if (readBooleanKeyword(task, 'delegate_facts', scope) === true)
+    throw new UnsupportedError("'delegate_facts'")
   const user =
     task['become_user'] === undefined
       ? inherited.user
       : convertString(stringifyValue(task['become_user']), scope)
   const env = convertEnvironment(task['environment'], scope)
-  const { ignoresErrors, ...rest } = inherited
+  const { ignoresErrors, runsOnce, ...rest } = inherited
+  const { connection, local_action: localAction, delegate_to: host = inherited.delegate } = task
+  if (connection !== undefined && connection !== 'local') throw new UnsupportedError("'connection'")
+  const delegate = (connection ?? localAction) === undefined ? host : 'localhost'
   return {
     ...rest,
-    becomes: readBooleanKeyword(task, 'become') ?? inherited.becomes,
+    becomes: readBooleanKeyword(task, 'become', scope) ?? inherited.becomes,
     ...(user !== undefined && { user }),
     ...(env !== undefined && { env: { ...inherited.env, ...env } }),
-    ...((readBooleanKeyword(task, 'ignore_errors') ?? ignoresErrors) && { ignoresErrors: true }),
+    ...((readBooleanKeyword(task, 'ignore_errors', scope) ?? ignoresErrors) && { ignoresErrors: true }),
+    ...((readBooleanKeyword(task, 'run_once', scope) ?? runsOnce) && { runsOnce: true }),
+    ...(delegate !== undefined && { delegate: stringifyValue(delegate) }),
     notify: task['notify'] === undefined ? inherited.notify : asList(task['notify']),
   }
 }
 
-export function readBooleanKeyword(task: VariableMap, key: string): boolean | undefined {
+function readBooleanKeyword(task: VariableMap, key: string, scope: Scope): boolean | undefined {
   const text = stringifyValue(task[key] ?? undefined)
   if (text === '') return undefined
-  if (/^(true|yes)$/i.test(text)) return true
-  if (/^(false|no|\{\{ *ansible_check_mode *\}\})$/i.test(text)) return false
-  throw new UnsupportedError(`'${key}' that is given by an expression`)
+  if (/^(true|yes|false|no)$/i.test(text)) return /^(true|yes)$/i.test(text)
+  const value = translateSingleExpression(text, scope)
+  const [current, ...others] = value === undefined ? [] : scope.listValues(`isYes(${value.cel})`)
+  if (typeof current !== 'boolean' || others.length > 0)
+    throw new UnsupportedError(`'${key}' that is given by an expression`)
+  if (value?.constant === undefined)
+    scope.warn(`'${key}' is ${current} by today's values, and does not follow a change of them`)
+  return current
 }
 
 export function withTaskVariables(task: VariableMap, scope: Scope): Scope {
@@ -134,15 +151,32 @@ export function getTaskUser({ becomes, user, scope }: InheritedContext): string 
 
 function convertEnvironment(value: Json | undefined, scope: Scope): InheritedContext['env'] {
   if (value === undefined || value === null) return undefined
-  if (!isObject(value)) throw new UnsupportedError("'environment' must be a map")
+  if (!isObject(value)) return convertEnvironmentVariable(stringifyValue(value), scope)
   const toEnvironmentText = (item: Json): string => {
     if (typeof item === 'boolean') return item ? 'True' : 'False'
-    return convertString(stringifyValue(item), scope)
+    const whole = translateSingleExpression(stringifyValue(item), scope)
+    if (whole?.mayBeOmitted !== true) return convertString(stringifyValue(item), scope)
+    scope.warn('an environment variable that Ansible omits is empty here')
+    return `\${{ text(${whole.cel}) }}`
   }
   return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toEnvironmentText(item)]))
 }
 
-const UNTIL_SUCCESS = /^\s*\w+( is (succeeded|success|successful|not failed)|\.rc == 0)\s*$/
+/** Converts `environment: "{{ proxy_env }}"`, for the names that the map has now. */
+function convertEnvironmentVariable(text: string, scope: Scope): InheritedContext['env'] {
+  const { cel = 'null' } = translateSingleExpression(text, scope) ?? {}
+  const [names, ...others] = scope.listValues(`kindOf(${cel}) == "map" ? dyn(items(${cel})) : null`)
+  if (!Array.isArray(names) || others.length > 0)
+    throw new UnsupportedError("'environment' must be a map with the same names on all hosts")
+  scope.warn("names that are added to the map under 'environment' later are not passed on")
+  const entries = names.map(
+    name => [String(name), `\${{ text((${cel})[${JSON.stringify(name)}]) }}`] as const,
+  )
+  return entries.length === 0 ? undefined : Object.fromEntries(entries)
+}
+
+const UNTIL_SUCCESS =
+  /^\s*\w+( is (succeeded|success|successful|not failed)| ?\| ?(success|succeeded)|\.rc == 0|\.status == 200)\s*$/
 const ANSIBLE_DEFAULT_RETRIES = 3
 const MAX_RETRIES = 100
 

@@ -4,11 +4,15 @@ import { isDeferred } from '../../steps/language/data.ts'
 import {
   asOperand,
   type CelValue,
+  createCall,
   createTernary,
   createLiteral,
   fromPlaybookValue,
+  requireOperand,
   stringifyValue,
 } from './celValue.ts'
+import { translateCondition } from './cel.ts'
+import { buildListMacro } from './filters.ts'
 import type { VariableMap } from './samples.ts'
 import { listLoopItems, type Scope } from './scope.ts'
 import { convertValue } from './strings.ts'
@@ -32,9 +36,10 @@ export function findLoopKey(task: VariableMap): string | undefined {
 export function convertLoop(task: VariableMap, scope: Scope, guard: () => string): Loop | undefined {
   const key = findLoopKey(task)
   if (key === undefined) return undefined
-  const { loop_var: variable = 'item', label, ...more } = asMap(task['loop_control'])
+  const { loop_var: variable = 'item', label, pause, ...more } = asMap(task['loop_control'])
   const [unsupported] = Object.keys(more)
   if (unsupported !== undefined) throw new UnsupportedError(`'loop_control: ${unsupported}'`)
+  if (pause !== undefined) scope.warn('there is no pause between the items')
   const list = convertList(key, task[key] ?? null, scope)
   const { cel } = fromPlaybookValue(list)
   const samples = scope.onAllHosts().sample(cel)
@@ -58,6 +63,29 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
     scope: scope.bind('item', cel, true).with({ loopVars }),
     ...(itemLabel !== undefined && { label: itemLabel }),
   }
+}
+
+/** Translates a task's loop to two list expressions: the items that meet the task's condition, and `body` for each. */
+export function mapLoopItems(
+  task: VariableMap,
+  scope: Scope,
+  body: (scope: Scope) => CelValue,
+): { readonly items: string; readonly values: string } {
+  const key = findLoopKey(task) ?? 'loop'
+  const list = fromPlaybookValue(convertList(key, task[key] ?? null, scope))
+  const variable = stringifyValue(asMap(task['loop_control'])['loop_var'] ?? 'item')
+  const bindItem = (item: CelValue, inner: Scope): Scope => inner.withLocal(variable, item)
+  const all = key === 'with_dict' ? createCall('entries', [list]) : list
+  const items = buildListMacro(all, 'filter', scope, (item, inner) =>
+    translateCondition(task['when'], bindItem(item, inner)),
+  )
+  const values = buildListMacro(
+    items,
+    'map',
+    scope,
+    (item, inner) => requireOperand(body(bindItem(item, inner))).cel,
+  )
+  return { items: items.cel, values: values.cel }
 }
 
 function convertList(key: string, source: Json, scope: Scope): Json {

@@ -1,3 +1,5 @@
+import { resolveComputedName } from './builtins.ts'
+import { isSecretName } from '../secrets.ts'
 import { translateExpression, translateMember } from './cel.ts'
 import {
   type CelValue,
@@ -10,7 +12,7 @@ import {
 import type { Expression, CallArguments } from './expression.ts'
 import { fillPattern, readArguments, translateFilter } from './filters.ts'
 import type { Scope } from './scope.ts'
-import { SECRET_NOT_COPIED } from './secretValues.ts'
+import { createSecret, SECRET_NOT_COPIED } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
 
 /** Whitespace that Python's `strip` removes. The space is escaped because the signatures below are split at spaces. */
@@ -39,7 +41,7 @@ const METHODS: { readonly [name: string]: readonly [string, string, ValueKind] }
 /** Translates a call of a function, such as `range(3)`, or of a method, such as `name.split('.')`. */
 export function translateCall(call: Expression & { is: 'call' }, scope: Scope): CelValue {
   const { of: callee, given } = call
-  if (callee.is === 'name') return translateRangeOrFileLookup(callee.name, call, scope)
+  if (callee.is === 'name') return translateRangeOrLookup(callee.name, call, scope)
   if (callee.is !== 'member' || callee.at.is !== 'value')
     throw new UnsupportedError('a call of a computed function')
   const name = String(callee.at.value)
@@ -62,16 +64,27 @@ function translateRangeCall(call: CallArguments, scope: Scope): CelValue {
   return createCall('range', bounds.length === 1 ? ['0', ...bounds] : bounds, 'list')
 }
 
-function translateRangeOrFileLookup(name: string, call: CallArguments, scope: Scope): CelValue {
+function translateRangeOrLookup(name: string, call: CallArguments, scope: Scope): CelValue {
   if (name === 'range') return translateRangeCall(call, scope)
   const [plugin] = call.given
   if (name !== 'lookup' || plugin?.is !== 'value') throw new UnsupportedError(`a call of '${name}'`)
-  if (!/^(ansible\.builtin\.)?file$/.test(String(plugin.value)))
-    throw new UnsupportedError(`the lookup '${plugin.value}'`)
-  const [, file] = readArguments(name, 'plugin file', call, scope)
-  if (file?.constant === undefined)
-    throw new UnsupportedError('a lookup of a file that is named by a variable')
-  return createLiteral(readPublicKeyFile(stringifyValue(file.constant), scope))
+  const kind = String(plugin.value).replace('ansible.builtin.', '')
+  if (!/^(env|file|vars)$/.test(kind)) throw new UnsupportedError(`the lookup '${plugin.value}'`)
+  const [, term = createLiteral('')] = readArguments(name, 'plugin term', call, scope)
+  if (kind === 'vars') return resolveComputedName(term, scope)
+  if (term.constant === undefined)
+    throw new UnsupportedError(`the lookup '${kind}' of a name that is given by a variable`)
+  const text = stringifyValue(term.constant)
+  return kind === 'env' ? readEnvironment(text, scope) : createLiteral(readPublicKeyFile(text, scope))
+}
+
+/** A plan does not depend on the environment, so the value becomes a variable that the user has to give. */
+function readEnvironment(name: string, scope: Scope): CelValue {
+  if (isSecretName(name)) return createSecret(name)
+  const variable = `env_${name.replaceAll(/\W/g, '_')}`
+  scope.fields.store.undefined.set(variable, 'needed')
+  scope.warn(`${name} is not read from the environment: its value is the variable '${variable}'`)
+  return { cel: `vars.${variable}`, kind: 'text' }
 }
 
 function readPublicKeyFile(name: string, { fields: { files, role } }: Scope): string {

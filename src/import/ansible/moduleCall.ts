@@ -1,8 +1,10 @@
 import type { Json } from '../../plan/step.ts'
 import type { OwnStep } from '../../playbook/schema.gen.ts'
+import { assembleSteps, checkStep } from './assembleSteps.ts'
 import { translateCondition } from './cel.ts'
-import { allOf, anyOf, createLiteral, stringifyValue } from './celValue.ts'
-import { applyFailureRules, registerReading, isCommandModule } from './outcomes.ts'
+import { allOf, anyOf, type CelValue, createLiteral, stringifyValue } from './celValue.ts'
+import { EACH_HOST_FOR_ITSELF, limitToHost, type Placement, placeTask } from './delegation.ts'
+import { applyFailureRules, isCommandModule, readCommandOutput } from './outcomes.ts'
 import { type Handlers, resolveHandlerNames } from './handlers.ts'
 import {
   convertRetries,
@@ -10,20 +12,20 @@ import {
   type InheritedContext,
   inheritKeywords,
   type ModuleCall,
-  readBooleanKeyword,
   withTaskVariables,
 } from './keywords.ts'
-import { convertLoop, findLoopKey, type Loop, appendLoopLabel } from './loops.ts'
+import { convertLoop, findLoopKey, type Loop } from './loops.ts'
 import { MODULES } from './modules/index.ts'
+import { readModuleResult } from './readings.ts'
 import type { ImportReport } from './report.ts'
 import { createTaskResult, readExistence, type ResultContext } from './results.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import type { SourceLocation } from './source.ts'
-import { type ConvertedStep, omitUndefined, type TaskContext } from './task.ts'
+import { omitUndefined, type TaskContext } from './task.ts'
 import { UnsupportedError, fallBackIfUnsupported } from './unsupported.ts'
 import { asList } from './variables.ts'
-import { convertVariants, type Variant } from './variants.ts'
+import { convertVariants } from './variants.ts'
 
 /** State shared by the conversion of all tasks of a playbook. */
 export interface Conversion extends Pick<TaskContext, 'folders' | 'write'> {
@@ -90,18 +92,20 @@ export function convertModuleCall(
   const trigger = splitChangeTrigger(task['when'], conversion)
   const taskScope = withTaskVariables(task, outer.scope).where(outerWhen)
   const { store } = taskScope.fields
-  const { loop, when } = convertLoopAndCondition(locatedTask, trigger.rest, taskScope)
   const register = typeof task['register'] === 'string' ? task['register'] : undefined
   const skip = (why?: string): readonly OwnStep[] => {
     report.addUnneeded(location, title, why)
     if (register !== undefined) conversion.registered.set(register, { steps: [], when: 'false' })
     return []
   }
+  if (call.module === 'debug') return skip('runbook plan shows values')
+  const { loop, when } = convertLoopAndCondition(locatedTask, trigger.rest, taskScope)
   if (when === 'false' || trigger.causes?.length === 0) return skip()
   if (trigger.causes !== undefined && outer.causes !== undefined)
     throw new UnsupportedError('a handler that also asks whether a task has changed something')
   const scope = (loop?.scope ?? taskScope).where(when)
   const inherited = inheritKeywords(task, { ...outer, scope })
+  const placement = placeTask(call.module, inherited)
   const causes = trigger.causes ?? outer.causes
   const result: ResultContext = {
     name: register ?? 'path',
@@ -110,18 +114,17 @@ export function convertModuleCall(
     after: conversion.lastStep,
     remark: text => report.addDifference(location, title, text),
   }
-  const context: TaskContext = {
-    ...omitUndefined({ user: getTaskUser(inherited), env: inherited.env }),
-    scope,
-    isHandler: causes !== undefined,
-    folders: conversion.folders,
-    write: conversion.write,
-    exists(path) {
-      if (/\bitem\b/.test(path)) throw new UnsupportedError('a loop that depends on whether each path exists')
-      return readExistence(result, path, true)
-    },
-  }
-  if (registerReading(task, call, context, result, inherited)) {
+  const context = createTaskContext(inherited, result, causes !== undefined, conversion)
+  const reading = readInsteadOfRunning(
+    task,
+    call,
+    context,
+    { ...result, scope: taskScope.where(loop ? 'true' : when) },
+    inherited,
+    placement,
+  )
+  if (reading !== undefined) {
+    if (register !== undefined) store.assigned.set(register, reading)
     report.addTranslated(location, title, 'facts')
     return []
   }
@@ -137,8 +140,8 @@ export function convertModuleCall(
       checkStep(applyFailureRules(step, task, call, inherited, topics.length > 0), context, call),
     ),
   }))
-  const keys = convertRunOnceAndRetries(task, inherited)
-  const steps = assembleSteps(checked, { title, when, loop, causes, keys }, report)
+  const common = { title, when: allOf([when, placement.guard]), loop, causes, retries: convertRetries(task) }
+  const steps = limitToHost(assembleSteps(checked, common, report), placement, inherited)
   const names = steps.map(({ name = '' }) => name)
   for (const step of names)
     conversion.handlers.pending.push(...topics.map(topic => ({ topic, step, location })))
@@ -155,6 +158,48 @@ export function convertModuleCall(
   report.addTranslated(location, title, `steps.${title}`)
   conversion.lastStep = names.at(-1) ?? title
   return steps
+}
+
+function createTaskContext(
+  inherited: InheritedContext,
+  result: ResultContext,
+  isHandler: boolean,
+  { folders, write }: Conversion,
+): TaskContext {
+  return {
+    ...omitUndefined({ user: getTaskUser(inherited), env: inherited.env }),
+    scope: inherited.scope,
+    isHandler,
+    folders,
+    write,
+    exists(path) {
+      if (/\bitem\b/.test(path)) throw new UnsupportedError('a loop that depends on whether each path exists')
+      return readExistence(result, path, true)
+    },
+  }
+}
+
+/** Turns a task that only reads into playbook facts, and returns its result. Returns undefined for any other task. */
+function readInsteadOfRunning(
+  task: VariableMap,
+  call: ModuleCall,
+  context: TaskContext,
+  result: ResultContext,
+  inherited: InheritedContext,
+  { isLocal, delegate, guard }: Placement,
+): CelValue | undefined {
+  const value =
+    readModuleResult(task, call, result, { isHandler: context.isHandler, isLocal }) ??
+    readCommandOutput(task, call, context, result, inherited)
+  if (value === undefined) return undefined
+  if (delegate !== undefined)
+    throw new UnsupportedError("a result from another host: ask for it with 'facts' and 'host'")
+  if (guard !== 'true')
+    context.scope.warn("the host itself is asked, whichever host 'delegate_to' names later")
+  if (inherited.runsOnce) context.scope.warn(EACH_HOST_FOR_ITSELF)
+  if (context.user !== undefined && !isLocal && !isCommandModule(call))
+    context.scope.warn('the task runs as another user: here root reads, and may see more')
+  return value
 }
 
 function convertLoopAndCondition(
@@ -174,70 +219,4 @@ function convertLoopAndCondition(
 function mentionsLoopVariable(term: Json, { loop_control: control }: VariableMap): boolean {
   const [, name = 'item'] = /"loop_var":"(\w+)"/.exec(JSON.stringify(control ?? null)) ?? []
   return new RegExp(`\\b${name}\\b`).test(stringifyValue(term))
-}
-
-function convertRunOnceAndRetries(
-  task: VariableMap,
-  { first: firstHost }: InheritedContext,
-): Pick<OwnStep, 'hosts' | 'retries'> {
-  const runsOnce = readBooleanKeyword(task, 'run_once') === true
-  if (runsOnce && firstHost === undefined) throw new UnsupportedError("'run_once' without an inventory")
-  return omitUndefined({
-    hosts: runsOnce && firstHost !== undefined ? [firstHost] : undefined,
-    retries: convertRetries(task),
-  })
-}
-
-/** Throws if runbook would reject the converted step, for example because it would expose a secret. */
-function checkStep(
-  step: ConvertedStep,
-  { isHandler, env, scope }: TaskContext,
-  call: ModuleCall,
-): ConvertedStep {
-  if (isHandler && step.waitFor !== undefined)
-    scope.warn('the step waits in every run, and not only after a change')
-  else if (isHandler && step.command === undefined && step.reboot === undefined)
-    throw new UnsupportedError('only commands, restarts and reboots can follow a change')
-  const hideAllowed = (key: string, value: unknown): unknown =>
-    ['env', 'stdin', 'password'].includes(key) || (key === 'content' && step.file !== undefined)
-      ? undefined
-      : value
-  if (JSON.stringify(step, hideAllowed).includes('secret(\\"env:'))
-    throw new UnsupportedError(
-      "a secret would be visible here: only a file's content, a password, and a command's env and stdin can hold one",
-    )
-  if (env !== undefined && !isCommandModule(call)) scope.warn("'environment' applies only to commands here")
-  return step
-}
-
-interface CommonParts {
-  readonly title: string
-  readonly when: string
-  readonly loop: Loop | undefined
-  readonly causes: readonly string[] | undefined
-  readonly keys: Pick<OwnStep, 'hosts' | 'retries'>
-}
-
-function assembleSteps(
-  variants: readonly Variant[],
-  { title, when, loop, causes, keys }: CommonParts,
-  report: ImportReport,
-): readonly OwnStep[] {
-  return variants.flatMap(variant => {
-    let previous = ''
-    return variant.steps.map(
-      ({ purpose, followsChange, when: actionCondition = 'true', ...action }): OwnStep => {
-        const labels = [...variant.labels, ...(purpose === undefined ? [] : [purpose])]
-        const base = report.takeName(labels.length === 0 ? title : `${title} (${labels.join(', ')})`)
-        const name = loop === undefined ? base : appendLoopLabel(base, loop)
-        const condition = allOf([when, variant.when, actionCondition])
-        const triggers = action.waitFor === undefined ? causes && [...causes] : undefined
-        const onChange = followsChange ? [previous] : triggers
-        previous = name
-        const stepWhen = condition === 'true' ? undefined : condition
-        const control = omitUndefined({ when: stepWhen, forEach: loop?.forEach, onChange })
-        return { name, ...keys, ...control, ...action } as OwnStep
-      },
-    )
-  })
 }

@@ -184,6 +184,8 @@ function resolveIncluded(
 function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
   const { store, vars, defaults } = scope.fields
   if (Object.hasOwn(vars, name)) return defineVariable(name, vars[name] ?? null, scope)
+  const gathered = store.gathered.get(name)
+  if (gathered !== undefined) return gathered
   const owners = [...store.inventory].filter(([, values]) => Object.hasOwn(values, name))
   const hasDefault = Object.hasOwn(defaults, name)
   if (owners.length === 0)

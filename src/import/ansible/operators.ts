@@ -51,6 +51,8 @@ function translateAndOr(
 
 export function applyOperator(operator: string, left: CelValue, right: CelValue, scope: Scope): CelValue {
   if (operator === '==' || operator === '!=') return translateEquality(operator, left, right, scope)
+  if (operator === 'in' && right.member !== undefined)
+    return createCondition(right.member(left).definedIf ?? 'true')
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
   const isFloat = leftKind === 'float' || rightKind === 'float' || operator === '/'
   const [a, b] = [left, right].map(value => (isFloat ? `double(${value.cel})` : asOperand(value)))
@@ -92,15 +94,25 @@ export function concatenate(texts: readonly CelValue[]): CelValue {
   return createCompound(texts.map(asOperand).join(' + '), 'text')
 }
 
-function isSystemName({ cel }: CelValue): boolean {
-  return /^vars\.ansible_(os_family|distribution)$/.test(cel)
+/** True if the variable's value follows from the host's system, and is that of a Linux system on all of them. */
+function isSystemName({ cel }: CelValue, scope: Scope): boolean {
+  return (
+    /^vars\.\w+$/.test(cel) &&
+    scope
+      .onAllHosts()
+      .sample(cel)
+      .every(
+        ({ situation, value }) =>
+          situation.system !== undefined && typeof value === 'string' && !OTHER_SYSTEMS.has(value),
+      )
+  )
 }
 
 function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
   const constantResult = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
   if (left.isSecret && (right.constant === '' || right.constant === null)) return constantResult(false)
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
-  if (isSystemName(left) && OTHER_SYSTEMS.has(right.constant)) return constantResult(false)
+  if (OTHER_SYSTEMS.has(right.constant) && isSystemName(left, scope)) return constantResult(false)
   if (typeof left.constant === 'string' && typeof right.constant === 'string')
     return constantResult(left.constant === right.constant)
   const haveSameScalarType = leftKind === rightKind && ['text', 'number', 'truth'].includes(leftKind ?? '')
@@ -112,7 +124,7 @@ function translateMembership(item: CelValue, collection: CelValue, scope: Scope)
   const { constant } = collection
   const areAllUnsupported =
     Array.isArray(constant) && constant.every(name => OTHER_SYSTEMS.has(name as string))
-  if (isSystemName(item) && areAllUnsupported) return 'false'
+  if (areAllUnsupported && isSystemName(item, scope)) return 'false'
   const kind = scope.kindOf(collection)
   if (kind === 'text') return `${asOperand(collection)}.contains(${item.cel})`
   const isOfTexts =

@@ -1,17 +1,11 @@
-import { ModuleArgs, UndecidedArgumentError } from './args.ts'
 import { createFieldOnlyValue, requireName } from './builtins.ts'
 import { translateCondition } from './cel.ts'
 import { type CelValue, createLiteral, stringifyValue } from './celValue.ts'
 import type { InheritedContext, ModuleCall } from './keywords.ts'
 import { findLoopKey } from './loops.ts'
 import { MODULES } from './modules/index.ts'
-import {
-  isReadOnlyShellLine,
-  defineCommandFacts,
-  defineFileContentFact,
-  readStat,
-  type ResultContext,
-} from './results.ts'
+import { isReadOnlyCommand } from './readOnly.ts'
+import { defineCommandFacts, type ResultContext } from './results.ts'
 import type { VariableMap } from './samples.ts'
 import { type ConvertedStep, shellScript, type TaskContext } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -26,58 +20,25 @@ export function isCommandModule({ module }: ModuleCall): boolean {
   return /^(command|shell|raw|script)$/.test(module)
 }
 
-/** Turns a read-only Ansible task with `register` into playbook facts instead of a step. Returns false for other tasks. */
-export function registerReading(
-  task: VariableMap,
-  call: ModuleCall,
-  context: TaskContext,
-  result: ResultContext,
-  inherited: InheritedContext,
-): boolean {
-  const isFileReading = call.module === 'stat' || call.module === 'slurp'
-  if (typeof task['register'] !== 'string' || !(isFileReading || isCommandModule(call))) return false
-  const isSimple =
-    findLoopKey(task) === undefined &&
-    context.scope.fields.loopVars.size === 0 &&
-    !context.isHandler &&
-    task['until'] === undefined
-  if (!isSimple && isFileReading) throw new UnsupportedError(`'${call.module}' in a loop or a handler`)
-  if (!isSimple) return false
-  const value = isFileReading
-    ? convertStatOrSlurpTask(call, result)
-    : readOutput(task, call, context, result, inherited)
-  if (value !== undefined) context.scope.fields.store.assigned.set(task['register'], value)
-  return value !== undefined
-}
-
-function convertStatOrSlurpTask({ module, args: values }: ModuleCall, result: ResultContext): CelValue {
-  const args = new ModuleArgs(values, result.scope)
-  try {
-    args.ignore('get_checksum', 'get_md5', 'get_mime', 'get_attributes', 'checksum_algorithm')
-    const path = args.requireText('path', 'dest', 'name', 'src')
-    if (path.startsWith('~')) throw new UnsupportedError("a path that begins with '~'")
-    const followsLinks = args.flag('follow') ?? false
-    args.end()
-    return module === 'stat' ? readStat(result, path, followsLinks) : defineFileContentFact(result, path)
-  } catch (error) {
-    throw error instanceof UndecidedArgumentError ? new UnsupportedError(error.message) : error
-  }
-}
-
-function readOutput(
+/** Turns a registered command that only reads into playbook facts. Returns undefined for any other task. */
+export function readCommandOutput(
   task: VariableMap,
   call: ModuleCall,
   context: TaskContext,
   result: ResultContext,
   { ignoresErrors, notify }: InheritedContext,
 ): CelValue | undefined {
+  const isRepeated =
+    findLoopKey(task) !== undefined || context.scope.fields.loopVars.size > 0 || task['until'] !== undefined
+  if (task['register'] === undefined || !isCommandModule(call) || isRepeated || context.isHandler)
+    return undefined
   const convert = MODULES[call.module]
   const [variant, ...others] = convert === undefined ? [] : convertVariants(convert, call.args, context)
   const command = variant?.steps[0]?.command
   if (typeof command !== 'object' || others.length > 0 || notify.length > 0) return undefined
-  const { argv, shell = '', user, ...rest } = command
-  const line = argv === undefined ? shell : argv[1] === '-c' ? (argv[2] ?? '') : argv.join(' ')
-  if (Object.keys(rest).length > 0 || !isReadOnlyShellLine(line)) return undefined
+  const { shell = '', argv = ['sh', '-c', shell], user, ...rest } = command
+  const lines = context.scope.listValuesOf(argv).map(words => [words].flat(2).map(stringifyValue))
+  if (Object.keys(rest).length > 0 || lines.length === 0 || !lines.every(isReadOnlyCommand)) return undefined
   const neverFails = FALSE.test(stringifyValue(task['failed_when']))
   const mayFail = ignoresErrors === true || task['failed_when'] !== undefined
   if (ignoresErrors !== true && !neverFails)
@@ -85,7 +46,7 @@ function readOutput(
       'the command only reads and became a fact, so its failure does not stop the run by itself',
     )
   const asUser = user === undefined ? [] : ['runuser', '-u', user, '--']
-  const value = defineCommandFacts(result, [...asUser, ...(argv ?? ['sh', '-c', shell])], mayFail)
+  const value = defineCommandFacts(result, [...asUser, ...argv], mayFail)
   if (task['failed_when'] === undefined) return value
   return createFieldOnlyValue(key => {
     if (key.constant !== 'failed') return value.member?.(key) ?? value

@@ -164,6 +164,8 @@ class PlayConverter {
     const roles = listRoleCalls(childLocation(location, 'roles'))
     const roleNames = roles.map(({ name }) => name)
     const inherited = this.#buildContext(play, hosts, roleNames)
+    for (const text of this.#store.differences.splice(0))
+      this.#conversion.report.addDifference(location, getPlayTitle(play), text)
     const handlers = new Handlers(this.#conversion.report)
     this.#conversion.handlers = handlers
     this.#tasks.doneRoles.clear()
@@ -215,7 +217,6 @@ class PlayConverter {
     for (const prompt of asList(play['vars_prompt']))
       this.#store.undefined.set(stringifyValue(asMap(prompt)['name']), 'needed')
     const { become, become_user, environment, ignore_errors } = play
-    const [first] = targets
     return inheritKeywords({ become, become_user, environment, ignore_errors } as VariableMap, {
       scope: roles.reduce((inner, role) => withRoleVariables(role, inner), scope),
       becomes: this.#isRoot(),
@@ -225,7 +226,7 @@ class PlayConverter {
         targets.length === this.#store.hosts.length && inventory !== undefined
           ? 'true'
           : buildHostCondition(hosts, this.#playbook),
-      ...(first !== undefined && inventory !== undefined && { first }),
+      ...(inventory !== undefined && { targets }),
     })
   }
 

@@ -46,7 +46,7 @@ export function createTaskResult(
 }
 
 /** Defines a playbook fact and returns its CEL reference. A command that varies by operating system becomes several facts. */
-function defineFact(
+export function defineFact(
   context: ResultContext,
   suffix: string,
   argv: readonly string[],
@@ -76,7 +76,7 @@ function defineFact(
 }
 
 /** Prints what Ansible's `stat` returns. Arguments: the path, and `-L` to follow a link. */
-const STAT_SCRIPT = `if ! found=$(stat $2 -c '%F|%04a|%s|%u|%g|%U|%G' -- "$1" 2>/dev/null); then echo '{"exists": false}'; exit; fi
+export const STAT_SCRIPT = `if ! found=$(stat $2 -c '%F|%04a|%s|%u|%g|%U|%G' -- "$1" 2>/dev/null); then echo '{"exists": false}'; exit; fi
 test -x "$1" && runs=true || runs=false
 echo "$found" | awk -F '|' -v runs=$runs 'function is(kind) { return $1 ~ kind ? "true" : "false" } {
   printf "{\\"exists\\": true, \\"isdir\\": %s, \\"isreg\\": %s, \\"islnk\\": %s, \\"executable\\": %s, ", is("^directory"), is("^regular"), is("^symbolic"), runs
@@ -138,24 +138,5 @@ export function defineCommandFacts(
     stdout_lines: () => createCall('lines', [stdout], 'list'),
     rc: () => ({ cel: exitCode, kind: 'number' }),
     failed: () => createCondition(`${exitCode} != 0`),
-  })
-}
-
-const READING_PROGRAMS =
-  /^(cat|cut|df|dpkg-query|echo|[ef]?grep|getconf|getenforce|getent|head|id|ls|lsb_release|lsblk|lsmod|nproc|pgrep|ps|readlink|realpath|(md5|sha\d+)sum|stat|tail|test|tr|true|type|uname|uptime|wc|which|whoami)$/
-
-const READING_CALLS =
-  /^(command -v |dpkg (-l|-s|--list|--status|--print-architecture|--get-selections)\b|rpm -q|systemctl (is-\w+|status|show|list-\S+|cat)\b|hostname( -[fsdiI]| --fqdn)?$|locale -a$|sort$|uniq$|set -\w*o pipefail$|awk (-F ?\S+ )?'\{ ?print [$\w ,]*\}'$|\S+ (--version|version|-V)$|(\S*\/)?(apache2|httpd|nginx|node|php|ruby) -v$|java -version$)/
-
-/** True if every command in the shell line is known to change nothing. Only such lines may run during planning. */
-export function isReadOnlyShellLine(line: string): boolean {
-  const withoutExpressions = line.replaceAll(/\$\{\{.*?\}\}/g, 'VALUE')
-  const withoutHarmlessRedirects = withoutExpressions.replaceAll(/\d?>&\d|\d?> ?\/dev\/null/g, '')
-  const redirectsOrSubstitutes = /[>`]|\$\(|<\(/.test(withoutHarmlessRedirects)
-  if (redirectsOrSubstitutes) return false
-  const commands = withoutHarmlessRedirects.split(/[|;&\n]+/).map(command => command.trim())
-  return commands.every(command => {
-    const program = command.replace(/\s[^]*/, '').replace(/^\/(usr\/)?s?bin\//, '')
-    return command === '' || READING_CALLS.test(command) || READING_PROGRAMS.test(program)
   })
 }

@@ -1,6 +1,6 @@
 import type { OwnStep } from '../../playbook/schema.gen.ts'
 import type { ModuleArgs } from './args.ts'
-import { allOf } from './celValue.ts'
+import { allOf, fromPlaybookValue } from './celValue.ts'
 import type { Scope } from './scope.ts'
 import { UnsupportedError } from './unsupported.ts'
 
@@ -66,6 +66,15 @@ export function runUnless(
   return { command: { argv: [...argv], ...(!task.isHandler && { unless: { argv: [...check] } }) } }
 }
 
+/** Like `runUnless`, for a module that Ansible runs as the task's user. */
+export function runAsTaskUser(
+  task: TaskContext,
+  argv: readonly string[],
+  check: readonly string[],
+): ReturnType<typeof runUnless> {
+  return { command: { ...runUnless(task, argv, check).command, ...omitUndefined({ user: task.user }) } }
+}
+
 /** Builds a step that makes planning fail with `message` (a CEL expression) on hosts where the condition holds. */
 export function refuseWhere(condition: string, message: string): Pick<OwnStep, 'when' | 'command'> {
   const when = allOf([condition, `refuse(${message})`])
@@ -75,6 +84,13 @@ export function refuseWhere(condition: string, message: string): Pick<OwnStep, '
 /** Returns the arguments that run a script, which sees the values as $1, $2 and so on. */
 export function shellScript(script: string, ...values: readonly string[]): string[] {
   return ['sh', '-c', script, ...(values.length > 0 ? ['sh', ...values] : [])]
+}
+
+/** Converts an optional argument to a text for a script, which is empty if the argument is missing or omitted. */
+export function toTextOrEmpty(value: string | undefined): string {
+  return /^\$\{\{.*\bnull\b/s.test(value ?? '')
+    ? `\${{ text(${fromPlaybookValue(value ?? '').cel}) }}`
+    : (value ?? '')
 }
 
 export function omitUndefined<T extends object>(

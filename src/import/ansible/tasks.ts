@@ -1,15 +1,16 @@
 import { canonicalJson } from '../../plan/canonical.ts'
 import type { OwnStep } from '../../playbook/schema.gen.ts'
+import { StepError } from '../../steps/errors.ts'
 import { reportCopied, reportDropped } from '../outcome.ts'
 import { translateCondition } from './cel.ts'
 import { allOf, anyOf, negate, stringifyValue } from './celValue.ts'
+import { EACH_HOST_FOR_ITSELF } from './delegation.ts'
 import {
   type Candidates,
   findTaskFile,
   includeVariables,
   isFirstFound,
   listCandidates,
-  setFacts,
   inheritVarsAndCondition,
 } from './includes.ts'
 import {
@@ -31,6 +32,7 @@ import {
 import { getTaskTitle, refuseTask } from './refusals.ts'
 import { enterRole, listRoleCalls } from './roles.ts'
 import type { VariableMap } from './samples.ts'
+import { setFactInLoop, setFacts } from './setFact.ts'
 import { childLocation, type SourceLocation, valueAt, loadSourceRoot } from './source.ts'
 import { refuseWhere } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -84,7 +86,7 @@ export class TaskConverter {
       for (const text of store.differences) report.addDifference(location, title, text)
       return steps
     } catch (error) {
-      if (!(error instanceof UnsupportedError)) throw error
+      if (!(error instanceof UnsupportedError || error instanceof StepError)) throw error
       // The task is not converted, so the user need not supply the variables that only this task uses.
       for (const [name, use] of store.undefined)
         if (use === 'needed') store.undefined.set(name, needed.get(name) ?? 'optional')
@@ -95,22 +97,36 @@ export class TaskConverter {
   }
 
   #convertByKind(locatedTask: LocatedTask, inherited: InheritedContext): readonly OwnStep[] {
-    const { location, task, title, outerWhen } = locatedTask
+    const { task } = locatedTask
     if (task['block'] !== undefined) return this.#convertBlock(locatedTask, inherited)
     const call = parseModuleCall(task)
     if (/^(include|(include|import)_(tasks|role))$/.test(call.module))
       return this.#convertInclude(locatedTask, call, inherited)
     if (call.module === 'meta') return this.#convertMeta(locatedTask, call, inherited)
-    if (call.module !== 'set_fact' && call.module !== 'include_vars')
-      return convertModuleCall(locatedTask, call, inherited, this.#conversion)
-    if ((findLoopKey(task) !== undefined && !isFirstFound(task)) || inherited.scope.fields.loopVars.size > 0)
+    if (call.module === 'set_fact' || call.module === 'include_vars')
+      return this.#convertVariables(locatedTask, call, inherited)
+    return convertModuleCall(locatedTask, call, inherited, this.#conversion)
+  }
+
+  #convertVariables(
+    { location, task, title, outerWhen }: LocatedTask,
+    call: ModuleCall,
+    inherited: InheritedContext,
+  ): readonly OwnStep[] {
+    const hasLoop = findLoopKey(task) !== undefined && !isFirstFound(task)
+    if ((hasLoop && call.module !== 'set_fact') || inherited.scope.fields.loopVars.size > 0)
       throw new UnsupportedError(`'${call.module}' in a loop`)
     if (inherited.causes !== undefined) throw new UnsupportedError(`'${call.module}' in a handler`)
-    const { scope } = inheritKeywords(task, { ...inherited, scope: withTaskVariables(task, inherited.scope) })
+    const { scope, runsOnce } = inheritKeywords(task, {
+      ...inherited,
+      scope: withTaskVariables(task, inherited.scope),
+    })
+    if (runsOnce) scope.warn(EACH_HOST_FOR_ITSELF)
     const onHosts = allOf([inherited.onHosts, outerWhen])
     const when =
       call.module === 'set_fact' ? 'false' : allOf([onHosts, translateCondition(task['when'], scope)])
-    if (call.module === 'set_fact') setFacts(task, call.args, onHosts, scope.where(onHosts))
+    if (call.module === 'set_fact')
+      (hasLoop ? setFactInLoop : setFacts)(task, call.args, onHosts, scope.where(onHosts))
     const candidates =
       when === 'false' ? undefined : includeVariables(task, call.args, when, scope.where(when))
     this.#conversion.report.addTranslated(location, title, 'vars')
@@ -158,7 +174,6 @@ export class TaskConverter {
   }
 
   #enter(task: VariableMap, outer: InheritedContext, isDynamic: boolean): InheritedContext {
-    if (task['run_once'] === true) throw new UnsupportedError("'run_once' around other tasks")
     const { causes, rest } = splitChangeTrigger(task['when'], this.#conversion)
     if (causes === undefined) return inheritVarsAndCondition(task, inheritKeywords(task, outer), isDynamic)
     if (outer.causes !== undefined) throw new UnsupportedError('tasks that follow two changes')

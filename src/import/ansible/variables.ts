@@ -27,6 +27,8 @@ export class PlaybookVariables {
   readonly included: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. For an unconvertible one, the entry is the error text. */
   readonly assigned = new Map<string, CelValue | string>()
+  /** Facts that modules such as `getent` have gathered, by their name under `ansible_facts`. */
+  readonly gathered = new Map<string, CelValue>()
   /** Variables that are used but not defined anywhere, with how each is used. */
   readonly undefined = new Map<string, 'needed' | 'optional' | 'tested'>()
   /** True if a variable file is encrypted with Ansible Vault. Any unknown variable may then be a secret. */

@@ -1,3 +1,4 @@
+import { parse, Scalar, stringify } from 'yaml'
 import { DeferredValue } from './data.ts'
 
 /** Conversions for the custom CEL functions. CEL passes integers as bigint, and maps as plain objects or as Map. */
@@ -49,6 +50,15 @@ function toPythonRepr(value: unknown): string {
   if (typeof value !== 'string') return `{${listEntries(value).map(formatEntry).join(', ')}}`
   const escaped = JSON.stringify(value).slice(1, -1).replaceAll('\\"', '"')
   return value.includes("'") && !value.includes('"') ? `"${escaped}"` : `'${escaped.replaceAll("'", "\\'")}'`
+}
+
+/** Prints YAML 1.1 in block style, much as Ansible's `to_nice_yaml` does. */
+export function printYaml(value: unknown, indent: number, sortMapEntries: boolean): string {
+  const data: unknown = parse(printJson(value), { intAsBigInt: true })
+  const style = { indent, indentSeq: false, singleQuote: true, lineWidth: 0 }
+  const keepFraction = (_: unknown, item: unknown): unknown =>
+    typeof item === 'number' ? Object.assign(new Scalar(item), { minFractionDigits: 1 }) : item
+  return stringify(data, keepFraction, { ...style, sortMapEntries, version: '1.1' })
 }
 
 /** Prints JSON as Python's `json.dumps` does. With `indent`, the keys are sorted. */

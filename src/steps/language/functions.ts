@@ -12,6 +12,7 @@ import {
   missingTrailingNewlines,
   printJson,
   printValue,
+  printYaml,
 } from './functionValues.ts'
 import { getStepTool } from './interpreters.ts'
 import { replaceAllMatches } from '../kinds/replaceText.ts'
@@ -36,6 +37,8 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
   'toText(dyn): string': printValue,
   'toJson(dyn): string': (value: unknown) => printJson(value),
   'toJson(dyn, int): string': (value: unknown, indent: bigint) => printJson(value, Number(indent)),
+  'toYaml(dyn, int, bool): string': (value: unknown, indent: bigint, sortsKeys: boolean) =>
+    printYaml(value, Number(indent), sortsKeys),
   'replace(string, string, string): string': (text: string, old: string, by: string) =>
     text.replaceAll(old, () => by),
   'replaceMatches(string, string, string): string': replaceMatches,
@@ -49,6 +52,7 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
     const matcher = getStepTool('re2js').RE2JS.compile(pattern).matcher(text)
     return matcher.find() ? matcher.group() : null
   },
+  'findMatches(string, string): list<string>': findMatches,
   'indent(string, int, bool): string': (text: string, width: bigint, first: boolean) =>
     (first ? ' '.repeat(Number(width)) : '') +
     text.replaceAll(/\n(?=[^\n])/g, `\n${' '.repeat(Number(width))}`),
@@ -60,6 +64,7 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
   'compareVersions(string, string): int': (a: string, b: string) => BigInt(compareVersions(a, b)),
   'items(dyn): list<dyn>': listItems,
   'entries(dyn): list<dyn>': (map: unknown) => listEntries(map).map(([key, value]) => ({ key, value })),
+  'toMap(list): dyn': (pairs: (readonly [string, unknown])[]) => Object.fromEntries(pairs),
   'merge(dyn, dyn, bool): dyn': mergeMaps,
   'flatten(list, int): list<dyn>': (list: unknown[], levels: bigint) => list.flat(Number(levels)),
   'unique(list): list<dyn>': (list: unknown[]) =>
@@ -120,6 +125,15 @@ function foldCase(value: unknown): unknown {
 function replaceMatches(text: string, pattern: string, replacement: string): string {
   const escapeSyntax = /\\(?:g<(\d+)>|(\d)|([nt\\]))/g
   return replaceAllMatches(text, getStepTool('re2js').RE2JS.compile(pattern), replacement, escapeSyntax)
+}
+
+/** Returns every match of an RE2 pattern, or the text of its group if it has one. */
+function findMatches(text: string, pattern: string): string[] {
+  const matcher = getStepTool('re2js').RE2JS.compile(pattern).matcher(text)
+  if (matcher.groupCount() > 1) throw new Error(`the pattern '${pattern}' may have one group at most`)
+  const matches: string[] = []
+  while (matcher.find()) matches.push(matcher.group(matcher.groupCount()) ?? '')
+  return matches
 }
 
 /** Compares runs of digits as numbers and all else as text, like Python's LooseVersion. */

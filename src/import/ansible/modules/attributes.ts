@@ -1,9 +1,10 @@
 import { splitShellWords } from '../../shellWords.ts'
 import type { ModuleArgs } from '../args.ts'
-import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import { editAroundExpressions, fromPlaybookValue, stringifyValue } from '../celValue.ts'
 import { convertString } from '../strings.ts'
 import { omitUndefined, type TaskContext } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
+import { applySymbolicMode, formatMode, isRelativeMode } from './modes.ts'
 
 export interface FileAttributes {
   readonly mode?: string
@@ -15,8 +16,11 @@ export interface FileAttributes {
 export function readPath(args: ModuleArgs, task: TaskContext, ...keys: readonly string[]): string {
   const writtenPath = args.requireText(...keys)
   const expanded = task.user === undefined ? writtenPath.replace(/^~(root)?(?=\/|$)/, '/root') : writtenPath
-  const path = expanded.replaceAll(/\/(\.?\/)+/g, '/')
-  const possiblePaths = task.scope.listValuesOf(path).map(String)
+  const path = editAroundExpressions(expanded, text => text.replaceAll(/\/(\.?\/)+/g, '/'))
+  // A task that is switched off often has an empty path, which the step refuses once it is switched on.
+  const possiblePaths = task.scope
+    .listTextsOf(path)
+    .filter(value => value !== '' || task.scope.fields.isCertain)
   const hostDependentPath = possiblePaths.find(value => !value.startsWith('/') || /\$[{\w]/.test(value))
   if (hostDependentPath !== undefined)
     throw new UnsupportedError(
@@ -26,7 +30,8 @@ export function readPath(args: ModuleArgs, task: TaskContext, ...keys: readonly 
   return `\${{ replaceMatches(${fromPlaybookValue(path).cel}, "/+", "/") }}`
 }
 
-export function readAttributes(args: ModuleArgs, task: TaskContext, sourceMode?: string): FileAttributes {
+/** Reads mode, owner and group. The mode is octal, or symbolic if it depends on the current mode, as 'u+x' does. */
+export function readAnyAttributes(args: ModuleArgs, task: TaskContext, sourceMode?: string): FileAttributes {
   args.requireDefaults({ unsafe_writes: false })
   const mode = readMode(args, task, sourceMode)
   const [owner, group] = ['owner', 'group'].map(key => args.optionalText(key)?.replace(/^0$/, 'root'))
@@ -35,21 +40,43 @@ export function readAttributes(args: ModuleArgs, task: TaskContext, sourceMode?:
   return omitUndefined({ mode, owner, group })
 }
 
+export function readAttributes(args: ModuleArgs, task: TaskContext): FileAttributes {
+  const attributes = readAnyAttributes(args, task)
+  if (isRelativeMode(attributes.mode))
+    throw new UnsupportedError(`mode '${attributes.mode}' depends on the current mode of the file`)
+  return attributes
+}
+
 /** Reads mode, owner and group for a step that writes a whole file or folder, and warns where Ansible's defaults differ. */
 export function readNewFileAttributes(
   args: ModuleArgs,
   task: TaskContext,
-  kind: 'file' | 'folder',
   sourceMode?: string,
 ): FileAttributes {
-  const attributes = readAttributes(args, task, sourceMode)
+  return completeAttributes(readAnyAttributes(args, task, sourceMode), 'file', task)
+}
+
+export function completeAttributes(
+  given: FileAttributes,
+  kind: 'file' | 'folder',
+  task: TaskContext,
+): FileAttributes {
+  const attributes = { ...given }
+  if (isRelativeMode(given.mode)) {
+    attributes.mode = formatMode(
+      applySymbolicMode(given.mode, kind === 'file' ? 0o644 : 0o755, kind === 'folder'),
+    )
+    task.scope.warn(
+      `'${given.mode}' becomes ${attributes.mode}: Ansible starts from the mode of an existing ${kind}`,
+    )
+  }
   if (attributes.mode === undefined || attributes.mode.includes('null'))
     task.scope.warn(
       `no mode is given, and Ansible keeps that of an existing ${kind}: here it becomes ${kind === 'file' ? '0644' : '0755'}`,
     )
   if (task.user === undefined) return attributes
   task.scope.warn(
-    'the task runs as another user: here root writes the path, and its group is not that of the user unless it is named',
+    'the task runs as another user: here root writes the path and gives it to the user, and its group is not that of the user unless it is named',
   )
   return { owner: task.user, ...attributes }
 }
@@ -59,38 +86,21 @@ function readMode(
   { scope }: TaskContext,
   sourceMode: string | undefined,
 ): string | undefined {
-  const given = args.take('mode')
-  if (given === undefined) return undefined
-  if (given === 'preserve') return sourceMode
+  const given = args.peek('mode')
   const text = typeof given === 'string' ? convertString(given, scope) : given
   const values = typeof text === 'string' ? scope.listValuesOf(text) : [text]
   const number = values.find(value => typeof value === 'number')
-  if (number !== undefined || typeof text !== 'string')
+  if (number !== undefined)
     throw new UnsupportedError(
       `mode ${number} without quotes is another number to Ansible: write it as in '0644'`,
     )
-  if (!text.includes('${{')) return toOctalMode(text)
-  const symbolic = values.find(value => value !== null && !/^[0-7]{3,4}$/.test(stringifyValue(value)))
-  if (symbolic !== undefined)
-    throw new UnsupportedError(`a variable holds the mode '${stringifyValue(symbolic)}', which is not octal`)
-  return text === '${{ null }}' ? undefined : text
-}
-
-/** Converts 'u=rw,go=r' to octal. Rejects relative modes such as 'u+x'. */
-function toOctalMode(text: string): string {
-  if (/^0?[0-7]{3,4}$/.test(text)) return text.slice(-4)
-  const digitByClass: { [userClass: string]: number } = {}
-  for (const clause of text.split(',')) {
-    const [, classes = '', bits] = /^([ugoa]+)=([rwx]*)$/.exec(clause) ?? []
-    if (bits === undefined)
-      throw new UnsupportedError(`mode '${text}' depends on the current mode of the file`)
-    const digit = ['x', 'w', 'r'].reduce((sum, bit, i) => sum + (bits.includes(bit) ? 2 ** i : 0), 0)
-    for (const userClass of classes.replace('a', 'ugo')) digitByClass[userClass] = digit
-  }
-  const [user, group, others] = [digitByClass['u'], digitByClass['g'], digitByClass['o']]
-  if (user === undefined || group === undefined || others === undefined)
-    throw new UnsupportedError(`mode '${text}' depends on the current mode of the file`)
-  return `0${user}${group}${others}`
+  const isOctal = values.every(value => value === null || /^[0-7]{3,4}$/.test(stringifyValue(value)))
+  const mode = isOctal ? args.optionalText('mode') : args.choice('mode')
+  if (mode === undefined || mode.includes('${{')) return mode
+  if (mode === 'preserve') return sourceMode
+  if (/^0?[0-7]{3,4}$/.test(mode)) return mode.slice(-4)
+  const [least, most] = [applySymbolicMode(mode, 0, false), applySymbolicMode(mode, 0o7777, true)]
+  return least === most ? formatMode(least) : mode
 }
 
 /** Converts a `validate` command such as `visudo -cf %s`. */

@@ -33,15 +33,15 @@ const convertWaitFor: ModuleConverter = args => {
   const isWanted = state === 'started' || state === 'present'
   if (path !== undefined && state !== 'drained')
     return { waitFor: { command: { argv: ['test', ...(isWanted ? [] : ['!']), '-e', path] }, ...limit } }
-  if (port === undefined || !isWanted)
-    throw new UnsupportedError(isWanted ? "there is no 'port'" : `'state: ${state}'`)
+  if (!isWanted) throw new UnsupportedError(`'state: ${state}'`)
+  if (port === undefined) return { command: { argv: ['sleep', String(limit.withinSeconds ?? 300)] } }
   const other = /^(127\.0\.0\.1|localhost)$/.test(address ?? '') ? undefined : address
   const portValue = /^\d+$/.test(port) ? Number(port) : port
   return { waitFor: { port: portValue, ...omitUndefined({ address: other }), ...limit } }
 }
 
 const convertUri: ModuleConverter = (args, { scope }) => {
-  args.ignore('timeout', 'return_content')
+  args.ignore('timeout', 'return_content', 'body_format', 'use_proxy')
   args.requireDefaults({ method: 'GET' })
   const status = Number(args.choice('status_code') ?? 200)
   if (!Number.isInteger(status)) throw new UnsupportedError("several values under 'status_code'")
@@ -73,7 +73,6 @@ export const checkModules: ModuleTable = {
   wait_for: convertWaitFor,
   uri: convertUri,
   pause: convertPause,
-  debug: skipWithReason('runbook plan shows values'),
   setup: skipWithReason('hosts are asked anyhow'),
   gather_facts: skipWithReason('hosts are asked anyhow'),
   ping: skipWithReason('hosts are asked anyhow'),

@@ -150,6 +150,10 @@ const convertGit: ModuleConverter = (args, task) => {
   const url = args.requireText('repo', 'name')
   const path = args.requireText('dest')
   const version = args.text('version') ?? 'HEAD'
+  if (task.scope.listTextsOf(version).includes('HEAD'))
+    task.scope.warn(
+      'a checkout of another branch moves to the default branch, and stays on its own in Ansible',
+    )
   // Guess from its name whether the git version is a tag or a branch. A wrong guess is reported at planning time.
   const names = task.scope.listTextsOf(version)
   const isFixed = names.every(name => /^([0-9a-f]{40}|v?\d+(\.\d+)+[\w.-]*|refs\/tags\/.+)$/.test(name))

@@ -1,6 +1,12 @@
 import type { ModuleArgs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
-import { omitUndefined, type ModuleConverter, type ModuleTable, type TaskContext } from '../task.ts'
+import {
+  omitUndefined,
+  type ModuleConverter,
+  type ModuleTable,
+  requireRootUser,
+  type TaskContext,
+} from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import { readAttributes, readPath, readValidateCommand, remarkOnBackup } from './attributes.ts'
 
@@ -22,6 +28,8 @@ const CAN_MATCH_NEWLINE = /(\\[sWDn]|\[\^[^\]]*\]|\[[^\]]*\\s[^\]]*\])\+?\)?\$?$
 const UNSUPPORTED_ESCAPE = /\\(g<\D|\d\d|0|[abfrv])/
 
 const FINAL_LINE_END = 'a file whose last line has no line end gets one when it is edited'
+
+const KEEPS_LINK = 'a link stays a link and its target is edited: Ansible replaces the link by a file'
 
 function listPossibleTexts(text: string | undefined, { scope }: TaskContext): readonly string[] {
   return scope.listValuesOf(text ?? '').flatMap(value => (value === null ? [] : [stringifyValue(value)]))
@@ -62,7 +70,7 @@ function readInsertPosition(
   })
 }
 
-function escapeRegexCharacters(text: string): string {
+export function escapeRegexCharacters(text: string): string {
   const metacharacters = String.raw`[\\.+*?()|\[\]{}^$]`
   if (!text.includes('${{')) return text.replaceAll(new RegExp(metacharacters, 'g'), String.raw`\$&`)
   return `\${{ replaceMatches(${fromPlaybookValue(text).cel}, ${JSON.stringify(metacharacters)}, ${JSON.stringify(String.raw`\\\0`)}) }}`
@@ -148,6 +156,8 @@ const convertIniFile: ModuleConverter = (args, task) => {
   args.requireDefaults({ exclusive: true, allow_no_value: false })
   const state = args.isStateAbsent() ? 'absent' : 'present'
   const target = readEditedFileSettings(args, task)
+  task.scope.warn(KEEPS_LINK)
+  task.scope.warn(FINAL_LINE_END)
   const section = args.requireText('section')
   const option = args.requireText('option')
   const value = args.text('value')
@@ -165,8 +175,11 @@ const convertIniFile: ModuleConverter = (args, task) => {
 }
 
 const convertPamLimits: ModuleConverter = (args, task) => {
+  requireRootUser(task)
   args.requireDefaults({ use_max: false, use_min: false })
   remarkOnBackup(args, task)
+  task.scope.warn(KEEPS_LINK)
+  task.scope.warn(`${FINAL_LINE_END}, where Ansible joins a new limit to that line`)
   const [comment, path = '/etc/security/limits.conf'] = [args.text('comment'), args.text('dest')]
   const fields = ['domain', 'limit_type', 'limit_item'].map(key => args.requireText(key))
   const line = [...fields, args.requireText('value'), ...(comment === undefined ? [] : [`#${comment}`])].join(

@@ -1,5 +1,5 @@
 import type { ModuleArgs } from '../args.ts'
-import { fromPlaybookValue, negate, stringifyValue } from '../celValue.ts'
+import { editAroundExpressions, fromPlaybookValue, negate, stringifyValue } from '../celValue.ts'
 import { stripRoleOrPlaybookFolder } from '../includes.ts'
 import { convertTemplateToLiquid } from '../liquid.ts'
 import { convertString, translateSingleExpression } from '../strings.ts'
@@ -9,36 +9,28 @@ import {
   type FoundFile,
   type ModuleConverter,
   type ModuleTable,
-  runUnless,
+  runAsTaskUser,
   shellScript,
   type TaskContext,
+  toTextOrEmpty,
 } from '../task.ts'
 import { MissingFileError, UnsupportedError } from '../unsupported.ts'
 import {
   type FileAttributes,
+  readAnyAttributes,
   readAttributes,
   readNewFileAttributes,
   readPath,
   readValidateCommand,
   remarkOnBackup,
 } from './attributes.ts'
-
-/** Folders that every Linux host has. */
-const SYSTEM_FOLDER =
-  /^(|\/(bin|etc|home|mnt|opt|root|run|sbin|srv|tmp|usr|var)|\/usr(\/local)?\/(bin|etc|lib|sbin|share|src)|\/usr\/local|\/var\/(cache|lib|log|run|spool|tmp)|\/etc\/(default|systemd\/system|(cron|init|logrotate|profile|sudoers|sysctl)\.d|cron\.(hourly|daily|weekly|monthly)))$/
-
-function isKnownFolder(path: string, { folders: createdFolders, scope }: TaskContext): boolean {
-  const possiblePaths = scope.listTextsOf(path)
-  const isFolder = (candidate: string): boolean =>
-    SYSTEM_FOLDER.test(candidate) || createdFolders.has(candidate)
-  return createdFolders.has(path) || (possiblePaths.length > 0 && possiblePaths.every(isFolder))
-}
+import { convertFile, createPermissionSteps, isKnownFolder } from './paths.ts'
 
 /** Appends the source's file name to the destination if the destination is known to be a folder. */
 function resolveCopyDestination(destination: string, source: string, task: TaskContext): string {
   const endsWithSlash = [destination, ...task.scope.listTextsOf(destination)].some(text => text.endsWith('/'))
   if (!endsWithSlash && !isKnownFolder(destination, task)) return destination
-  const lastSegment = source.replace(/\/+$/, '').split('/').at(-1) ?? ''
+  const lastSegment = editAroundExpressions(source, text => text.replace(/\/+$/, '').replace(/^[^]*\//, ''))
   const fileName = lastSegment.includes('${{')
     ? `\${{ replaceMatches(${fromPlaybookValue(source).cel}, "^.*/", "") }}`
     : lastSegment
@@ -88,7 +80,7 @@ const convertCopy: ModuleConverter = (args, task) => {
     const text = convertString(stringifyValue(content), task.scope)
     const attributes = {
       ...forceDefaultModeIfSecret(text, task),
-      ...readNewFileAttributes(args, task, 'file'),
+      ...readNewFileAttributes(args, task),
     }
     return {
       ...skipExistingUnlessForced(args, destination, task),
@@ -100,7 +92,7 @@ const convertCopy: ModuleConverter = (args, task) => {
   if (task.scope.fields.files.read(source.path)?.startsWith('$ANSIBLE_VAULT') === true)
     throw new UnsupportedError(`'${source.name}' is encrypted, and is not opened`)
   const path = resolveCopyDestination(destination, source.name, task)
-  const attributes = readNewFileAttributes(args, task, 'file', source.mode)
+  const attributes = readNewFileAttributes(args, task, source.mode)
   return {
     ...skipExistingUnlessForced(args, path, task),
     file: { path, source: source.path, ...attributes, ...readValidateCommand(args) },
@@ -121,7 +113,7 @@ function convertFolderCopy(
     'in a copied folder, links stay links, and folders get their mode and owner in another way than in Ansible',
   )
   // Set a fixed mode, because Ansible does not preserve executable bits by default.
-  return { file: { path, source: source.path, mode: '0644', ...readNewFileAttributes(args, task, 'file') } }
+  return { file: { path, source: source.path, mode: '0644', ...readNewFileAttributes(args, task) } }
 }
 
 function convertRemoteCopy(
@@ -133,18 +125,8 @@ function convertRemoteCopy(
   if (source.endsWith('/')) throw new UnsupportedError('a copy of a folder that is on the host')
   const path = resolveCopyDestination(destination, source, task)
   const check = args.flag('force') === false ? ['test', '-e', path] : ['cmp', '-s', '--', source, path]
-  const copy = runUnless(task, ['cp', '-T', '--no-preserve=mode', '--', source, path], check)
-  return [copy, ...createPermissionSteps(path, readAttributes(args, task))]
-}
-
-function createPermissionSteps(
-  path: string,
-  attributes: FileAttributes,
-  extraSettings: object = {},
-): readonly ConvertedStep[] {
-  return Object.keys(attributes).length === 0
-    ? []
-    : [{ purpose: 'permissions', permissions: { path, ...attributes, ...extraSettings } }]
+  const copy = runAsTaskUser(task, ['cp', '-T', '--no-preserve=mode', '--', source, path], check)
+  return [copy, ...createPermissionSteps(path, readAnyAttributes(args, task), task)]
 }
 
 const convertTemplate: ModuleConverter = (args, task) => {
@@ -159,7 +141,7 @@ const convertTemplate: ModuleConverter = (args, task) => {
   const text = task.scope.fields.files.read(source.path)
   if (text === undefined || text.startsWith('$ANSIBLE_VAULT'))
     throw new UnsupportedError(`'${source.path}' cannot be read`)
-  const keys = { ...readNewFileAttributes(args, task, 'file', source.mode), ...readValidateCommand(args) }
+  const keys = { ...readNewFileAttributes(args, task, source.mode), ...readValidateCommand(args) }
   const condition = skipExistingUnlessForced(args, path, task)
   const liquid = convertTemplateToLiquid(text, task.scope, whitespace)
   if (liquid === text && !/\{[{%]/.test(text))
@@ -175,67 +157,12 @@ const convertTemplate: ModuleConverter = (args, task) => {
   }
 }
 
-const convertFile: ModuleConverter = (args, task) => {
-  const path = readPath(args, task, 'path', 'dest', 'name')
-  const isRecursive = args.flag('recurse') === true
-  const state = args.choice('state') ?? (isRecursive ? 'directory' : 'file')
-  const follows = args.flag('follow') !== false
-  args.ignore('force')
-  if (state === 'absent') {
-    args.ignore('mode', 'owner', 'group', 'src')
-    return { file: { path, state } }
-  }
-  if (state === 'directory') return convertDirectory(path, isRecursive, args, task)
-  if (state === 'link') {
-    const link: ConvertedStep = { file: { path, state, target: args.requireText('src') } }
-    const attributes = readAttributes(args, task)
-    if (!follows && Object.keys(attributes).length > 0)
-      throw new UnsupportedError('the owner of a link itself')
-    // Like Ansible, apply the mode and owner to the target of the symbolic link.
-    return [link, ...createPermissionSteps(path, attributes)]
-  }
-  if ((state !== 'file' && state !== 'touch') || !follows)
-    throw new UnsupportedError(follows ? `'state: ${state}'` : "'follow: false'")
-  const attributes = {
-    ...omitUndefined({ owner: state === 'touch' ? task.user : undefined }),
-    ...readAttributes(args, task),
-  }
-  const times = ['modification_time', 'access_time'].map(key => args.choice(key) ?? 'now')
-  if (state === 'touch' && times.some(time => time !== 'preserve'))
-    task.scope.warn('an existing file keeps its times, so the step changes nothing in a second run')
-  if (state === 'file' && Object.keys(attributes).length === 0)
-    return runUnless(task, ['test', '-e', path], ['test', '-e', path])
-  return { permissions: { path, ...attributes, ...(state === 'touch' && { create: true }) } }
-}
-
-function convertDirectory(
-  path: string,
-  isRecursive: boolean,
-  args: ModuleArgs,
-  task: TaskContext,
-): readonly ConvertedStep[] {
-  const attributes = readNewFileAttributes(args, task, 'folder')
-  const { mode = '0755', owner = 'root', group = 'root' } = attributes
-  const folder = path.replace(/\/+$/, '')
-  const parent = folder.replace(/\/[^/]*$/, '')
-  const isLikeParents = /^0?755$/.test(mode) && owner === 'root' && group === 'root'
-  if (!isLikeParents && (parent === folder || !isKnownFolder(parent, task)))
-    task.scope.warn(
-      "missing parents of the folder get mode 0755 and belong to root: Ansible gives them the folder's mode and owner",
-    )
-  for (const name of [folder, ...task.scope.listValuesOf(folder)]) task.folders.add(stringifyValue(name))
-  return [
-    { file: { path, state: 'directory', ...attributes } },
-    ...(isRecursive ? createPermissionSteps(path, attributes, { recursive: true }) : []),
-  ]
-}
-
 const convertGetUrl: ModuleConverter = (args, task) => {
   args.ignore('timeout', 'tmp_dest', 'http_agent')
   args.requireDefaults({ validate_certs: true, decompress: true, use_proxy: true, use_netrc: true })
   remarkOnBackup(args, task)
   const url = args.requireText('url')
-  const urlWithoutQuery = url.replace(/\?(?![\w.]*\.(orValue|value)\b).*$/, '')
+  const urlWithoutQuery = editAroundExpressions(url, text => text.replace(/\?.*$/, ''))
   const path = resolveCopyDestination(readPath(args, task, 'dest'), urlWithoutQuery, task)
   const [, sha256, other] =
     /^(?:sha256:([0-9a-fA-F]{64}|\$\{\{[^}]*\}\})|([^]+))$/.exec(args.text('checksum') ?? '') ?? []
@@ -243,43 +170,48 @@ const convertGetUrl: ModuleConverter = (args, task) => {
     throw new UnsupportedError("a 'checksum' that is not a literal sha256 is not supported")
   args.ignore('force')
   if (sha256 === undefined) task.scope.warn("without 'sha256', an existing file is never fetched again")
-  return {
-    download: { url, path, ...omitUndefined({ sha256 }), ...readNewFileAttributes(args, task, 'file') },
-  }
+  const attributes = readNewFileAttributes(args, task)
+  if (attributes.owner === undefined || attributes.group === undefined)
+    task.scope.warn('a file that is fetched again does not keep its owner and group unless they are named')
+  return { download: { url, path, ...omitUndefined({ sha256 }), ...attributes } }
 }
 
-/** Script that unpacks an archive. Arguments: path or URL of the archive, target folder, options for tar. */
-const UNPACK_SCRIPT = `name=$1 archive=$1 folder=$2; shift 2
+/** Script that unpacks an archive. Arguments: path or URL of the archive, target folder, owner, group, mode, options for tar. */
+const UNPACK_SCRIPT = `name=$1 archive=$1 folder=$2 owner=$3\${4:+:$4} mode=$5; shift 5
 case $name in *://*) archive=$(mktemp) && trap 'rm -f "$archive"' EXIT && curl -fsSL -o "$archive" "$name" || exit ;; esac
-case $name in *.zip) unzip -qo "$archive" -d "$folder" ;; *) tar -xf "$archive" -C "$folder" "$@" ;; esac`
+case $name in
+*.zip) unzip -qo "$archive" -d "$folder" && paths=$(unzip -Z1 "$archive") ;;
+*) paths=$(tar -xvf "$archive" -C "$folder" --show-transformed-names --quoting-style=literal "$@") ;;
+esac && cd "$folder" || exit
+each() { printf '%s\\n' "$paths" | sed -n 'p; s,/.*,,p' | grep . | xargs -r -d '\\n' "$@"; }
+{ [ -z "$owner" ] || each chown -h -- "$owner"; } && { [ -z "$mode" ] || each chmod -- "$mode"; }`
 
 const convertUnarchive: ModuleConverter = (args, task) => {
   args.requireDefaults({ keep_newer: false, decrypt: true, list_files: false, validate_certs: true })
   const isOnHost = args.flag('remote_src') ?? args.flag('copy') === false
   const path = readPath(args, task, 'dest').replace(/\/+$/, '')
   const creates = args.text('creates')
-  const owners = omitUndefined({
-    owner: args.optionalText('owner') ?? task.user,
-    group: args.optionalText('group'),
-  })
+  const { mode, ...owners } = isOnHost ? readAnyAttributes(args, task) : readAttributes(args, task)
   const source = isOnHost ? args.requireText('src') : locateSource(args, 'files', task).path
   if (!isOnHost) {
+    if (mode !== undefined) throw new UnsupportedError("a 'mode' for an archive beside the playbook")
     task.scope.warn(
       'the archive is unpacked once: files that are changed afterwards are not put back, and owners in the archive are not kept',
     )
     return {
       ...(creates !== undefined && { when: negate(task.exists(creates)) }),
-      file: { path, source, extract: '.', ...owners },
+      file: { path, source, extract: '.', ...omitUndefined({ owner: task.user }), ...owners },
     }
   }
   const options = args.list('extra_opts') ?? []
-  if (Object.keys(owners).length > 0)
-    throw new UnsupportedError('an owner for an archive that is on the host')
+  const attributes = [owners.owner, owners.group, mode].map(toTextOrEmpty)
+  if (creates !== undefined && task.isHandler)
+    task.scope.warn("after a change, the archive is unpacked despite 'creates'")
   if (creates === undefined) task.scope.warn("without 'creates', the archive is unpacked in every run")
   return {
     command: {
-      argv: shellScript(UNPACK_SCRIPT, source, path, ...options),
-      ...omitUndefined({ creates: task.isHandler ? undefined : creates }),
+      argv: shellScript(UNPACK_SCRIPT, source, path, ...attributes, ...options),
+      ...omitUndefined({ creates: task.isHandler ? undefined : creates, user: task.user }),
     },
   }
 }

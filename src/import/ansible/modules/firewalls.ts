@@ -136,4 +136,60 @@ const convertFirewalld: ModuleConverter = (args, task) => {
   })
 }
 
-export const firewallModules: ModuleTable = { ufw: convertUfw, firewalld: convertFirewalld }
+/** Arguments of the module `iptables` with the words that precede their value, in the order in which Ansible passes them. */
+const IPTABLES_OPTIONS = Object.entries({
+  protocol: '-p',
+  source: '-s',
+  destination: '-d',
+  match: '-m',
+  jump: '-j',
+  to_destination: '--to-destination',
+  destination_ports: '-m multiport --dports',
+  to_source: '--to-source',
+  in_interface: '-i',
+  out_interface: '-o',
+  source_port: '--source-port',
+  destination_port: '--destination-port',
+  to_ports: '--to-ports',
+  ctstate: '-m conntrack --ctstate',
+  reject_with: '--reject-with',
+  comment: '-m comment --comment',
+})
+
+const convertIptables: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  const iptables = [
+    args.choice('ip_version') === 'ipv6' ? 'ip6tables' : 'iptables',
+    '-w',
+    '-t',
+    args.text('table') ?? 'filter',
+  ]
+  const [chain, policy, position] = [args.requireText('chain'), args.text('policy'), args.text('rule_num')]
+  if (policy !== undefined) {
+    const hasPolicy = shellScript(
+      'line=$1; shift; "$@" | grep -qxF -e "$line"',
+      `-P ${chain} ${policy}`,
+      ...iptables,
+      '-S',
+      chain,
+    )
+    return runUnless(task, [...iptables, '-P', chain, policy], hasPolicy)
+  }
+  const rule = IPTABLES_OPTIONS.flatMap(([key, option]) => {
+    const value = /^(ctstate|destination_ports)$/.test(key) ? args.list(key)?.join(',') : args.text(key)
+    if (value?.startsWith('!')) throw new UnsupportedError(`'${key}' with '!'`)
+    return value === undefined ? [] : [...option.split(' '), value]
+  })
+  const isThere = [...iptables, '-C', chain, ...rule]
+  const inserts = args.choice('action') === 'insert'
+  if (args.isStateAbsent())
+    return runUnless(task, [...iptables, '-D', chain, ...rule], shellScript('"$@"; [ $? = 1 ]', ...isThere))
+  const add = inserts ? ['-I', chain, position ?? '1'] : ['-A', chain]
+  return runUnless(task, [...iptables, ...add, ...rule], isThere)
+}
+
+export const firewallModules: ModuleTable = {
+  ufw: convertUfw,
+  firewalld: convertFirewalld,
+  iptables: convertIptables,
+}

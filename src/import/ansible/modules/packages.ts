@@ -1,15 +1,16 @@
+import { HAS_APT } from '../../../catalog/os/rpm.ts'
+import { splitShellWords } from '../../shellWords.ts'
 import type { ModuleArgs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
 import {
   type ConvertedStep,
-  type ConvertedTask,
   type ModuleConverter,
   type ModuleTable,
   runUnless,
   shellScript,
   type TaskContext,
   requireRootUser,
-  omitUndefined,
+  runAsTaskUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -23,36 +24,39 @@ const PACKAGE_STATES: { readonly [state: string]: 'present' | 'latest' | 'absent
 
 const PACKAGE_NAME = /^[A-Za-z0-9][A-Za-z0-9.+:_-]*(=[A-Za-z0-9.+:~_-]+)?$/
 
-const APT_UPDATE: ConvertedStep = {
-  purpose: 'read the source',
-  followsChange: true,
-  command: { argv: ['apt-get', '-q', 'update'] },
+/** Reads the options that a `package` step has no key for, and remarks on those that matter. */
+function skipOptions(args: ModuleArgs, { scope }: TaskContext): void {
+  args.ignore('cache_valid_time', 'lock_timeout', 'use', 'use_backend')
+  args.ignore('update_cache_retries', 'update_cache_retry_max_delay', 'force_apt_get')
+  args.requireDefaults({
+    only_upgrade: false,
+    security: false,
+    bugfix: false,
+    type: 'package',
+    disable_recommends: true,
+  })
+  for (const key of ['force', 'allow_unauthenticated', 'allow_downgrade', 'disable_gpg_check'])
+    if (args.flag(key) === true) scope.warn(`'${key}' is left out: the step fails where it would be needed`)
+  for (const key of ['enablerepo', 'disablerepo', 'default_release'])
+    if (args.take(key))
+      scope.warn(`'${key}' is left out: packages come from the sources that the host prefers`)
+  for (const key of ['autoclean', 'clean'])
+    if (args.flag(key) === true) scope.warn(`'${key}' is left out: downloaded packages stay on the host`)
+  if (args.take('dpkg_options') !== undefined)
+    scope.warn("'dpkg_options' are left out: changed configuration files are kept")
 }
 
 const createPackageConverter =
   (mayBeApt: boolean): ModuleConverter =>
   (args, task) => {
     requireRootUser(task)
-    args.ignore('update_cache', 'update-cache', 'cache_valid_time', 'lock_timeout', 'use', 'use_backend')
-    args.ignore('update_cache_retries', 'update_cache_retry_max_delay', 'force_apt_get')
-    args.requireDefaults({
-      autoclean: false,
-      clean: false,
-      only_upgrade: false,
-      security: false,
-      bugfix: false,
-    })
-    for (const key of ['force', 'allow_unauthenticated', 'allow_downgrade', 'disable_gpg_check'])
-      if (args.flag(key) === true)
-        task.scope.warn(`'${key}' is left out: the step fails where it would be needed`)
-    for (const key of ['enablerepo', 'disablerepo', 'default_release'])
-      if (args.choice(key))
-        task.scope.warn(`'${key}' is left out: packages come from the sources that the host prefers`)
-    if (args.take('dpkg_options') !== undefined)
-      task.scope.warn("'dpkg_options' are left out: changed configuration files are kept")
+    const refreshes =
+      (args.take('update_cache', 'update-cache') ?? args.peek('cache_valid_time')) !== undefined
+    skipOptions(args, task)
     const recommends = args.flag(['install_recommends', 'install-recommends'])
     const upgrade = args.choice('upgrade') ?? 'no'
-    const names = args.list('name', 'package', 'pkg')
+    const deb = args.text('deb')
+    const names = deb === undefined ? args.list('name', 'package', 'pkg') : [deb]
     const given = args.choice('state') ?? 'present'
     const state = PACKAGE_STATES[given]
     if (state === undefined) throw new UnsupportedError(`'state: ${given}'`)
@@ -64,19 +68,87 @@ const createPackageConverter =
       task.scope.warn('all packages are upgraded in one way, whichever kind of upgrade the task names')
       return [{ package: { upgrade: 'all' } }, ...cleanUp]
     }
+    if (refreshes && state === 'present')
+      task.scope.warn(
+        "package lists are only refreshed if an installation fails, so it may take an older version: 'state: latest' takes the newest",
+      )
     if (names === undefined)
       return cleanUp.length > 0
         ? cleanUp
         : { unneeded: 'package sources are read where something is installed' }
-    if (state !== 'absent' && recommends !== false && mayBeApt)
+    if (recommends === true && state !== 'absent')
+      task.scope.warn('recommended packages are not installed where apt on the host is set to leave them out')
+    if (mayBeApt && state !== 'absent')
       task.scope.warn(
-        'packages that Debian only recommends are not installed here: name those that are needed',
+        "a package that came as a dependency of another stays marked so, and apt's autoremove may remove it",
       )
-    if (state === 'absent' && purges)
-      task.scope.warn("'purge' is left out: the configuration files of the packages stay")
-    const packages = { names: [...names], ...(state !== 'present' && { state }) }
-    return [{ ...buildNonEmptyPackagesCondition(names, task), package: packages }, ...cleanUp]
+    const listed = task.scope.listValuesOf(names).flat(2).map(stringifyValue)
+    const special = deb ?? listed.find(name => !PACKAGE_NAME.test(name))
+    if (special !== undefined) {
+      if (
+        state !== 'present' ||
+        listed.some(name => !PACKAGE_NAME.test(name) && !FILE_OR_VERSION_PATTERN.test(name))
+      )
+        throw new UnsupportedError(`'${special}' is not a valid package name`)
+      return [installFilesOrPatterns(names, recommends !== false, task), ...cleanUp]
+    }
+    const condition = buildNonEmptyPackagesCondition(names, task)
+    const installsRecommended = mayBeApt && state !== 'absent' && recommends !== false
+    const packages = {
+      names: [...names],
+      ...(state !== 'present' && { state }),
+      ...(installsRecommended && { recommends: true }),
+    }
+    const purge = state === 'absent' && purges ? [{ ...condition, ...createPurgeStep(names, task) }] : []
+    return [{ ...condition, package: packages }, ...purge, ...cleanUp]
   }
+
+const FILE_OR_VERSION_PATTERN = /^(\/|https?:\/\/)|^[\w.+:-]+[=-][\d*][\w.+:~*-]*$/
+
+/** Script prefix that fetches each argument that is a URL, and puts the file in its place. */
+const FETCH_PACKAGES = `folder=$(mktemp -d) && trap 'rm -rf "$folder"' EXIT || exit
+${HAS_APT} && ending=deb || ending=rpm
+for name; do
+  case $name in http*://*) file=$folder/$((count += 1)).$ending; curl -fsSL -o "$file" "$name" && name=$file || exit ;; esac
+  shift; set -- "$@" "$name"
+done`
+
+const ARE_INSTALLED = `${FETCH_PACKAGES}
+for name; do
+  case $ending:$name in
+  deb:/*) name=$(dpkg-deb -W --showformat '\${Package}=\${Version}' "$name") || exit ;;
+  rpm:/*) name=$(rpm -qp "$name") || exit ;;
+  esac
+  if [ $ending = rpm ]; then rpm -qa --qf '%{NAME}\\n%{NAME}-%{VERSION}\\n%{NAME}-%{VERSION}-%{RELEASE}\\n%{NEVRA}\\n%{NVRA}\\n'
+  else dpkg-query -W -f '\${db:Status-Status} \${Package}\\n\${db:Status-Status} \${Package}=\${Version}\\n' | sed -n 's/^installed //p'; fi |
+    { while read -r known; do case $known in $name) exit 0 ;; esac; done; exit 1; } || exit
+done`
+
+/** Installs packages that a `package` step cannot name: files, URLs and versions with `*`. */
+function installFilesOrPatterns(
+  names: readonly string[],
+  recommends: boolean,
+  task: TaskContext,
+): ConvertedStep {
+  const apt = `DEBIAN_FRONTEND=noninteractive apt-get -qy -o Dpkg::Options::=--force-confold --no-remove${recommends ? '' : ' --no-install-recommends'} install "$@"`
+  const install = `${FETCH_PACKAGES}
+install() { ${apt}; }
+if [ $ending = deb ]; then install "$@" || { apt-get -q update && install "$@"; }; else "$(command -v dnf || command -v yum)" -qy install "$@"; fi`
+  return runUnless(task, shellScript(install, ...names), shellScript(ARE_INSTALLED, ...names))
+}
+
+function createPurgeStep(names: readonly string[], task: TaskContext): ConvertedStep {
+  const listLeftovers = `${HAS_APT} || exit 0; left=$(dpkg-query -W -f '\${db:Status-Status} \${binary:Package}\\n' "$@" 2>/dev/null | sed -n '/^not-installed/!s/.* //p')`
+  const [purge, isPurged] = [
+    `${listLeftovers}; [ -z "$left" ] || DEBIAN_FRONTEND=noninteractive dpkg --purge $left`,
+    `${listLeftovers}; [ -z "$left" ]`,
+  ]
+  return {
+    purpose: 'purge',
+    risk: 'irreversible',
+    ...runUnless(task, shellScript(purge, ...names), shellScript(isPurged, ...names)),
+  }
+}
 
 /** Skips the step if the package list is empty. Ansible accepts an empty list, but a runbook step does not. */
 function buildNonEmptyPackagesCondition(
@@ -85,8 +157,6 @@ function buildNonEmptyPackagesCondition(
 ): Pick<ConvertedStep, 'when'> {
   const { cel } = fromPlaybookValue(packageNames)
   const possibleLists = scope.listValues(cel).map(value => [value].flat(2).map(stringifyValue))
-  const invalid = possibleLists.flat().find(name => !PACKAGE_NAME.test(name))
-  if (invalid !== undefined) throw new UnsupportedError(`'${invalid}' is not a valid package name`)
   const mayBeEmpty = possibleLists.length === 0 || possibleLists.some(list => list.length === 0)
   return mayBeEmpty && !/\bitem\b/.test(cel) ? { when: `size(flatten(${cel}, 1)) > 0` } : {}
 }
@@ -97,72 +167,6 @@ function createAutoremoveStep(purges: boolean, task: TaskContext): ConvertedStep
   return {
     purpose: 'remove unused packages',
     ...runUnless(task, argv, shellScript('plan=$(apt-get -s autoremove) && ! echo "$plan" | grep -q ^Remv')),
-  }
-}
-
-/** Uses the same sources.list.d file name as Ansible, so that hosts set up by Ansible do not get the apt source twice. */
-const convertAptRepository: ModuleConverter = (args, task) => {
-  requireRootUser(task)
-  args.ignore('validate_certs', 'update_cache_retries', 'install_python_apt')
-  const state = args.choice('state', ['present', 'absent']) ?? 'present'
-  const line = args.requireText('repo').trim().replaceAll(/\s+/g, ' ')
-  const { cel } = fromPlaybookValue(line)
-  if ([line, ...task.scope.listTextsOf(line)].some(text => text.startsWith('ppa:')))
-    throw new UnsupportedError("a PPA: write a 'packageSource' with its address and key")
-  const address = String.raw`^\S+ (?:\[[^\]]*\] )?(?:\w+://)?(?:\S*@)?[^A-Za-z0-9]*(\S*[A-Za-z0-9]).*`
-  const fromAddress = `replaceMatches(replaceMatches(${cel}, ${JSON.stringify(address)}, "\\\\1"), "[^A-Za-z0-9]+", "_")`
-  const [only, ...others] = task.scope.listValues(fromAddress)
-  const name =
-    args.text('filename') ??
-    (others.length === 0 && !/^\S+ (\[.*\] )?\S*\$\{\{/.test(line)
-      ? stringifyValue(only)
-      : `\${{ ${fromAddress} }}`)
-  const path = `/etc/apt/sources.list.d/${name || 'imported'}.list`
-  const mode = args.text('mode') ?? '0644'
-  task.scope.warn('the source is looked for in its own file only, and not in the other files of apt')
-  const edit =
-    state === 'absent' ? { path, line, state: 'absent' as const } : { path, line, create: true, mode }
-  return [{ line: edit }, ...(args.flag(['update_cache', 'update-cache']) === false ? [] : [APT_UPDATE])]
-}
-
-const convertAptKey: ModuleConverter = (args, task) => {
-  requireRootUser(task)
-  args.requireDefaults({ state: 'present', validate_certs: true })
-  if (args.take('id') !== undefined) task.scope.warn("the 'id' of the key is not checked: add 'sha256'")
-  const url = args.choice('url')
-  if (url === undefined || args.take('keyring') !== undefined)
-    throw new UnsupportedError(
-      "a key that is not simply fetched from a 'url': write a 'packageSource' with its key",
-    )
-  const name = url.replace(/^\w+:\/\//, '').replaceAll(/[^A-Za-z0-9]+/g, '_')
-  task.scope.warn(
-    "the key gets a file in /etc/apt/trusted.gpg.d, and must be ASCII-armored: a 'packageSource' takes any key, for one source only",
-  )
-  return { download: { url, path: `/etc/apt/trusted.gpg.d/${name}.asc`, mode: '0644' } }
-}
-
-const YUM_KEYS =
-  'baseurl enabled exclude gpgcheck gpgkey includepkgs metadata_expire metalink mirrorlist module_hotfixes name priority repo_gpgcheck skip_if_unavailable sslverify'
-const YUM_FLAGS = /^(enabled|(repo_)?gpgcheck|module_hotfixes|skip_if_unavailable|sslverify)$/
-
-function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTask {
-  requireRootUser(task)
-  const id = args.requireText('name')
-  const path = `/etc/yum.repos.d/${args.text('file') ?? id}.repo`
-  const state = args.choice('state') ?? 'present'
-  const lines = YUM_KEYS.split(' ').flatMap(key => {
-    const flag = YUM_FLAGS.test(key) ? args.flag(key) : undefined
-    const text = (): string | undefined =>
-      key === 'gpgkey' ? args.list(key)?.join('\n\t') : args.text(key === 'name' ? 'description' : key)
-    const value = flag === undefined ? text() : String(Number(flag))
-    return value === undefined ? [] : [`${key} = ${value}\n`]
-  })
-  task.scope.warn('the file holds this source alone: Ansible keeps other sources in it')
-  return {
-    file:
-      state === 'absent'
-        ? { path, state }
-        : { path, content: `[${id}]\n${lines.join('')}\n`, mode: args.text('mode') ?? '0644' },
   }
 }
 
@@ -198,25 +202,43 @@ const convertDpkgSelections: ModuleConverter = (args, task) => {
 }
 
 const convertPip: ModuleConverter = (args, task) => {
-  args.requireDefaults({ state: 'present', editable: false })
-  const [version, environment, program = 'pip3'] = ['version', 'virtualenv', 'executable'].map(key =>
-    args.text(key),
+  args.requireDefaults({ editable: false, virtualenv_site_packages: false })
+  const [version, environment, executable = 'pip3', requirements, options, creator = 'virtualenv', python] =
+    'version virtualenv executable requirements extra_args virtualenv_command virtualenv_python'
+      .split(' ')
+      .map(key => args.text(key))
+  const state = args.choice('state') ?? 'present'
+  const names = (args.list('name') ?? []).map(name => (version === undefined ? name : `${name}==${version}`))
+  if ((state !== 'present' && state !== 'latest') || (names.length === 0) === (requirements === undefined))
+    throw new UnsupportedError(
+      state === 'absent' ? "'state: absent'" : "'pip' without either 'name' or 'requirements'",
+    )
+  const toWords = (text: string | undefined): readonly string[] => {
+    if (task.scope.listTextsOf(text ?? '').some(value => /['"\\]/.test(value)))
+      throw new UnsupportedError(`quotes in '${text}'`)
+    return text?.includes('${{')
+      ? [`\${{ words(toText(${fromPlaybookValue(text).cel})) }}`]
+      : splitShellWords(text ?? '')
+  }
+  const pip = [
+    environment === undefined ? executable : `${environment}/bin/pip`,
+    'install',
+    ...toWords(options),
+  ]
+  const wanted = requirements === undefined ? names : ['-r', requirements]
+  const dryRun = [...pip, '--dry-run', ...(state === 'latest' ? ['--upgrade'] : ['--no-index']), ...wanted]
+  const check = shellScript(`said=$("$@") && ! echo "$said" | grep -q '^Would install'`, ...dryRun)
+  const install = runAsTaskUser(
+    task,
+    [...pip, ...(state === 'latest' ? ['--upgrade'] : []), ...wanted],
+    check,
   )
-  const [names, requirements] = [args.list('name'), args.text('requirements')]
-  if (environment !== undefined || names === undefined || requirements !== undefined)
-    throw new UnsupportedError("'pip' with a virtual environment or a file of requirements")
-  const wanted = names.map(name => (version === undefined ? name : `${name}==${version}`))
-  // `pip install --no-index` succeeds only if all packages are already installed, which makes it a usable check.
-  const check = [program, 'install', '--dry-run', '--no-index', ...wanted]
-  const { command } = runUnless(task, [program, 'install', ...wanted], check)
-  return { command: { ...command, ...omitUndefined({ user: task.user }) } }
-}
-
-const convertRpmKey: ModuleConverter = (args, task) => {
-  requireRootUser(task)
-  args.requireDefaults({ state: 'present', validate_certs: true })
-  task.scope.warn('the key is imported in every run')
-  return { command: { argv: ['rpm', '--import', args.requireText('key')] } }
+  if (environment === undefined) return install
+  const create = [...toWords(creator), ...(python === undefined ? [] : ['-p', python]), environment]
+  return [
+    { purpose: 'environment', ...runAsTaskUser(task, create, ['test', '-e', `${environment}/bin/activate`]) },
+    install,
+  ]
 }
 
 export const packageModules: ModuleTable = {
@@ -224,10 +246,7 @@ export const packageModules: ModuleTable = {
   package: createPackageConverter(true),
   yum: createPackageConverter(false),
   dnf: createPackageConverter(false),
-  apt_repository: convertAptRepository,
-  apt_key: convertAptKey,
-  yum_repository: convertYumRepository,
-  rpm_key: convertRpmKey,
+  zypper: createPackageConverter(false),
   pip: convertPip,
   debconf: convertDebconf,
   dpkg_selections: convertDpkgSelections,

@@ -1,4 +1,4 @@
-import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import { editAroundExpressions, fromPlaybookValue, stringifyValue } from '../celValue.ts'
 import {
   type ConvertedStep,
   omitUndefined,
@@ -10,6 +10,7 @@ import {
   requireRootUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
+import { escapeRegexCharacters } from './edits.ts'
 
 const NO_UNIT_IS_STALE = shellScript(
   'units=$(systemctl show --property=NeedDaemonReload \'*\') && ! echo "$units" | grep -q =yes',
@@ -102,7 +103,12 @@ const convertCron: ModuleConverter = (args, task) => {
     throw new UnsupportedError("a '%' in the job, which ends the line there")
   const schedule = special === undefined ? fields.join(' ') : `@${special}`
   return {
-    cron: { name, schedule, command: job.replaceAll('\\%', '%').trim(), ...(user !== 'root' && { user }) },
+    cron: {
+      name,
+      schedule,
+      command: editAroundExpressions(job, text => text.replaceAll('\\%', '%').trim()),
+      ...(user !== 'root' && { user }),
+    },
   }
 }
 
@@ -131,10 +137,18 @@ const convertMount: ModuleConverter = (args, task) => {
     task.scope.warn('the empty folder stays after the file system is unmounted')
     return { mount: { path, state } }
   }
-  if (state !== 'mounted') throw new UnsupportedError(`'state: ${state ?? ''}'`)
+  if (state !== 'mounted' && state !== 'present') throw new UnsupportedError(`'state: ${state ?? ''}'`)
   if (source === undefined || type === undefined)
     throw new UnsupportedError("there is no 'src' or no 'fstype'")
-  return { mount: { path, source, type, ...omitUndefined({ options }) } }
+  if (state === 'mounted') return { mount: { path, source, type, ...omitUndefined({ options }) } }
+  // Swap areas share the path 'none', and are told apart by their source.
+  const fields = [
+    path === 'none' ? escapeRegexCharacters(source) : String.raw`[^#\s]\S*`,
+    escapeRegexCharacters(path),
+  ]
+  const line = `${source} ${path} ${type} ${options ?? 'defaults'} 0 0`
+  task.scope.warn('an equal entry in /etc/fstab gets single blanks between its fields')
+  return { line: { path: '/etc/fstab', line, match: `^\\s*${fields.join('\\s+')}\\s`, create: true } }
 }
 
 const createSystemConverter =

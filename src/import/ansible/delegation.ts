@@ -1,0 +1,76 @@
+import type { OwnStep } from '../../playbook/schema.gen.ts'
+import { anyOf, fromPlaybookValue, stringifyValue } from './celValue.ts'
+import type { InheritedContext } from './keywords.ts'
+import type { Scope } from './scope.ts'
+import { convertString } from './strings.ts'
+import { UnsupportedError } from './unsupported.ts'
+
+export const EACH_HOST_FOR_ITSELF = "despite 'run_once', each host works out the value for itself"
+
+/** Modules that do the same on a host as on the machine that runs Ansible, apart from the network that they see. */
+const RUNS_ANYWHERE = /^(assert|fail|pause|uri)$/
+
+/** The place where a task runs, after `delegate_to` and `run_once`. */
+export interface Placement {
+  /** True if Ansible runs the task on its own machine. */
+  readonly isLocal: boolean
+  /** CEL condition that refuses the plan if a changed value would send the task to another host. */
+  readonly guard: string
+  /** The only host that runs the task, if the task is delegated to one. */
+  readonly delegate?: string
+}
+
+export function placeTask(module: string, { delegate, targets, scope }: InheritedContext): Placement {
+  if (delegate === undefined) return { isLocal: false, guard: 'true' }
+  const { cel, constant } = fromPlaybookValue(convertString(delegate, scope))
+  if (/^(localhost|127\.0\.0\.1)$/.test(stringifyValue(constant))) {
+    if (!RUNS_ANYWHERE.test(module))
+      throw new UnsupportedError('it runs on this machine, and steps run on hosts')
+    if (module === 'uri') scope.warn('the host asks the address, and not the machine that runs the playbook')
+    return { isLocal: true, guard: 'true' }
+  }
+  const requireHost = (name: string): string =>
+    cel === name ? 'true' : `oneOf(${cel}, [${name}]) == ${name}`
+  // An omitted delegate is the host itself.
+  if (!scope.mayBeFalse(`dyn(${cel}) == null || dyn(${cel}) == host.name`))
+    return {
+      isLocal: false,
+      guard: anyOf([/\bnull\b/.test(cel) ? `dyn(${cel}) == null` : 'false', requireHost('host.name')]),
+    }
+  const [host, ...others] = scope.listValues(cel).map(stringifyValue)
+  if (host === undefined || others.length > 0 || targets?.includes(host) !== true)
+    throw new UnsupportedError(
+      "'delegate_to' a host outside of the play: name the hosts of the step, or 'drain' around a change behind a balancer",
+    )
+  return { isLocal: false, guard: requireHost(JSON.stringify(host)), delegate: host }
+}
+
+/** Limits the steps of a task to the host that `delegate_to` or `run_once` selects. */
+export function limitToHost(
+  steps: readonly OwnStep[],
+  { delegate }: Placement,
+  { runsOnce, targets, scope }: InheritedContext,
+): readonly OwnStep[] {
+  if (delegate === undefined && !runsOnce) return steps
+  const host = delegate ?? targets?.[0]
+  if (host === undefined) throw new UnsupportedError("'run_once' without an inventory")
+  // A delegated task has the values of the host that it stands for, and a step has those of its own host.
+  if (delegate !== undefined && dependsOnHost(JSON.stringify(steps), scope))
+    throw new UnsupportedError(
+      "'delegate_to' with values of each host: write a step on that host, with 'forEach' over 'hosts'",
+    )
+  if (!runsOnce) scope.warn(`the step runs once on ${host}, and the task once for each host`)
+  return steps.map(({ name = '', ...step }) => ({ name, hosts: [host], ...step }))
+}
+
+function dependsOnHost(steps: string, scope: Scope): boolean {
+  const everywhere = scope.onAllHosts()
+  const differs = (name: string): boolean =>
+    everywhere.listValues(name).length !== 1 ||
+    everywhere
+      .sample(name)
+      .some(({ situation, value }) => value === undefined || situation.system !== undefined)
+  return (
+    /\b(host|machine|facts)\.|"template":/.test(steps) || (steps.match(/\bvars\.\??\w+/g) ?? []).some(differs)
+  )
+}

@@ -1,0 +1,255 @@
+import type { ModuleArgs } from '../args.ts'
+import { stringifyValue } from '../celValue.ts'
+import { isSecretVariable, SECRET_NOT_COPIED } from '../secretValues.ts'
+import {
+  type ConvertedStep,
+  type ModuleConverter,
+  type ModuleTable,
+  runAsTaskUser,
+  shellScript,
+  type TaskContext,
+  toTextOrEmpty,
+} from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+
+type Environment = { readonly [name: string]: string }
+
+/** Reads arguments into environment variables. Each entry lists the keys of one argument, with blanks between them. */
+function readEnvironment(args: ModuleArgs, keysByName: Environment): Environment {
+  const entries = Object.entries(keysByName).map(([name, keys]) => {
+    const [key = '', ...aliases] = keys.split(' ')
+    const given = args.peek(key)
+    if (given !== undefined && !stringifyValue(given).includes('{{') && isSecretVariable(key, given))
+      throw new UnsupportedError(SECRET_NOT_COPIED)
+    return [name, toTextOrEmpty(args.optionalText(key, ...aliases))] as const
+  })
+  return Object.fromEntries(entries.filter(([, value]) => value !== ''))
+}
+
+/** Builds a step whose scripts get all values from the environment, since some are passwords. */
+function runScripts(change: string, check: string, env: Environment, task: TaskContext): ConvertedStep {
+  const { command } = runAsTaskUser(task, shellScript(change), shellScript(check))
+  return { command: { ...command, env: { ...env } } }
+}
+
+const POSTGRESQL_LOGIN = {
+  PGHOST: 'login_host host',
+  PGPORT: 'port login_port',
+  PGUSER: 'login_user login',
+  PGPASSWORD: 'login_password',
+  SOCKET: 'login_unix_socket unix_socket',
+}
+
+const PSQL = `case $PGHOST in '' | localhost) export PGHOST="\${SOCKET:-$PGHOST}" ;; esac
+sql() { printf '%s\\n' "$QUERY" | psql -qAtXw -U "\${PGUSER:-postgres}" -v ON_ERROR_STOP=1 -v "name=$NAME" "$@"; }`
+
+/** Each query selects the statements that are still needed. The check prints them, and the change executes them. */
+function runQueries(queries: readonly string[], env: Environment, task: TaskContext): ConvertedStep {
+  const QUERY = queries.map(query => `${query} :run`).join('\n')
+  const names = new Set(QUERY.match(/(?<=:')(?!name')\w+/g))
+  const sql = ['sql', ...[...names].map(name => `-v "${name}=$${name.toUpperCase()}"`)].join(' ')
+  const check = `${PSQL}\nleft=$(${sql} -v 'run=;') && [ -z "$left" ]`
+  return runScripts(`${PSQL}\n${sql} -v 'run=\\gexec'`, check, { ...env, QUERY }, task)
+}
+
+const convertPostgresqlDatabase: ModuleConverter = (args, task) => {
+  const options = ['owner', 'template', 'encoding', 'lc_collate', 'lc_ctype']
+  const env = readEnvironment(args, {
+    ...POSTGRESQL_LOGIN,
+    NAME: 'name db',
+    ...Object.fromEntries(options.map(key => [key.toUpperCase(), key])),
+  })
+  const login = { PGDATABASE: args.text('maintenance_db') ?? 'postgres', ...env }
+  const existing = "FROM pg_database WHERE datname = :'name'"
+  if (args.isStateAbsent())
+    return {
+      risk: 'irreversible',
+      ...runQueries([`SELECT format('DROP DATABASE %I', datname) ${existing}`], login, task),
+    }
+  const given = options.filter(key => Object.hasOwn(env, key.toUpperCase()))
+  const clauses = given.map(
+    key => `, ' ${key} ' || quote_${/owner|template/.test(key) ? 'ident' : 'literal'}(nullif(:'${key}', ''))`,
+  )
+  const create = `SELECT concat('CREATE DATABASE ', quote_ident(:'name')${clauses.join('')}) WHERE NOT EXISTS (SELECT ${existing})`
+  const setOwner = `SELECT format('ALTER DATABASE %I OWNER TO %I', datname, :'owner') ${existing} AND :'owner' NOT IN ('', pg_get_userbyid(datdba))`
+  return runQueries([create, ...(given.includes('owner') ? [setOwner] : [])], login, task)
+}
+
+const SET_ROLE_FLAGS = `SELECT format('ALTER USER %I %s', rolname, flag) FROM pg_roles, regexp_split_to_table(upper(:'flags'), ',') AS flag
+WHERE rolname = :'name' AND flag <> ''
+AND (to_jsonb(pg_roles) ->> ('rol' || replace(replace(lower(regexp_replace(flag, '^NO', '')), 'superuser', 'super'), 'login', 'canlogin')))::bool IS DISTINCT FROM (flag !~ '^NO')`
+
+const GRANT_ON_DATABASE = `SELECT format('GRANT %s ON DATABASE %I TO %I', privilege, datname, :'name')
+FROM pg_database, regexp_split_to_table(replace(upper(:'priv'), 'ALL', 'CREATE,CONNECT,TEMPORARY'), '[,/]') AS privilege
+WHERE datname = current_database() AND privilege <> '' AND NOT EXISTS (
+  SELECT FROM aclexplode(datacl) WHERE pg_get_userbyid(grantee) = :'name' AND privilege_type LIKE privilege || '%')`
+
+/** Compares PASSWORD with the stored hash on standard input, by SCRAM-SHA-256 [RFC 5802] or MD5. */
+const MATCHES_PASSWORD = `import base64, hashlib, hmac, os, re, sys
+stored, password = sys.stdin.read().strip(), os.environb[b"PASSWORD"]
+same = stored in (password.decode(errors="replace"), "md5" + hashlib.md5(password + os.environb[b"NAME"]).hexdigest())
+if stored.startswith("SCRAM") and not same:
+  _, rounds, salt, _, key = re.split("[$:]", stored)
+  salted = hashlib.pbkdf2_hmac("sha256", password, base64.b64decode(salt), int(rounds))
+  same = hmac.new(salted, b"Server Key", "sha256").digest() == base64.b64decode(key)
+sys.exit(not same)`
+
+const convertPostgresqlUser: ModuleConverter = (args, task) => {
+  args.requireDefaults({ encrypted: true, no_password_changes: false, fail_on_user: true })
+  const { PASSWORD, ...env } = readEnvironment(args, {
+    ...POSTGRESQL_LOGIN,
+    NAME: 'name user',
+    PGDATABASE: 'db login_db',
+    FLAGS: 'role_attr_flags',
+    PRIV: 'priv',
+    PASSWORD: 'password',
+  })
+  const existing = "FROM pg_roles WHERE rolname = :'name'"
+  if (args.isStateAbsent())
+    return {
+      risk: 'irreversible',
+      ...runQueries([`SELECT format('DROP USER %I', rolname) ${existing}`], env, task),
+    }
+  if (task.scope.listTextsOf(env['PRIV'] ?? '').some(text => text.includes(':')))
+    throw new UnsupportedError('privileges on tables')
+  const create = `SELECT format('CREATE USER %I', :'name') WHERE NOT EXISTS (SELECT ${existing})`
+  const role = runQueries(
+    [create, ...(env['FLAGS'] ? [SET_ROLE_FLAGS] : []), ...(env['PRIV'] ? [GRANT_ON_DATABASE] : [])],
+    env,
+    task,
+  )
+  if (PASSWORD === undefined) return role
+  task.scope.warn(
+    'an empty password leaves the stored one as it is, and the check of a password needs python3 on the host',
+  )
+  const QUERY = `\\set password \`printenv PASSWORD\`\nALTER USER :"name" PASSWORD :'password';`
+  const check = `${PSQL}\n[ -z "$PASSWORD" ] || QUERY="SELECT rolpassword FROM pg_authid WHERE rolname = :'name';" sql | python3 -c '${MATCHES_PASSWORD}'`
+  const change = `${PSQL}\n[ -z "$PASSWORD" ] || sql`
+  return [role, { purpose: 'password', ...runScripts(change, check, { ...env, PASSWORD, QUERY }, task) }]
+}
+
+const convertPostgresqlExtension: ModuleConverter = (args, task) => {
+  const env = readEnvironment(args, { ...POSTGRESQL_LOGIN, NAME: 'name ext', PGDATABASE: 'db login_db' })
+  const cascade = args.flag('cascade') === true ? ' CASCADE' : ''
+  const existing = "FROM pg_extension WHERE extname = :'name'"
+  if (args.isStateAbsent())
+    return {
+      risk: 'irreversible',
+      ...runQueries([`SELECT format('DROP EXTENSION %I${cascade}', extname) ${existing}`], env, task),
+    }
+  return runQueries(
+    [`SELECT format('CREATE EXTENSION %I${cascade}', :'name') WHERE NOT EXISTS (SELECT ${existing})`],
+    env,
+    task,
+  )
+}
+
+const MYSQL_LOGIN = {
+  LOGIN_USER: 'login_user',
+  LOGIN_PASSWORD: 'login_password',
+  LOGIN_HOST: 'login_host',
+  LOGIN_PORT: 'login_port',
+  LOGIN_SOCKET: 'login_unix_socket',
+  CONFIG_FILE: 'config_file',
+}
+
+/** The login reaches the client as an option file through a pipe. `text` turns a value into an SQL string. */
+const MYSQL = String.raw`option() { [ -z "$2" ] || printf '%s="%s"\n' "$1" "$(printf %s "$2" | sed 's/[\\"]/\\&/g')"; }
+options() {
+  cat "$(printenv CONFIG_FILE | grep . || echo ~/.my.cnf)" 2>/dev/null; printf '\n[client]\n'
+  option user "$LOGIN_USER"; option password "$LOGIN_PASSWORD"; option socket "$LOGIN_SOCKET"
+  [ -n "$LOGIN_SOCKET" ] || { option host "$LOGIN_HOST"; option port "$LOGIN_PORT"; }
+}
+sql() { { options | mysql --defaults-file=/dev/fd/3 --default-character-set=utf8mb4 -NBr 3<&0 <&4; } 4<&0; }
+text() { printf "CONVERT(X'%s' USING utf8mb4) COLLATE utf8mb4_bin" "$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')"; }`
+
+/** `listNeeded` is shell code that prints the statements that are still needed. */
+function runMysql(listNeeded: string, env: Environment, task: TaskContext): ConvertedStep {
+  const script = `${MYSQL}\nneeded=$(${listNeeded}) &&`
+  return runScripts(`${script} printf '%s\\n' "$needed" | sql`, `${script} [ -z "$needed" ]`, env, task)
+}
+
+const convertMysqlDatabase: ModuleConverter = (args, task) => {
+  if (Array.isArray(args.peek('name'))) throw new UnsupportedError('several databases in one task')
+  const env = readEnvironment(args, {
+    ...MYSQL_LOGIN,
+    NAME: 'name db',
+    ENCODING: 'encoding',
+    COLLATION: 'collation',
+  })
+  if (args.text('target') !== undefined) throw new UnsupportedError("'target' has no runbook equivalent")
+  const count =
+    'count=$(echo "SELECT count(*) FROM information_schema.schemata WHERE schema_name = $(text "$NAME")" | sql) || exit'
+  if (args.isStateAbsent())
+    return {
+      risk: 'irreversible',
+      ...runMysql(`${count}\n[ "$count" = 0 ] || echo "DROP DATABASE \\\`$NAME\\\`"`, env, task),
+    }
+  const options = "${ENCODING:+CHARACTER SET '$ENCODING'} ${COLLATION:+COLLATE '$COLLATION'}"
+  return runMysql(`${count}\n[ "$count" != 0 ] || echo "CREATE DATABASE \\\`$NAME\\\` ${options}"`, env, task)
+}
+
+const FIND_ACCOUNT = `account=$(echo "SELECT concat(quote($(text "$NAME")), '@', quote($(text "$ACCOUNT_HOST")))" | sql) || exit
+row="FROM mysql.user WHERE user = $(text "$NAME") AND host = lower($(text "$ACCOUNT_HOST"))"`
+
+/** Prints a GRANT for each privilege in PRIV, such as 'shop.*:SELECT,INSERT', that SHOW GRANTS does not list. */
+const LIST_GRANTS = String.raw`{ echo "SHOW GRANTS FOR $account" | sql 2>/dev/null; } | account=$account awk '
+{ held[NR] = $0 }
+END { for (count = split(ENVIRON["PRIV"], entries, "/"); count > 0; count--) {
+  split(entries[count], parts, ":"); gsub(/[ \140]/, "", parts[1]); split(parts[1], names, ".")
+  object = (names[1] == "*" ? "*" : "\140" names[1] "\140") "." (names[2] == "*" ? "*" : "\140" names[2] "\140")
+  has = ","
+  for (i in held) if (at = index(held[i], " ON " object " TO ")) has = has substr(held[i], 7, at - 7) (held[i] ~ /GRANT OPTION/ ? ",GRANT," : ",")
+  gsub(/, /, ",", has); sub(/ALL PRIVILEGES|CREATE TABLESPACE/, "ALL", has)
+  for (i = split(toupper(parts[2]), wanted, ", *"); i > 0; i--) {
+    sub(/ PRIVILEGES/, "", wanted[i])
+    if (wanted[i] == "USAGE" || index(has, "," wanted[i] ",") || wanted[i] != "GRANT" && index(has, ",ALL,")) continue
+    print "GRANT " (wanted[i] == "GRANT" ? "GRANT OPTION" : wanted[i]) " ON " object " TO " ENVIRON["account"] ";"
+  }
+} }'`
+
+const convertMysqlUser: ModuleConverter = (args, task) => {
+  args.requireDefaults({
+    host_all: false,
+    encrypted: false,
+    update_password: 'always',
+    check_implicit_admin: false,
+  })
+  const given = readEnvironment(args, {
+    ...MYSQL_LOGIN,
+    NAME: 'name user',
+    ACCOUNT_HOST: 'host',
+    PASSWORD: 'password',
+    PRIV: 'priv',
+  })
+  const findAccount = `: "\${ACCOUNT_HOST:=localhost}"\n${FIND_ACCOUNT}`
+  const appends = args.flag('append_privs') === true
+  if (args.isStateAbsent())
+    return {
+      risk: 'irreversible',
+      ...runMysql(
+        `${findAccount}\necho "SELECT concat('DROP USER ', $(text "$account")) $row" | sql`,
+        given,
+        task,
+      ),
+    }
+  if (task.scope.listTextsOf(given['PRIV'] ?? '').some(text => /[({]|REQUIRE/i.test(text)))
+    throw new UnsupportedError("privileges on columns, or as a map: write them as in 'shop.*:SELECT,INSERT'")
+  if (given['PRIV'] !== undefined && !appends)
+    task.scope.warn('other privileges of an existing account are not revoked')
+  const listNeeded = `${findAccount}
+hash="concat('*', upper(sha1(unhex(sha1($(text "$PASSWORD"))))))"
+echo "SELECT concat('CREATE USER ', $(text "$account"), ';') FROM dual WHERE NOT EXISTS (SELECT 1 $row);" | sql || exit
+[ -z "$PASSWORD" ] || echo "SELECT concat('ALTER USER ', $(text "$account"), ' IDENTIFIED WITH mysql_native_password AS ', quote($hash), ';')
+  FROM dual WHERE NOT EXISTS (SELECT 1 $row AND authentication_string = binary $hash)" | sql || exit
+${LIST_GRANTS}`
+  return runMysql(listNeeded, given, task)
+}
+
+export const databaseModules: ModuleTable = {
+  mysql_db: convertMysqlDatabase,
+  mysql_user: convertMysqlUser,
+  postgresql_db: convertPostgresqlDatabase,
+  postgresql_ext: convertPostgresqlExtension,
+  postgresql_user: convertPostgresqlUser,
+}

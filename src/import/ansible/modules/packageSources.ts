@@ -1,0 +1,165 @@
+import type { ModuleArgs } from '../args.ts'
+import { editAroundExpressions, fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import {
+  type ConvertedStep,
+  type ConvertedTask,
+  type ModuleConverter,
+  type ModuleTable,
+  omitUndefined,
+  requireRootUser,
+  runUnless,
+  shellScript,
+  type TaskContext,
+} from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+
+const APT_UPDATE: ConvertedStep = {
+  purpose: 'read the source',
+  followsChange: true,
+  command: { argv: ['apt-get', '-q', 'update'] },
+}
+
+/** Uses the same sources.list.d file name as Ansible, so that hosts set up by Ansible do not get the apt source twice. */
+const convertAptRepository: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.ignore('validate_certs', 'update_cache_retries', 'install_python_apt')
+  const state = args.choice('state', ['present', 'absent']) ?? 'present'
+  const line = editAroundExpressions(args.requireText('repo'), text => text.trim().replaceAll(/\s+/g, ' '))
+  const { cel } = fromPlaybookValue(line)
+  if ([line, ...task.scope.listTextsOf(line)].some(text => text.startsWith('ppa:')))
+    throw new UnsupportedError("a PPA: write a 'packageSource' with its address and key")
+  const address = String.raw`^\S+ (?:\[[^\]]*\] )?(?:\w+://)?(?:\S*@)?[^A-Za-z0-9]*(\S*[A-Za-z0-9]).*`
+  const fromAddress = `replaceMatches(replaceMatches(${cel}, ${JSON.stringify(address)}, "\\\\1"), "[^A-Za-z0-9]+", "_")`
+  const [only, ...others] = task.scope.listValues(fromAddress)
+  const name =
+    args.text('filename') ??
+    (others.length === 0 && !/^\S+ (\[.*\] )?\S*\$\{\{/.test(line)
+      ? stringifyValue(only)
+      : `\${{ ${fromAddress} }}`)
+  const path = `/etc/apt/sources.list.d/${name || 'imported'}.list`
+  const mode = args.text('mode') ?? '0644'
+  task.scope.warn('the source is looked for in its own file only, and not in the other files of apt')
+  const edit =
+    state === 'absent' ? { path, line, state: 'absent' as const } : { path, line, create: true, mode }
+  return [{ line: edit }, ...(args.flag(['update_cache', 'update-cache']) === false ? [] : [APT_UPDATE])]
+}
+
+/** Arguments: apt-key's keyring or '', the id of the key or '', and the key's file, URL or text. */
+const FIND_APT_KEY = `keyring=$1 id=$2 source=$3
+apt_key() { apt-key \${keyring:+--keyring "$keyring"} "$@"; }
+fetch() { case $source in /*) cat "$source" ;; http*) curl -fsSL "$source" ;; *) printf '%s\\n' "$source" ;; esac; }
+has_key() { [ -n "\${id:=$(fetch | gpg --no-options --no-keyring --trust-model always --show-keys --with-colons | awk -F: '$1 == "pub" { print $5; exit }')}" ] && apt_key adv --list-public-keys "$id" >/dev/null 2>&1; }`
+
+const convertAptKey: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ validate_certs: true })
+  const [id = '', keyring = '', server, url, local] = [
+    ['id'],
+    ['keyring'],
+    ['keyserver'],
+    ['url'],
+    ['file', 'data'],
+  ].map(keys => args.text(...keys))
+  const run = (change: string, check: string, source = ''): ConvertedStep =>
+    runUnless(
+      task,
+      shellScript(`${FIND_APT_KEY}\n${change}`, keyring, id, source),
+      shellScript(`${FIND_APT_KEY}\n${check}`, keyring, id, source),
+    )
+  if (args.isStateAbsent()) return run('! has_key || apt_key del "$id"', '! has_key', url ?? local)
+  if (server !== undefined)
+    return run('apt_key adv --no-tty --keyserver "$source" --recv "$id"', 'has_key', server)
+  if (url === undefined || url.includes('${{') || keyring !== '')
+    return run('fetch | apt_key add -', 'has_key', url ?? local)
+  if (id !== '') task.scope.warn("the 'id' of the key is not checked: add 'sha256'")
+  const name = url.replace(/^\w+:\/\//, '').replaceAll(/[^A-Za-z0-9]+/g, '_')
+  task.scope.warn(
+    "the key gets a file in /etc/apt/trusted.gpg.d, and must be ASCII-armored: a 'packageSource' takes any key, for one source only",
+  )
+  return { download: { url, path: `/etc/apt/trusted.gpg.d/${name}.asc`, mode: '0644' } }
+}
+
+const YUM_KEYS =
+  'baseurl cost enabled exclude gpgcheck gpgkey includepkgs metadata_expire metalink mirrorlist module_hotfixes name priority proxy repo_gpgcheck skip_if_unavailable sslcacert sslverify'
+const YUM_FLAGS = /^(enabled|(repo_)?gpgcheck|module_hotfixes|skip_if_unavailable|sslverify)$/
+
+function joinList(items: readonly string[] | undefined, separator: string): string | undefined {
+  if (items?.some(item => item.startsWith('${{')) !== true) return items?.join(separator)
+  return `\${{ flatten(${fromPlaybookValue(items).cel}, 1).map(part, toText(part)).join(${JSON.stringify(separator)}) }}`
+}
+
+function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTask {
+  requireRootUser(task)
+  const id = args.requireText('name')
+  const path = `/etc/yum.repos.d/${args.text('file') ?? id}.repo`
+  const state = args.choice('state') ?? 'present'
+  const lines = YUM_KEYS.split(' ').flatMap(key => {
+    const flag = YUM_FLAGS.test(key) ? args.flag(key) : undefined
+    const text = (): string | undefined =>
+      /^(baseurl|gpgkey|exclude|includepkgs)$/.test(key)
+        ? joinList(args.list(key), /baseurl|gpgkey/.test(key) ? '\n\t' : ' ')
+        : args.text(key === 'name' ? 'description' : key)
+    const value = flag === undefined ? text() : String(Number(flag))
+    return value === undefined ? [] : [`${key} = ${value}\n`]
+  })
+  const mode = args.text('mode') ?? '0644'
+  task.scope.warn('the file holds this source alone: Ansible keeps other sources in it')
+  return {
+    file: state === 'absent' ? { path, state } : { path, content: `[${id}]\n${lines.join('')}\n`, mode },
+  }
+}
+
+const convertRpmKey: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ state: 'present', validate_certs: true })
+  task.scope.warn('the key is imported in every run')
+  return { command: { argv: ['rpm', '--import', args.requireText('key')] } }
+}
+
+const convertDeb822Repository: ModuleConverter = (args, task) => {
+  requireRootUser(task)
+  args.requireDefaults({ enabled: true, mode: '0644' })
+  const { cel } = fromPlaybookValue(args.requireText('name'))
+  const slug = `replaceMatches(replaceMatches(toText(${cel}).lowerAscii(), "[_ ]+", "-"), "[^a-z0-9-]", "")`
+  const name = cel.startsWith('"')
+    ? (task.scope.listValues(slug).map(stringifyValue)[0] ?? '')
+    : `\${{ ${slug} }}`
+  const [types = ['deb'], [url, ...mirrors] = [], suites, components, architectures] = [
+    'types',
+    'uris',
+    'suites',
+    'components',
+    'architectures',
+  ].map(key => args.list(key)?.slice())
+  const key = args.text('signed_by')
+  task.scope.warn(
+    "the source's file and key are written in another way, and can have other names than Ansible gives them",
+  )
+  if (args.isStateAbsent()) return { packageSource: { name, state: 'absent' } }
+  const keys = key === undefined ? [] : task.scope.listTextsOf(key)
+  const isUrl = keys.length > 0 && keys.every(text => text.startsWith('https://'))
+  if (
+    url === undefined ||
+    mirrors.length > 0 ||
+    types.join() !== 'deb' ||
+    (!isUrl && keys.some(text => !text.startsWith('/')))
+  )
+    throw new UnsupportedError(
+      "a source with several addresses, source code, or a key that is neither a path nor 'https://'",
+    )
+  return {
+    packageSource: {
+      name,
+      url,
+      ...omitUndefined({ suites, components, architectures, [isUrl ? 'keyUrl' : 'signedBy']: key }),
+    },
+  }
+}
+
+export const packageSourceModules: ModuleTable = {
+  apt_key: convertAptKey,
+  apt_repository: convertAptRepository,
+  deb822_repository: convertDeb822Repository,
+  rpm_key: convertRpmKey,
+  yum_repository: convertYumRepository,
+}

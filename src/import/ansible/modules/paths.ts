@@ -1,0 +1,99 @@
+import { editAroundExpressions, stringifyValue } from '../celValue.ts'
+import {
+  type ConvertedStep,
+  type ModuleConverter,
+  omitUndefined,
+  runAsTaskUser,
+  runUnless,
+  type TaskContext,
+} from '../task.ts'
+import { UnsupportedError } from '../unsupported.ts'
+import { completeAttributes, type FileAttributes, readAnyAttributes, readPath } from './attributes.ts'
+import { changeModeRelatively, isRelativeMode } from './modes.ts'
+
+/** Folders that every Linux host has. */
+const SYSTEM_FOLDER =
+  /^(|\/(bin|etc|home|mnt|opt|root|run|sbin|srv|tmp|usr|var)|\/usr(\/local)?\/(bin|etc|lib|sbin|share|src)|\/usr\/local|\/var\/(cache|lib|log|run|spool|tmp)|\/etc\/(default|systemd\/system|(cron|init|logrotate|profile|sudoers|sysctl)\.d|cron\.(hourly|daily|weekly|monthly)))$/
+
+export function isKnownFolder(path: string, { folders: createdFolders, scope }: TaskContext): boolean {
+  const possiblePaths = scope.listTextsOf(path)
+  const isFolder = (candidate: string): boolean =>
+    SYSTEM_FOLDER.test(candidate) || createdFolders.has(candidate)
+  return createdFolders.has(path) || (possiblePaths.length > 0 && possiblePaths.every(isFolder))
+}
+
+export function createPermissionSteps(
+  path: string,
+  { mode, ...owners }: FileAttributes,
+  task: TaskContext,
+  isRecursive = false,
+): readonly ConvertedStep[] {
+  const exact = { ...owners, ...omitUndefined({ mode: isRelativeMode(mode) ? undefined : mode }) }
+  const permissions = { path, ...exact, ...(isRecursive && { recursive: true }) }
+  return [
+    ...(Object.keys(exact).length > 0 ? [{ purpose: 'permissions', permissions }] : []),
+    ...(isRelativeMode(mode) ? [changeModeRelatively(path, mode, isRecursive, task)] : []),
+  ]
+}
+
+export const convertFile: ModuleConverter = (args, task) => {
+  const path = readPath(args, task, 'path', 'dest', 'name')
+  const isRecursive = args.flag('recurse') === true
+  const state = args.choice('state') ?? (isRecursive ? 'directory' : 'file')
+  const follows = args.flag('follow') !== false
+  args.ignore('force')
+  if (state === 'absent') {
+    args.ignore('mode', 'owner', 'group', 'src')
+    if (!task.isHandler) return { file: { path, state } }
+    return { risk: 'irreversible', ...runAsTaskUser(task, ['rm', '-rf', '--', path], []) }
+  }
+  const attributes = readAnyAttributes(args, task)
+  if (state === 'directory') return convertDirectory(path, attributes, isRecursive, task)
+  const permissions = createPermissionSteps(path, attributes, task)
+  if (state === 'link') {
+    if (!follows && permissions.length > 0) throw new UnsupportedError('the owner of a link itself')
+    if (task.user !== undefined)
+      task.scope.warn('the task runs as another user: here the link belongs to root')
+    // Like Ansible, apply the mode and owner to the target of the symbolic link.
+    return [{ file: { path, state, target: args.requireText('src') } }, ...permissions]
+  }
+  if ((state !== 'file' && state !== 'touch') || !follows)
+    throw new UnsupportedError(follows ? `'state: ${state}'` : "'follow: false'")
+  const times = ['modification_time', 'access_time'].map(key => args.choice(key) ?? 'now')
+  const exists = ['test', '-e', path]
+  if (state === 'file')
+    return permissions.length > 0
+      ? permissions.map(({ purpose, ...step }) => step)
+      : runUnless(task, exists, exists)
+  if (times.some(time => time !== 'preserve'))
+    task.scope.warn('an existing file keeps its times, so the step changes nothing in a second run')
+  if (task.user === undefined && !isRelativeMode(attributes.mode))
+    return { permissions: { path, ...attributes, create: true } }
+  return [runAsTaskUser(task, ['touch', '--', path], exists), ...permissions]
+}
+
+function convertDirectory(
+  path: string,
+  given: FileAttributes,
+  isRecursive: boolean,
+  task: TaskContext,
+): readonly ConvertedStep[] {
+  const folder = path.replace(/\/+$/, '')
+  for (const name of [folder, ...task.scope.listValuesOf(folder)]) task.folders.add(stringifyValue(name))
+  const isRelative = isRelativeMode(given.mode)
+  const attributes = isRelative ? given : completeAttributes(given, 'folder', task)
+  const { mode = '0755', owner = 'root', group = 'root' } = attributes
+  const parent = editAroundExpressions(folder, text => text.replace(/\/[^/]*$/, ''))
+  const isLikeParents = /^0?755$/.test(mode) && owner === 'root' && group === 'root'
+  if (!isLikeParents && (parent === folder || !isKnownFolder(parent, task)))
+    task.scope.warn(
+      "missing parents of the folder get mode 0755 and belong to root: Ansible gives them the folder's mode and owner",
+    )
+  if (isRecursive)
+    task.scope.warn('links below the folder are skipped, and Ansible changes them and their targets')
+  // A `file` step sets a mode, which would undo a relative one in every run.
+  const create = isRelative
+    ? runAsTaskUser(task, ['mkdir', '-p', '--', path], ['test', '-d', path])
+    : { file: { path, state: 'directory' as const, ...attributes } }
+  return [create, ...(isRecursive || isRelative ? createPermissionSteps(path, given, task, isRecursive) : [])]
+}

@@ -1,0 +1,69 @@
+import { splitShellWords } from '../shellWords.ts'
+
+/** Programs that change nothing, whatever their arguments. */
+const READERS =
+  /^(basename|cat|cut|df|dirname|dpkg-query|echo|[ef]?grep|getconf|getenforce|getent|getsebool|head|id|ls|lsb_release|lsblk|lsmod|nproc|pgrep|ps|readlink|realpath|(md5|sha\d+)sum|stat|tail|test|tr|true|type|uname|uptime|wc|which|whoami)$/
+
+/** For programs that only read in some forms: a pattern of those arguments, each followed by a tab. */
+const READING_ARGUMENTS: { readonly [program: string]: RegExp } = {
+  'apt-cache': /^(policy|show|madison)\t([^-\t][^\t]*\t)*$/,
+  'apt-mark': /^show\w+\t/,
+  awk: /^(-F\t?[^\t]+\t)?(?![^\t]*(system|getline|[|>@]))[^-\t][^\t]*\t([^-\t][^\t]*\t)*$/,
+  command: /^-v\t/,
+  dpkg: /^(-[lLsS]|--(list|status|print-architecture|get-selections))\t([^-\t][^\t]*\t)*$/,
+  find: /^(?!([^]*\t)?-(exec|ok|delete|fprint|fls))/,
+  hostname: /^(-[fsdiI]\t|--fqdn\t)?$/,
+  locale: /^-a\t$/,
+  rpm: /^-q[ailf]*\t((--qf|--queryformat|[^-\t][^\t]*)\t)*$/,
+  sed: /^(-[nErze]+\t)*(s([/#|,])(\\.|(?!\3)[^\\\t])*\3(\\.|(?!\3)[^\\\t])*\3[gpI\d]*|(\d+|\/[^/\t]*\/)[pdq])\t([^-\t][^\t]*\t)*$/,
+  set: /^(-[euxo]+\t|pipefail\t)+$/,
+  sort: /^(-[fhnruV]+\t)*$/,
+  sysctl: /^-n\t[\w./][\w./-]*\t$/,
+  systemctl: /^(is-\w+|status|show|list-\S+|cat)\t/,
+  uniq: /^(-[cdu]\t)?$/,
+}
+
+/** Programs that are known to only print their version when given one of these words. Others may ignore the word and run. */
+const VERSION_QUERIES: readonly (readonly [program: RegExp, word: RegExp])[] = [
+  [/^(consul|docker|docker-compose|git|go|helm|nomad|openssl|terraform|vault)$/, /^(--)?version$/],
+  [/^(apache2|apache2?ctl|haproxy|httpd|nginx|node|npm|perl|php[\d.]*|ruby)$/, /^-[vV]$/],
+  [/^(mysql|psql|python[\d.]*|ssh)$/, /^-V$/],
+  [/^javac?$/, /^--?version$/],
+  [
+    /^(\w+_exporter|alertmanager|alloy|bash|caddy|composer|containerd|curl|etcd|gcc|gem|grafana-agent|loki|mariadb|mimir|minio|mongod|mysqld?|node|npm|php[\d.]*|pip3?|podman|postgres|prometheus|promtail|psql|python[\d.]*|rclone|redis-(cli|server)|rsync|ruby|systemctl|telegraf|tempo|yarn)$/,
+    /^--version$/,
+  ],
+]
+
+const SYSTEM_PATH = /^(\/usr)?\/s?bin\//
+
+/** True if the command is known to change nothing. Only such commands may run during planning. */
+export function isReadOnlyCommand([path = '', ...words]: readonly string[]): boolean {
+  const program = path.replace(SYSTEM_PATH, '')
+  const [first = '', second = ''] = words
+  if (program === 'env' && first.startsWith('--chdir=')) return isReadOnlyCommand(words.slice(1))
+  if (/^(ba|da)?sh$/.test(program)) return first === '-c' && isReadOnlyShellLine(second)
+  const name = path.replace(/^.*\//, '')
+  if (words.length === 1 && VERSION_QUERIES.some(([names, word]) => names.test(name) && word.test(first)))
+    return true
+  if (READERS.test(program)) return true
+  const pattern = Object.hasOwn(READING_ARGUMENTS, program) ? READING_ARGUMENTS[program] : undefined
+  if (pattern === undefined || words.some(word => word.includes('\t'))) return false
+  return pattern.test(words.map(word => `${word}\t`).join(''))
+}
+
+const HARMLESS_REDIRECT = /(?<=\s)\d?> ?(&\d|\/dev\/null)(?=$|[\s|;&])/g
+
+/** One command of a shell line, without redirections, subshells, comments and command substitutions. */
+const SIMPLE_COMMAND = /(?:[^'"\\|;&\n<>()`#]|\\[^]|'[^']*'|"(?:[^"\\`$]|\$(?!\()|\\[^])*")+/g
+
+function isReadOnlyShellLine(line: string): boolean {
+  const text = line.replaceAll(HARMLESS_REDIRECT, '')
+  if (/[^|;&\n]/.test(text.replaceAll(SIMPLE_COMMAND, ''))) return false
+  return (text.match(SIMPLE_COMMAND) ?? []).every(command => {
+    const words = splitShellWords(command)
+    // The shell could expand a variable to any option.
+    const hasVariable = /\$[\w{]/.test(command.replaceAll(/'[^']*'|("[^"]*")/g, '$1'))
+    return words.length === 0 || (hasVariable ? READERS.test(words[0] ?? '') : isReadOnlyCommand(words))
+  })
+}

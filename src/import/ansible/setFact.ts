@@ -1,0 +1,107 @@
+import type { Json } from '../../plan/step.ts'
+import { translateCondition, translateExpression } from './cel.ts'
+import {
+  allOf,
+  type CelValue,
+  createCall,
+  fromPlaybookValue,
+  requireOperand,
+  stringifyValue,
+} from './celValue.ts'
+import { type Expression, parseJinjaExpression } from './expression.ts'
+import { mapLoopItems } from './loops.ts'
+import { assignVariable } from './names.ts'
+import type { VariableMap } from './samples.ts'
+import type { Scope } from './scope.ts'
+import { convertValue } from './strings.ts'
+import { UnsupportedError } from './unsupported.ts'
+import { asList } from './variables.ts'
+
+/** Handles an Ansible `set_fact` task. With `when: NAME is not defined`, the value becomes an overridable default. */
+export function setFacts(
+  task: VariableMap,
+  args: VariableMap,
+  enclosingCondition: string,
+  scope: Scope,
+): void {
+  const { cacheable, ...values } = args
+  const { assigned } = scope.fields.store
+  const before = new Map(assigned)
+  // Evaluate all values of a `set_fact` task against the variables from before the task, as Ansible does.
+  const after = Object.entries(values).map(([name, raw]) => {
+    if (!/^[A-Za-z_]\w*$/.test(name)) throw new UnsupportedError(`'${name}' as the name of a variable`)
+    const isUndefinedTest = (term: Json): boolean =>
+      new RegExp(`^\\s*${name} is (not defined|undefined)\\s*$`).test(stringifyValue(term))
+    const terms = asList(task['when'])
+    const isDefault = Object.keys(values).length === 1 && terms.some(isUndefinedTest)
+    const taskCondition = translateCondition(
+      isDefault ? terms.filter(term => !isUndefinedTest(term)) : terms,
+      scope,
+    )
+    assignVariable(name, parseBooleanWord(raw), allOf([enclosingCondition, taskCondition]), scope, isDefault)
+    const result = assigned.get(name)
+    const old = before.get(name)
+    if (old === undefined) assigned.delete(name)
+    else assigned.set(name, old)
+    return [name, result] as const
+  })
+  for (const [name, value] of after) if (value !== undefined) assigned.set(name, value)
+}
+
+/** Handles `set_fact` in a loop, which appends to a list, adds to a map, or keeps the value of the last item. */
+export function setFactInLoop(
+  task: VariableMap,
+  args: VariableMap,
+  enclosingCondition: string,
+  scope: Scope,
+): void {
+  const { cacheable, ...values } = args
+  const [[name, raw] = ['', null], ...others] = Object.entries(values)
+  const unsupported = new UnsupportedError("'set_fact' in a loop that does more than collect a list or a map")
+  if (others.length > 0 || !/^[A-Za-z_]\w*$/.test(name)) throw unsupported
+  // An item's value and condition must not depend on what earlier items have set.
+  const inLoop = scope.with({ loopVars: new Map([[name, 'is read in the loop that sets it']]) })
+  const collector = parseCollector(name, raw)
+  const { items, values: parts } = mapLoopItems(task, inLoop, inner => {
+    if (collector === undefined) return fromPlaybookValue(convertValue(parseBooleanWord(raw), inner, [name]))
+    const part = translateExpression(collector.part, inner)
+    if (collector.kind === 'list' && inner.kindOf(part) !== 'list') throw unsupported
+    return collector.kind === 'list' ? part : createCall('entries', [requireOperand(part)])
+  })
+  const start = collector && requireOperand(translateExpression(collector.start, scope)).cel
+  const pairs = `flatten(${parts}, 1).map(pair, [dyn(pair.key), dyn(pair.value)])`
+  const result: CelValue =
+    collector === undefined
+      ? { cel: `slice(flatten([[null], ${parts}], 1), -1, null)[0]` }
+      : collector.kind === 'list'
+        ? { cel: `flatten([${start}, flatten(${parts}, 1)], 1)`, kind: 'list' }
+        : { cel: `merge(${start}, toMap(${pairs}), false)`, kind: 'map' }
+  const when = allOf([enclosingCondition, `size(${items}) > 0`])
+  assignVariable(name, '{{ result }}', when, scope.withLocal('result', result), false)
+}
+
+interface Collector {
+  readonly kind: 'list' | 'map'
+  readonly start: Expression
+  readonly part: Expression
+}
+
+/** Recognizes `{{ NAME + PART }}` and `{{ NAME | combine(PART) }}`, where NAME may have a default. */
+function parseCollector(name: string, raw: Json): Collector | undefined {
+  const [, source] = /^\{\{((?:(?!\{\{)[^])*)\}\}\s*$/.exec(stringifyValue(raw)) ?? []
+  if (source === undefined) return undefined
+  const node = parseJinjaExpression(source, true)
+  const isSelf = (start: Expression): boolean =>
+    start.is === 'filter'
+      ? /^(d|default)$/.test(start.name) && isSelf(start.of)
+      : start.is === 'name' && start.name === name
+  if (node.is === 'binary' && node.operator === '+' && isSelf(node.left))
+    return { kind: 'list', start: node.left, part: node.right }
+  if (node.is !== 'filter' || node.name !== 'combine' || !isSelf(node.of)) return undefined
+  const [part, ...more] = [...node.given, ...Object.values(node.named)]
+  return part === undefined || more.length > 0 ? undefined : { kind: 'map', start: node.of, part }
+}
+
+function parseBooleanWord(raw: Json): Json {
+  return typeof raw === 'string' && /^(true|false|yes|no)$/i.test(raw) ? /^(true|yes)$/i.test(raw) : raw
+}
