@@ -1,45 +1,81 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadStepTools } from '../../src/steps/language/interpreters.ts'
-import { compareOnHosts, HOSTS, prepareHosts, SUBJECTS } from '../import/differential/compareHosts.ts'
+import { Comparison } from '../import/differential/compareCases.ts'
 import { hasAnsible } from '../import/differential/compareJinja.ts'
-import { MODULE_CASES } from '../import/differential/moduleCases.ts'
-import { type Lab, labDown, labUp } from './harness.ts'
+import { callModule, printTask, type Subject, writeFile } from '../import/differential/subject.ts'
+import { must } from './command.ts'
+import { labDown, labUp } from './harness.ts'
+import { initOf } from './host.ts'
+import { hostNamed } from './layout.ts'
 import { whyNoLab } from './machine.ts'
 
 const reason = hasAnsible() ? await whyNoLab() : "Debian's ansible-core is not installed"
 if (reason !== undefined) console.warn(`skipped: the comparison with Ansible: ${reason}`)
 
-const { CASES, SEED = '1' } = process.env
-const CASES_PER_PLAYBOOK = 100
+const { CASES = '2000', SEED = '1' } = process.env
+const LIBRARIES = '/usr/lib/python3/dist-packages'
 
-/** The sample leaves out modules of collections. Cases of `ansible-playbook` cost ten times as much as those of a module alone. */
-const subjects = CASES === undefined ? SUBJECTS.filter(subject => !subject.includes('.')) : SUBJECTS
-const countCases = (subject: string): number => Number(CASES ?? (subject in MODULE_CASES ? 12 : 3))
+const UNIT = `[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStartPre=sh -c "echo start >>/run/log"\nExecStart=sleep 1h\nExecReload=sh -c "echo reload >>/run/log"\n[Install]\nWantedBy=multi-user.target\n`
 
-describe.skipIf(reason !== undefined)(
-  'an imported task leaves a host as Ansible does, or a remark names the difference',
-  () => {
-    let lab: Lab
-    let next = 0
-    beforeAll(async () => {
-      await loadStepTools()
-      await labDown()
-      lab = await labUp({ hosts: HOSTS, images: false })
-      await prepareHosts(lab)
+const drawStart: (...args: Parameters<Subject['draw']>) => string = draw =>
+  `systemctl -q ${draw.pick('enable', 'disable')} ours; systemctl ${draw.pick('start', 'stop')} ours; : >/run/log`
+
+const compareUnits = (module: string, keys: object): Subject => ({
+  inspect: { unit: 'systemctl show -p ActiveState,UnitFileState ours; cat /run/log' },
+  draw(draw) {
+    const args = draw.someKeys(70, {
+      state: ['started', 'stopped', 'restarted', 'reloaded'],
+      enabled: [true, false],
     })
-    afterAll(() => labDown())
-
-    test.each(subjects)('%s', { timeout: 6 * 3_600_000 }, async subject => {
-      let compared = 0
-      for (let left = countCases(subject); left > 0; left -= CASES_PER_PLAYBOOK) {
-        const count = Math.min(left, CASES_PER_PLAYBOOK)
-        next += count
-        const { silent, refused, ...tally } = await compareOnHosts(lab, subject, next - count, count, SEED)
-        console.info(subject, { ...tally, refused: refused.length })
-        expect(silent).toEqual([])
-        compared += tally.same + tally.remarked
-      }
-      expect(compared).toBeGreaterThan(countCases(subject) / 4)
-    })
+    return callModule(module, { name: 'ours', ...keys, ...args }, drawStart(draw))
   },
-)
+})
+
+const SUBJECTS: { readonly [name: string]: Subject } = {
+  systemd: compareUnits('systemd', {}),
+  service: compareUnits('service', { use: 'systemd' }),
+  hostname: {
+    inspect: { name: 'uname -n; cat /etc/hostname' },
+    draw: draw =>
+      callModule(
+        'hostname',
+        { name: draw.pick('old', 'web-1', 'a.example.org'), use: 'systemd' },
+        `hostnamectl set-hostname old; hostname ${draw.pick('old', 'web-1')}`,
+      ),
+  },
+  service_facts: {
+    draw: draw => ({
+      setup: [drawStart(draw)],
+      tasks: [
+        { service_facts: {} },
+        printTask("{{ services['ours.service'].state }} {{ ansible_facts.services['ours.service'].status }}"),
+      ],
+    }),
+  },
+}
+
+/** The modules that need a running systemd. `npm run test:ansible` has the others. */
+describe.skipIf(reason !== undefined)('an imported task leaves a host as Ansible does', () => {
+  let comparison: Comparison
+  beforeAll(async () => {
+    await loadStepTools()
+    await labDown()
+    const lab = await labUp({ hosts: ['a1'], images: false })
+    const host = lab.host('a1')
+    await host.must(`mkdir -p ${LIBRARIES}; ${writeFile('/etc/systemd/system/ours.service', UNIT)}`)
+    const libraries = ['ansible', 'jinja2', 'markupsafe', 'packaging', 'resolvelib', 'yaml']
+    await must(['cp', '-a', ...libraries.map(name => `${LIBRARIES}/${name}`), host.path(LIBRARIES)])
+    comparison = await Comparison.open({}, initOf(lab.layout, hostNamed(lab.layout, 'a1'))?.pid)
+  })
+  afterAll(async () => {
+    comparison.close()
+    await labDown()
+  })
+
+  test.each(Object.entries(SUBJECTS))('%s', async (name, subject) => {
+    const tally = await comparison.compare(subject, `${SEED}/${name}`, draws => draws < Number(CASES))
+    console.info(name, { ...tally, ansibleFails: tally.ansibleFails.length })
+    expect(tally).toMatchObject({ silent: [], refused: [] })
+    expect(tally.same).toBeGreaterThan(0)
+  })
+})

@@ -19,8 +19,8 @@ export class Draw {
     )
   }
 
-  pick<const T>(...options: readonly T[]): T {
-    return options[this.below(options.length)] as T
+  pick<const Options extends readonly unknown[]>(...options: Options): Options[number] {
+    return options[this.below(options.length)]
   }
 
   chance(percent: number): boolean {

@@ -53,7 +53,7 @@ const FORMS: { readonly [sort in Sort]: readonly [leaves: string, compound: stri
     "word; other; site.name; site['name']; 'a'; '-'; '1.9'; 'x\\ny'; extra | default('none'); site.note | d('n', true)",
     `<T> ~ <A>; <T> + <T>; <T> | upper; <T> | lower; <T> | trim; <T> | capitalize; <T> | basename; <T> | dirname; <T> | quote;
     <T> | replace('a', <T>); <T> | regex_replace('^(.)', '[x]'); <T> | regex_replace('[0-9]+', 'N'); <T> | indent(2); <T> | indent(3, true);
-    <T> | b64encode; <T> | comment; <T>.strip(); <T>.lstrip('/'); <T>.rstrip('\\n2'); <T>[1:]; <T>[:-1]; <T>.split('.')[0]; <L> | join(', '); ','.join(names);
+    <T> | b64encode; <T> | regex_escape; <T> | comment; <T>.strip(); <T>.lstrip('/'); <T>.rstrip('\\n2'); <T>[1:]; <T>[:-1]; <T>.split('.')[0]; <L> | join(', '); ','.join(names);
     <T> if <B> else <T>; <B> | ternary(<T>, <T>); <A> | string; <A> | to_json; options | to_nice_json; <T> or <T>; names | first; names[-1]`,
   ],
   number: [
@@ -68,13 +68,13 @@ const FORMS: { readonly [sort in Sort]: readonly [leaves: string, compound: stri
   ],
   list: [
     "names; ports; site.aliases | default([]); ['a', word]; options.keys() | list; sites | map(attribute='name') | list; range(3) | list",
-    `<L> + <L>; names | sort; names | unique; <L> | list; <L>[1:]; <T>.split(); <T>.split(','); <T>.splitlines(); names | map('upper') | list;
+    `<L> + <L>; names | sort; names | unique; <L> | list; <L>[1:]; <T>.split(); <T>.split(','); <T>.splitlines(); <T> | regex_findall('[0-9]+'); <T> | regex_findall('(.)[.,]'); names | map('upper') | list;
     <L> | select | list; <L> | reject('equalto', 'b') | list; sites | selectattr('tls', 'defined') | map(attribute='name') | list;
     names | difference(<L>); names | union(<L>); names | intersect(<L>); [<L>, <L>] | flatten; options | dictsort; options | dict2items`,
   ],
   any: [
     "options; site; site.note | default(none); options.get('a'); options.b | default(count); count / 2",
-    '<T>; <T>; <N>; <B>; <L>; site | combine(options)',
+    '<T>; <T>; <N>; <B>; <L>; site | combine(options); options | dict2items | items2dict',
   ],
 }
 

@@ -1,4 +1,4 @@
-import type { PlaybookCase } from './playbookCases.ts'
+import type { Case } from './subject.ts'
 
 const TEXT = /^(f|real) (content|last line end)$|^second run$/
 
@@ -7,14 +7,19 @@ const TEXT = /^(f|real) (content|last line end)$|^second run$/
  * and arguments that it speaks of. A remark excuses nothing else.
  */
 const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: RegExp])[] = [
-  [/^no mode is given/, /^(f|real|plain|page\.j2|facts\.j2) mode$/],
-  [/^if the path is a link/, /^real (mode|owner)$/],
+  [/^no mode is given/, /^(f|real|plain|a|page\.j2|debian_version) mode$/],
+  [/starts from the mode of an existing/, /^(f|real) mode$/],
+  [/^if the path is a link/, /^real (mode|owner)$|^f link owner$/],
   [/^if the path is a link/, /^second run$/, /ln -s real/],
   [/^mode and owner are also set where/, /^f (mode|owner)$/],
   [/^a file whose last line has no line end/, /^(f|real) last line end$/],
   [/an end marker in that line counts/, TEXT, /END [\w ]+' >/],
   [/^if the file has several blocks/, TEXT, /([#;] BEGIN )[^]*\1/],
-  [/^if a group has the name of a new account/, /^account$|^(home|other)\S* owner$/, /^groupadd/],
+  [
+    /^if a group has the name of a new account/,
+    /^\/etc\/passwd content$|^(home|other)\S* owner$/,
+    /^groupadd/,
+  ],
   [/^lines of keys stay as and where they are/, /authorized_keys as written$/],
   [/a line with a Windows line end/, TEXT, /Port 22\r/],
   // Ansible joins the new line to a last line that has no line end.
@@ -25,13 +30,33 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^the pattern can match an empty text/, TEXT],
   [/^with 'backrefs'/, TEXT],
   [/^an existing account whose home folder is missing/, /^(home|other)\b/, /useradd/],
+  [/^a link stays a link/, /^(f|real) /, /ln -s real/],
+  [/joins a new limit/, /^limits$|^second run$/, /[^\n]' >(f|real)/],
+  [/^a file that is fetched again/, /^f owner$/, /chown/],
+  [/^a checkout of another branch/, /^commit$|^f\/a content$/, /clone -qb old/],
+  [/^a package that came as a dependency/, /^automatic$/, /install app/],
+  [/^links below the folder/, /^(target (mode|owner)|f\/link link owner)$/],
+  [/^the option gets the same value/, /^(f|real) (content|last line end)$/],
+  [/^the limit gets the same value/, /^(f|real) (content|last line end)$/],
+  [/^without 'sha256'/, /^(f|real|a) (content|last line end)$|^second run$/],
+  [/^without 'creates', the archive/, /^second run$/],
+  [/^the task runs as another user/, /^f (link )?owner$/],
+  [/^the parameter is set at once/, /^\/etc\/sysctl\./],
+  [/^the job has a file in|^the file in \/etc\/cron/, /^\/(etc\/cron\.d|var\/spool\/cron\/crontabs)\//],
+  [/^an equal entry in/, /^\/etc\/fstab content$/],
+  [/^the empty folder stays/, /^f (mode|owner)$/],
+  [/^an alternative that is installed/, /^\/var\/lib\/dpkg\/alternatives\/tool content$/, /--install/],
+  [
+    /^the source is looked for in its own file/,
+    /^\/etc\/apt\/sources\.list\.d\//,
+    /ours\.list[^]*8000(?![^]*filename)/,
+  ],
+  [/^the key gets a file in/, /^\/etc\/apt\/trusted\.gpg\.d\//],
+  [/^the file holds this source alone/, /^\/etc\/yum\.repos\.d\/ours\.repo /, /theirs/],
+  [/^other privileges of an existing account/, /^privileges$/, /GRANT SELECT/],
 ]
 
-export function isNamedByRemark(
-  aspect: string,
-  remarks: readonly string[],
-  { setup, tasks }: PlaybookCase,
-): boolean {
+export function isNamedByRemark(aspect: string, remarks: readonly string[], { setup, tasks }: Case): boolean {
   return REMARKS.some(
     ([remark, aspects, start = /^/]) =>
       aspects.test(aspect) &&
