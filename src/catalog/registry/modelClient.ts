@@ -1,6 +1,8 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Simulation } from '../../twin/simulation.ts'
+import { listReachableBalancers } from '../loadBalancer/address/state.ts'
 import { listUpServers } from '../loadBalancer/model.ts'
+import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state.ts'
 import { exit } from '../os/model.ts'
 import { getStore } from '../storage/state.ts'
 import { registryPaths } from './paths.ts'
@@ -39,7 +41,12 @@ function listReachableMembers(simulation: Simulation): readonly string[] {
   const balancersWithHealthChecks = hosts.filter(
     host => listUpServers(simulation, host, 'registry') !== undefined,
   )
-  if (balancersWithHealthChecks.length === 0) return hosts
+  const balancers = hosts.filter(host => getSimulatedBalancer(simulation, host))
+  // NGINX checks no health. A former balancer may still run HAProxy beside it.
+  const reachesNginx = listReachableBalancers(simulation, balancers).some(
+    host => findRunningBalancer(simulation, host)?.kind === 'nginx',
+  )
+  if (balancersWithHealthChecks.length === 0 || reachesNginx) return hosts
   return balancersWithHealthChecks
     .filter(balancer => simulation.hosts[balancer]?.up === true)
     .flatMap(balancer => listUpServers(simulation, balancer, 'registry') ?? [])
