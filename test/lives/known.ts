@@ -65,4 +65,6 @@ export const knownLives: { readonly [promise: string]: string } = {
     'registry-ha: replace-disk lb2; set loadBalancer.hosts ["lb1","lb3"]',
   'a stopped manager is started although apply needs a backup first':
     'swarm-ha: days-pass 40; replace-disk w1; stop m3 docker',
+  'the twin leads clients past a former HAProxy':
+    'registry-ha: set loadBalancer.hosts ["lb2"]; set loadBalancer.kind "nginx"; set registry.certificates null',
 }
