@@ -272,6 +272,14 @@ it('prints YAML that has the data of the variable', () => {
   expect(parse(effect.replace('w1: ', ''), { version: '1.1' })).toEqual(config)
 })
 
+it('refuses a task whose expression would be too long for a playbook', () => {
+  const when = Array.from({ length: 80 }, (_, i) => `size | default(0) != ${i}`)
+  const { said } = importFiles({
+    'site.yml': JSON.stringify([{ hosts: 'all', tasks: [{ shell: `id {{ [${when.join()}] }}` }] }]),
+  })
+  expect(said).toContain('an expression becomes longer than 2000 characters')
+})
+
 it('finds a role of a collection beside the playbook', () => {
   const { expand } = importFiles({
     'site.yml': '- { hosts: w1, roles: [acme.base.motd] }',

@@ -15,13 +15,13 @@ if (reason !== undefined) console.warn(`skipped: the comparison with Ansible: ${
 const { CASES = '2000', SEED = '1' } = process.env
 const LIBRARIES = '/usr/lib/python3/dist-packages'
 
-const UNIT = `[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStartPre=sh -c "echo start >>/run/log"\nExecStart=sleep 1h\nExecReload=sh -c "echo reload >>/run/log"\n[Install]\nWantedBy=multi-user.target\n`
+const UNIT = `[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStartPre=sh -c "echo start >>/run/ours.log"\nExecStart=sleep 1h\nExecReload=sh -c "echo reload >>/run/ours.log"\n[Install]\nWantedBy=multi-user.target\n`
 
 const drawStart: (...args: Parameters<Subject['draw']>) => string = draw =>
-  `systemctl -q ${draw.pick('enable', 'disable')} ours; systemctl ${draw.pick('start', 'stop')} ours; : >/run/log`
+  `systemctl -q ${draw.pick('enable', 'disable')} ours; systemctl ${draw.pick('start', 'stop')} ours; : >/run/ours.log`
 
 const compareUnits = (module: string, keys: object): Subject => ({
-  inspect: { unit: 'systemctl show -p ActiveState,UnitFileState ours; cat /run/log' },
+  inspect: { unit: 'systemctl show -p ActiveState,UnitFileState ours; cat /run/ours.log' },
   draw(draw) {
     const args = draw.someKeys(70, {
       state: ['started', 'stopped', 'restarted', 'reloaded'],
@@ -42,6 +42,15 @@ const SUBJECTS: { readonly [name: string]: Subject } = {
         { name: draw.pick('old', 'web-1', 'a.example.org'), use: 'systemd' },
         `hostnamectl set-hostname old; hostname ${draw.pick('old', 'web-1')}`,
       ),
+  },
+  status: {
+    draw: draw => ({
+      setup: [drawStart(draw)],
+      tasks: [
+        { systemd: { name: 'ours' }, register: 'r' },
+        printTask('{{ r.status.ActiveState }} {{ r.status.UnitFileState }}'),
+      ],
+    }),
   },
   service_facts: {
     draw: draw => ({

@@ -1,5 +1,5 @@
 import type { OwnStep } from '../../playbook/schema.gen.ts'
-import { allOf } from './celValue.ts'
+import { allOf, requireShortExpressions } from './celValue.ts'
 import type { ModuleCall } from './keywords.ts'
 import { appendLoopLabel, type Loop } from './loops.ts'
 import { isCommandModule } from './outcomes.ts'
@@ -68,6 +68,7 @@ export function assembleSteps(
         previous = name
         const stepWhen = condition === 'true' ? undefined : condition
         const control = omitUndefined({ retries, when: stepWhen, forEach: loop?.forEach, onChange })
+        requireShortExpressions([`\${{ ${condition} }}`, control, action])
         return { name, ...control, ...action } as OwnStep
       },
     )

@@ -1,6 +1,4 @@
 import {
-  allOf,
-  anyOf,
   asOperand,
   type CelValue,
   createCall,
@@ -166,14 +164,17 @@ export function resolveComputedName(key: CelValue, scope: Scope): CelValue {
   if (key.constant !== undefined) return scope.resolve(requireName(key))
   const names = scope.listValues(requireOperand(key).cel).map(stringifyValue)
   if (names.length === 0) throw new UnsupportedError(`the name of a variable is given by '${key.cel}'`)
-  const known = `oneOf(${key.cel}, ${createLiteral(names).cel})`
-  const branches = names.map(name => [`${known} == ${JSON.stringify(name)}`, scope.resolve(name)] as const)
-  const { cel } = branches.reduceRight(
-    (rest, [condition, { onUse, ...value }]) => createTernary(condition, requireOperand(value), rest),
-    createLiteral(null),
+  const variables = names.map(name => [name, scope.resolve(name)] as const)
+  const select = (toCel: (value: CelValue) => string): string => {
+    const members = variables.map(([name, value]) => `${JSON.stringify(name)}: dyn(${toCel(value)})`)
+    return `{${members.join(', ')}}[${key.cel}]`
+  }
+  const cel = select(({ onUse, optional, definedIf = 'true', ...value }) =>
+    optional === undefined
+      ? createTernary(definedIf, requireOperand(value), createLiteral(null)).cel
+      : `${optional}.orValue(null)`,
   )
-  const definedIf = anyOf(branches.map(([condition, value]) => allOf([condition, value.definedIf ?? 'true'])))
-  return { cel, needsParentheses: true, definedIf }
+  return { cel, definedIf: select(({ definedIf = 'true' }) => definedIf) }
 }
 
 function noEquivalent(name: string): UnsupportedError {

@@ -1,4 +1,5 @@
 import type { Json } from '../../plan/step.ts'
+import { MAX_EXPRESSION_CHARS } from '../../steps/language/expression.ts'
 import { splitExpressions } from '../../steps/language/reader.ts'
 import { isObject } from '../../plan/check.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -112,6 +113,18 @@ export function editAroundExpressions(text: string, edit: (masked: string) => st
     const piece = pieces[Number(index)]
     return typeof piece === 'object' ? `\${{ ${piece.expression} }}` : ''
   })
+}
+
+/** Throws if a value has an expression that runbook would reject as too long. */
+export function requireShortExpressions(value: unknown): void {
+  if (typeof value === 'object' && value !== null) Object.values(value).forEach(requireShortExpressions)
+  if (typeof value !== 'string' || value.length <= MAX_EXPRESSION_CHARS) return
+  if (
+    splitExpressions(value, []).some(
+      piece => typeof piece === 'object' && piece.expression.length > MAX_EXPRESSION_CHARS,
+    )
+  )
+    throw new UnsupportedError(`an expression becomes longer than ${MAX_EXPRESSION_CHARS} characters`)
 }
 
 export function withoutUndefinedCase({ definedIf, optional, ...value }: CelValue): CelValue {

@@ -18,7 +18,7 @@ import { convertLoop, findLoopKey, type Loop } from './loops.ts'
 import { MODULES } from './modules/index.ts'
 import { readModuleResult } from './readings.ts'
 import type { ImportReport } from './report.ts'
-import { createTaskResult, readExistence, type ResultContext } from './results.ts'
+import { createTaskResult, readExistence, type ResultContext, SKIPPED_RESULT } from './results.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import type { SourceLocation } from './source.ts'
@@ -95,7 +95,12 @@ export function convertModuleCall(
   const register = typeof task['register'] === 'string' ? task['register'] : undefined
   const skip = (why?: string): readonly OwnStep[] => {
     report.addUnneeded(location, title, why)
-    if (register !== undefined) conversion.registered.set(register, { steps: [], when: 'false' })
+    if (register === undefined) return []
+    conversion.registered.set(register, { steps: [], when: 'false' })
+    store.assigned.set(
+      register,
+      why === undefined ? SKIPPED_RESULT : `is set by '${title}', which needs no step`,
+    )
     return []
   }
   if (call.module === 'debug') return skip('runbook plan shows values')

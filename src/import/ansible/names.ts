@@ -37,11 +37,21 @@ export function resolveName(name: string, scope: Scope): CelValue {
   const boundValue = locals.get(name) ?? loopVars.get(name) ?? store.assigned.get(name)
   if (typeof boundValue === 'string') throw new UnsupportedError(`'${name}' ${boundValue}`)
   return (
-    boundValue ??
+    (boundValue && addLaterDefinition(name, boundValue, scope)) ??
     resolveBuiltin(name, scope) ??
     resolveIncluded(name, store.included, scope) ??
     translateUndefinedVariable(name, scope)
   )
+}
+
+/** Where a `set_fact` was skipped, a later `include_vars` or role still defines the variable. */
+function addLaterDefinition(name: string, value: CelValue, scope: Scope): CelValue {
+  const { store } = scope.fields
+  const assignment = store.conditional.get(value)
+  const declared = assignment && resolveIncluded(name, store.included, scope)
+  if (assignment === undefined || declared === undefined || declared.cel === assignment.otherwise)
+    return value
+  return storeChoice(name, [[assignment.when, value]], declared, scope)
 }
 
 /** Records an Ansible `set_fact` assignment. Later tasks see the new value only on hosts where `when` holds. */
@@ -58,13 +68,19 @@ export function assignVariable(
     isDefault && current !== undefined ? allOf([when, negate(current.definedIf ?? 'true')]) : when
   if (condition === 'false') return
   const converted = convertVariableValue(name, raw, scope)
-  const branch = (): Branch => [condition, inlineOrSave(`${name}_new`, converted, scope)]
-  store.assigned.set(
-    name,
-    condition === 'true'
-      ? storeAsPlaybookVariable(name, converted, scope)
-      : storeChoice(name, [branch()], current ?? UNDEFINED, scope),
-  )
+  if (condition === 'true') {
+    store.assigned.set(name, storeAsPlaybookVariable(name, converted, scope))
+    return
+  }
+  const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
+  const choice = storeChoice(name, [branch], current ?? UNDEFINED, scope)
+  const earlier = store.assigned.get(name)
+  const earlierWhen = typeof earlier === 'object' ? (store.conditional.get(earlier)?.when ?? 'true') : 'false'
+  if (earlierWhen !== 'true') {
+    const otherwise = resolveIncluded(name, store.included, scope)?.cel
+    store.conditional.set(choice, { when: anyOf([earlierWhen, condition]), otherwise })
+  }
+  store.assigned.set(name, choice)
 }
 
 function findVariableDefinition(name: string, scope: Scope): CelValue | undefined {

@@ -1,4 +1,5 @@
 import { ModuleArgs, UndecidedArgumentError } from './args.ts'
+import { createFieldOnlyValue, requireName } from './builtins.ts'
 import {
   anyOf,
   type CelValue,
@@ -133,7 +134,14 @@ const readServices: Reader = (_, result) => {
 const readUri: Reader = (args, result) => {
   args.ignore('return_content', 'body_format', 'timeout')
   args.requireDefaults({ method: 'GET', status_code: 200, validate_certs: true })
-  const argv = ['curl', '-fsSL', '--max-time', '20', '--', args.requireText('url')]
+  // Facts are read on every host, so the command itself leaves the address alone where the task is skipped.
+  const samples = result.scope.onAllHosts().sample(result.when)
+  const isKnown = samples.every(
+    ({ situation, value }) => value !== undefined && situation.system === undefined,
+  )
+  const script = 'if [ "$1" = true ]; then curl -fsSL --max-time 20 -- "$2"; else echo {}; fi'
+  const runs = isKnown && result.when !== 'true' ? `\${{ string(${result.when}) }}` : 'true'
+  const argv = shellScript(script, runs, args.requireText('url'))
   const [json, text] = [defineFact(result, '', argv, 'json'), defineFact(result, '_content', argv, 'text')]
   result.scope.warn(
     'each host asks the address when the plan is made, if a step uses the answer, and white space around the answer is dropped',
@@ -145,6 +153,16 @@ const readUri: Reader = (args, result) => {
   })
 }
 
+const readUnit: Reader = (args, result) => {
+  const unit = args.requireText('name')
+  const readProperty = (key: CelValue): CelValue => {
+    const property = requireName(key)
+    const argv = ['systemctl', 'show', '--value', `--property=${property}`, '--', unit]
+    return { cel: defineFact(result, `_${property}`, argv, 'text'), kind: 'text' }
+  }
+  return createTaskResult(result, { ...succeeded, status: () => createFieldOnlyValue(readProperty) })
+}
+
 const READERS: { readonly [module: string]: Reader } = {
   stat: (args, result) => readStat(result, readFilePath(args), readStatOptions(args)),
   slurp: (args, result) => defineFileContentFact(result, readFilePath(args)),
@@ -153,6 +171,8 @@ const READERS: { readonly [module: string]: Reader } = {
   package_facts: readPackages,
   service_facts: readServices,
   uri: readUri,
+  systemd: readUnit,
+  systemd_service: readUnit,
 }
 
 /** Converts `stat` in a loop to one fact about all paths. */
@@ -185,6 +205,7 @@ export function readModuleResult(
   // Most `uri` tasks check that a server answers, and become a step that waits.
   const wantsAnswer = isLocal && task['register'] !== undefined && task['until'] === undefined
   if (read === undefined || (module === 'uri' && !wantsAnswer)) return undefined
+  if (read === readUnit && Object.keys(values).join() !== 'name') return undefined
   const hasLoop = findLoopKey(task) !== undefined
   const isRepeated = result.scope.fields.loopVars.size > 0 || task['until'] !== undefined
   if (isHandler || isRepeated || (hasLoop && module !== 'stat'))

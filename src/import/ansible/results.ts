@@ -45,6 +45,13 @@ export function createTaskResult(
   })
 }
 
+/** The result of a task that is skipped on all hosts. */
+export const SKIPPED_RESULT = createFieldOnlyValue(key => {
+  const name = requireName(key)
+  if (/^(skipped|changed|failed)$/.test(name)) return createLiteral(name === 'skipped')
+  return { cel: `refuse("a skipped task has no '${name}'")`, definedIf: 'false' }
+})
+
 /** Defines a playbook fact and returns its CEL reference. A command that varies by operating system becomes several facts. */
 export function defineFact(
   context: ResultContext,

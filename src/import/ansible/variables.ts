@@ -2,7 +2,7 @@ import { canonicalJson } from '../../plan/canonical.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Playbook } from '../../playbook/schema.gen.ts'
-import type { CelValue } from './celValue.ts'
+import { type CelValue, requireShortExpressions } from './celValue.ts'
 import { PlaybookFacts } from './facts.ts'
 import { type SampleHost, Sampler, type VariableMap } from './samples.ts'
 
@@ -27,6 +27,11 @@ export class PlaybookVariables {
   readonly included: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. For an unconvertible one, the entry is the error text. */
   readonly assigned = new Map<string, CelValue | string>()
+  /** For a value in `assigned` that `set_fact` gave only where `when` holds: the expression that the other hosts had then. */
+  readonly conditional = new WeakMap<
+    CelValue,
+    { readonly when: string; readonly otherwise: string | undefined }
+  >()
   /** Facts that modules such as `getent` have gathered, by their name under `ansible_facts`. */
   readonly gathered = new Map<string, CelValue>()
   /** Variables that are used but not defined anywhere, with how each is used. */
@@ -61,6 +66,7 @@ export class PlaybookVariables {
 
   /** Adds a playbook variable and returns its name, with a number appended on a clash. Hosts may override it if `yieldsToHosts`. */
   define(wanted: string, value: Json, yieldsToHosts = false): string {
+    requireShortExpressions(value)
     const base = wanted.replaceAll(/\W/g, '_')
     for (let i = 1; ; i++) {
       const name = i === 1 ? base : `${base}_${i}`

@@ -33,7 +33,7 @@ export interface ExpressionLanguage {
   later(source: string, scope: Scope): DeferredCondition | undefined
 }
 
-const MAX_EXPRESSION_CHARS = 2_000
+export const MAX_EXPRESSION_CHARS = 2_000
 const SECRET_REFERENCE = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)$/
 /** Name of the RE2-based replacement for `matches`. cel-js does not allow overriding its built-in, which uses a backtracking RegExp. */
 const SAFE_MATCHES = 'matches_in_bounded_time'

@@ -203,14 +203,17 @@ def ansible(play, start, observe):
     is_plain = len(play['tasks']) == 1 and not keywords and '{{' not in json.dumps(args)
     if not is_plain or name != 'command' and loader.action_loader.has_plugin(name):
         return run_twice(lambda: run_play(play), observe)
+    return run_twice(lambda: call_module_in_child(name, args), observe)
+
+
+def call_module_in_child(name, args):
     import_module(name)
     reader, writer = os.pipe()
     if (pid := os.fork()) == 0:
         try:
-            os.write(writer, json.dumps(run_twice(lambda: call_module(name, args), observe)).encode())
-        except Exception:
-            traceback.print_exc()
-        os._exit(0)
+            os.write(writer, json.dumps(call_module(name, args)).encode())
+        finally:
+            os._exit(0)
     os.close(writer)
     with open(reader) as answer:
         text = answer.read()

@@ -34,7 +34,41 @@ const onDebs = {
   },
 } as const
 
+/** Debian's dnf and rpm with two versions of an empty package. Covering apt's programs makes runbook take dnf. */
+const WITH_RPMS = {
+  packages: 'dnf rpm createrepo-c',
+  prepare: `for program in apt-cache apt-get dpkg dpkg-query; do mount --bind /dev/null /usr/bin/$program; done
+mkdir /tmp/repo; cd /tmp/repo
+for version in 1.0 2.0; do
+  printf 'Name: app\\nVersion: %s\\nRelease: 1\\nSummary: a\\nLicense: a\\nBuildArch: noarch\\n%%description\\n%%files\\n' $version >app.spec
+  HOME=/tmp rpmbuild --quiet -bb -D '_tmppath /tmp' -D "_rpmdir $PWD" app.spec
+done
+createrepo_c -q .; busybox httpd -p 127.0.0.1:8000`,
+}
+
+const DNF_SETTINGS = '[main]\ngpgcheck=0\nreposdir=/none\n[ours]\nname=ours\nbaseurl=file:///tmp/repo\n'
+
 export const PACKAGE_CASES: Subjects = {
+  dnf: {
+    machine: WITH_RPMS,
+    folders: ['/etc', '/root'],
+    isSlow: true,
+    ignored: /^\/var\/lib\/(dnf|rpm)$|\.rpmdb$/,
+    inspect: { packages: 'rpm -qa' },
+    draw: draw =>
+      callModule(
+        'dnf',
+        {
+          disable_gpg_check: true,
+          ...draw.pick<Arguments[]>(
+            { name: 'app', state: draw.pick('present', 'absent', 'latest') },
+            { name: draw.pick('app-1.*', 'app-2.*', 'http://127.0.0.1:8000/noarch/app-2.0-1.noarch.rpm') },
+          ),
+        },
+        writeFile('/etc/dnf/dnf.conf', DNF_SETTINGS),
+        draw.pick('rpm --initdb', 'rpm -i --force-debian /tmp/repo/noarch/app-1.0-1.noarch.rpm'),
+      ),
+  },
   apt: {
     ...onDebs,
     draw: draw =>

@@ -54,6 +54,12 @@ function drawKeywords(draw: Draw): Case {
     group: '{{ item.group | default(omit) }}',
   }
   const play = draw.pick<Omit<Case, 'setup'>[]>(
+    {
+      tasks: [
+        { ...log, when: false, register: 'r' },
+        printTask("{{ r is defined }} {{ r is skipped }} {{ r.stdout | default('none') }}"),
+      ],
+    },
     { tasks: [{ ...edit, notify: 'r' }], handlers: [{ ...log, listen: 'r' }] },
     {
       tasks: [

@@ -35,6 +35,7 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^a file that is fetched again/, /^f owner$/, /chown/],
   [/^a checkout of another branch/, /^commit$|^f\/a content$/, /clone -qb old/],
   [/^a package that came as a dependency/, /^automatic$/, /install app/],
+  [/^a file that replaces a link/, /^f owner$/, /ln -s real/],
   [/^links below the folder/, /^(target (mode|owner)|f\/link link owner)$/],
   [/^the option gets the same value/, /^(f|real) (content|last line end)$/],
   [/^the limit gets the same value/, /^(f|real) (content|last line end)$/],

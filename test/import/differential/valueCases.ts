@@ -95,8 +95,12 @@ export const VALUE_CASES: Subjects = {
   include_vars: {
     draw: draw => ({
       setup: [],
-      vars: { by_system: 'none', family: draw.pick('Debian', 'RedHat') },
+      vars: { ...draw.someKeys(50, { by_system: ['none'] }), family: draw.pick('Debian', 'RedHat') },
       tasks: [
+        ...draw.several(2, () => ({
+          set_fact: { by_system: draw.pick('a', 'b') },
+          when: `family == '${draw.pick('Debian', 'RedHat')}'`,
+        })),
         { include_vars: '{{ family }}.yml', ...draw.someKeys(50, { when: ['family == "Debian"'] }) },
         printTask('{{ by_system }}'),
       ],

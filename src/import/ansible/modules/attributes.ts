@@ -74,6 +74,10 @@ export function completeAttributes(
     task.scope.warn(
       `no mode is given, and Ansible keeps that of an existing ${kind}: here it becomes ${kind === 'file' ? '0644' : '0755'}`,
     )
+  if (kind === 'file' && (attributes.owner === undefined || attributes.group === undefined))
+    task.scope.warn(
+      "a file that replaces a link keeps the owner and group of the link's target unless they are named",
+    )
   if (task.user === undefined) return attributes
   task.scope.warn(
     'the task runs as another user: here root writes the path and gives it to the user, and its group is not that of the user unless it is named',

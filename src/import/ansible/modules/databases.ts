@@ -170,13 +170,14 @@ function runMysql(listNeeded: string, env: Environment, task: TaskContext): Conv
 }
 
 const convertMysqlDatabase: ModuleConverter = (args, task) => {
-  if (Array.isArray(args.peek('name'))) throw new UnsupportedError('several databases in one task')
   const env = readEnvironment(args, {
     ...MYSQL_LOGIN,
     NAME: 'name db',
     ENCODING: 'encoding',
     COLLATION: 'collation',
   })
+  if (task.scope.listTextsOf(env['NAME'] ?? '').some(name => /[,[]/.test(name)))
+    throw new UnsupportedError('several databases in one task')
   if (args.text('target') !== undefined) throw new UnsupportedError("'target' has no runbook equivalent")
   const count =
     'count=$(echo "SELECT count(*) FROM information_schema.schemata WHERE schema_name = $(text "$NAME")" | sql) || exit'

@@ -123,7 +123,9 @@ const convertSysctl: ModuleConverter = (args, task) => {
   task.scope.warn(
     'the parameter is set at once and gets a file of its own in /etc/sysctl.d, instead of a line in the file that Ansible edits',
   )
-  const name = args.requireText('name', 'key').trim()
+  const given = args.requireText('name', 'key').trim()
+  const hasBlanks = task.scope.listTextsOf(given).some(text => text !== text.trim())
+  const name = hasBlanks ? `\${{ toText(${fromPlaybookValue(given).cel}).trim() }}` : given
   return { sysctl: { name, value: /^\d{1,15}$/.test(value) ? Number(value) : value } }
 }
 
