@@ -37,7 +37,7 @@ export const clientPullFact: Fact<PullResult> = {
   name: 'acceptance.front',
   subject: (_, host) => `a pull by the registry's public name from ${host}`,
   about:
-    "A login and a pull of the proof image by the registry's public name, so through the balancer, args {registry, port, repository, ref, actions, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why, push}. With the actions 'pull,push' it also pushes a layer of 14 bytes, always the same. The password is sent only to a certificate that this host trusts.",
+    "A login and a pull of the test image by the registry's public name, so through the balancer, args {registry, port, repository, ref, actions, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why, push}. With the actions 'pull,push' it also pushes a layer of 14 bytes, always the same. The password is sent only to a certificate that this host trusts.",
   scope: 'cluster',
   volatile: true,
   probe: args => ({
@@ -126,8 +126,8 @@ export function buildClientStatusRows(topology: Topology, facts: Facts): readonl
     pull.why !== undefined
       ? row('pull', 'degraded', `fails, ${pull.why}`)
       : pull.pulled === 'absent'
-        ? row('pull', 'absent', 'the login works; no proof image has been pushed')
-        : row('pull', 'ok', 'the login works, and the proof image comes whole'),
+        ? row('pull', 'absent', 'the login works; no test image has been pushed')
+        : row('pull', 'ok', 'the login works, and the test image is pulled intact'),
     pushFailure === undefined
       ? row('push', 'ok', pushSuccess)
       : row('push', 'degraded', `fails, ${pushFailure}`),

@@ -19,12 +19,12 @@ const TEST_TAG = 'proof'
 export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology || !hasLicenseToPush({ topology, facts })) return []
-  // After a migration, DTR's host name leads to another registry, so a test push would not reach DTR.
+  // Skip the test if the load balancer already sends DTR's traffic to the registry that replaces DTR.
   if (topology.loadBalancer?.dtr?.servedBy) return []
   const { replicas } = dtrTopology.dtr
-  const donor = chooseContactReplica(dtrTopology, facts)
-  const client = pickClientHost(topology, donor)
-  const trustStep = buildTrustRegistryStep(dtrTopology, donor, client, after)
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const client = pickClientHost(topology, contactReplica)
+  const trustStep = buildTrustRegistryStep(dtrTopology, contactReplica, client, after)
   const isDown = (replica: ReplicaSpec): boolean => isReplicaDown(dtrTopology, replica, facts)
   const isPortClosed = (replica: ReplicaSpec): boolean => lookUpAnswer(dtrPingQuery(replica), facts) === null
   const lacksImage = (replica: ReplicaSpec) =>
@@ -38,12 +38,12 @@ export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
     .some(replica => isDown(replica) || checkHolds(buildImageIntactCheck(dtrTopology, replica), facts))
   // If the shared storage may already hold the test image, new or restarted DTR replicas only need to pull it.
   const pullOnly = mayHaveImage ? newReplicas : []
-  const pushStep = buildPushTestImageStep(dtrTopology, donor, client, [trustStep.id], pullOnly)
+  const pushStep = buildPushTestImageStep(dtrTopology, contactReplica, client, [trustStep.id], pullOnly)
   const mayBeUnnecessary = (step: Step): Step => ({
     ...step,
     mayFollow: { checks: step.goal, hosts: replicas.map(replica => replica.host) },
   })
-  // UCP may install DTR's missing CA certificate by itself when a replica registers.
+  // If the client lacks DTR's CA certificate, UCP may still install it there when a DTR replica registers.
   const isCaMissing = trustStep.goal.every(check => lookUpAnswer(check, facts) === null)
   const isRegistryStopped = replicas.every(isPortClosed) && replicas.some(isDown)
   return [
@@ -134,10 +134,10 @@ function buildSameDigestCheck(
   return { ...query, args: { ...query.args, digest: referenceDigest }, is: { same: true } }
 }
 
-/** Installs DTR's CA certificate in the client's /etc/docker/certs.d, in case UCP has not distributed it. */
+/** Installs DTR's CA certificate in Docker's certs.d folder on the client host, in case UCP has not done so. */
 function buildTrustRegistryStep(
   dtrTopology: DtrTopology,
-  donor: ReplicaSpec,
+  contactReplica: ReplicaSpec,
   client: HostName,
   needs: readonly StepId[],
 ): Step {
@@ -156,7 +156,7 @@ function buildTrustRegistryStep(
       {
         write: `${folder}/ca.crt`,
         content: certificates?.ca ?? {
-          fact: { fact: 'dtr.ca', host: donor.host, args: { port: donor.httpsPort } },
+          fact: { fact: 'dtr.ca', host: contactReplica.host, args: { port: contactReplica.httpsPort } },
           pick: 'pem',
         },
         mode: '0644',
@@ -170,7 +170,7 @@ function buildTrustRegistryStep(
 
 function buildPushTestImageStep(
   dtrTopology: DtrTopology,
-  donor: ReplicaSpec,
+  contactReplica: ReplicaSpec,
   client: HostName,
   needs: readonly StepId[],
   pullOnly: readonly ReplicaSpec[],
@@ -179,14 +179,14 @@ function buildPushTestImageStep(
   const name = registryName(dtrTopology.dtr.externalUrl)
   const image = `${adminUsername}/${TEST_REPOSITORY}`
   const admin = curlLoginConfig(adminUsername, adminPassword)
-  const repositoryArgs = [String(donor.httpsPort), adminUsername, TEST_REPOSITORY]
+  const repositoryArgs = [String(contactReplica.httpsPort), adminUsername, TEST_REPOSITORY]
   const createRepository = ['sh', '-c', repositoryScript, 'runbook-acceptance-repository', ...repositoryArgs]
   const pushImage = ['sh', '-c', pushScript, 'runbook-acceptance-push', name, image, TEST_TAG, adminUsername]
   const replicas = dtrTopology.dtr.replicas.filter(replica => !pullOnly.includes(replica))
   const goal = replicas.map(replica => buildImageIntactCheck(dtrTopology, replica))
   const sameDigestChecks = replicas
-    .filter(replica => replica !== donor)
-    .map(replica => buildSameDigestCheck(dtrTopology, donor, replica))
+    .filter(replica => replica !== contactReplica)
+    .map(replica => buildSameDigestCheck(dtrTopology, contactReplica, replica))
   return {
     ...stepDefaults,
     id: `acceptance.push@${client}`,
@@ -196,7 +196,7 @@ function buildPushTestImageStep(
     host: client,
     needs,
     run: [
-      { exec: { argv: createRepository, stdin: admin }, on: donor.host, timeoutSeconds: 120 },
+      { exec: { argv: createRepository, stdin: admin }, on: contactReplica.host, timeoutSeconds: 120 },
       { exec: { argv: pushImage, stdin: adminPassword }, timeoutSeconds: 300 },
       // Poll the DTR replicas instead of checking once, because storage caches can delay a new image.
       { await: [...goal, ...sameDigestChecks], withinSeconds: 90 },

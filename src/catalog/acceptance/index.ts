@@ -57,11 +57,11 @@ export const acceptance: Product = {
 function buildTestImageStatusRow(check: Check, facts: Facts): StatusRow {
   const common = { item: 'push and pull', host: check.host }
   if (checkHolds(check, facts))
-    return { ...common, state: 'ok', detail: 'the proof image comes whole through this replica' }
+    return { ...common, state: 'ok', detail: 'this replica serves the test image intact' }
   const answer = lookUpAnswer(check, facts)
   if (answer === undefined) return { ...common, state: 'unknown', detail: 'could not tell' }
-  if (answer === null) return { ...common, state: 'absent', detail: 'no proof image has been pushed' }
-  return { ...common, state: 'degraded', detail: 'the proof image does not come whole through this replica' }
+  if (answer === null) return { ...common, state: 'absent', detail: 'no test image has been pushed' }
+  return { ...common, state: 'degraded', detail: 'this replica does not serve the test image intact' }
 }
 
 function buildTestImageChecks(topology: Topology): readonly Check[] {

@@ -18,7 +18,7 @@ import { exit } from '../os/model.ts'
 import { getStoredLicense, getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { daemonError, daemonUnreachable } from '../docker/modelErrors.ts'
 
-/** Simulates the acceptance scripts: creating the repository, pushing and pulling. */
+/** Simulates the scripts of DTR's end-to-end test, which create a repository, push an image and pull it. */
 export const acceptanceModel: CommandModel = (line, host, simulation) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
   if (program !== 'sh' || flag !== '-c') return undefined

@@ -35,7 +35,10 @@ config=$(cat)
 name=\${registry%:*}
 own=https://$registry url=https://$name:$port`
 
-/** Shell code that gets a registry token for `actions`. Expects a curl wrapper `get`, and the headers of GET /v2/ in `$challenge`. */
+/**
+ * Shell code that gets a registry token for `actions`, such as 'pull'.
+ * The calling script must define `get`, a curl wrapper, and put the registry's response headers in `$challenge`.
+ */
 const logIn = (actions: string): string => `denied='status 404'
 challenge=$(printf '%s' "$challenge" | tr -d '\\r' | grep -i '^www-authenticate:')
 case $challenge in
@@ -56,8 +59,9 @@ accept='Accept: application/vnd.docker.distribution.manifest.v2+json, applicatio
 first_of() { tr -d '\\n' | sed -n 's/.*"manifests" *: *\\[//p' | grep -o 'sha256:[0-9a-f]\\{64\\}' | head -n 1; }`
 
 /**
- * Start of a script that logs in to the DTR replica on this host. Defines `as` (curl with that login), `$url` and `$accept`.
- * Arguments: REGISTRY PORT REPOSITORY …. Stdin: a curl configuration with the login.
+ * Shell code that logs in to the DTR replica on this host. Later code can use `$url`, `$accept` and the function `as`, which
+ * runs curl with that login.
+ * Arguments: REGISTRY PORT REPOSITORY. Stdin: a curl configuration with the credentials.
  */
 export const LOG_IN_TO_LOCAL_REPLICA = `${READ_ARGUMENTS}
 get() { curl -sS -k --max-time 10 --resolve "$name:$port:127.0.0.1" -H "Host: $registry" "$@"; }
@@ -109,9 +113,10 @@ done
 echo "digest $digest blobs $count"`
 
 /**
- * Pulls and verifies an image through the local replica. Prints `digest D blobs N`, `absent` or `broken D`. Exits with
- * 70 if the host has no replica. The login is sent only to a token endpoint under the registry's name. Arguments:
- * REGISTRY PORT REPOSITORY TAG-OR-DIGEST. Stdin: a curl configuration with the login.
+ * Pulls an image from the DTR replica on this host and verifies its checksums.
+ * Arguments: REGISTRY PORT REPOSITORY TAG-OR-DIGEST.
+ * Stdin: a curl configuration with the credentials, which are sent only to the registry's own token endpoint.
+ * Prints `digest D blobs N`, `absent` or `broken D`. Exits with 70 if the host has no replica.
  */
 export const pullScript = `${LOG_IN_TO_LOCAL_REPLICA}
 ${READ_TAG}

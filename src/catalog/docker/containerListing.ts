@@ -7,7 +7,6 @@ export function containersPath(name: string): string {
   return `/containers/json?all=1&${filterParameter({ name: [name] })}`
 }
 
-/** Returns the Engine API path that is equivalent to `docker volume ls --filter name=NAME`. */
 export function volumesPath(name: string): string {
   return `/volumes?${filterParameter({ name: [name] })}`
 }

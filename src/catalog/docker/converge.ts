@@ -15,11 +15,9 @@ import { buildInterleavedUpgradeSteps } from '../upgrades/steps.ts'
 const SECTION = 'Docker Engine'
 const UNIT = 'docker'
 
-/**
- * Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. If Docker, UCP and DTR
- * must be upgraded in turns to stay compatible, that whole sequence runs first.
- */
+/** Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. */
 export const convergeEngines: StepPlanner = initial => {
+  // If Docker, UCP and DTR must be upgraded in turns to stay compatible, that whole sequence runs first.
   const interleavedUpgrade = planInterleavedUpgrade(initial.topology, initial.facts)
   const combinedUpgradeSteps = interleavedUpgrade
     ? buildInterleavedUpgradeSteps(initial.topology, interleavedUpgrade, initial.facts, initial.after)
@@ -81,7 +79,7 @@ function buildStartEngineStep(
   isEngineStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...engineQuery({ docker }, host), is: { asWanted: true } }
-  // This check always passes. Its only purpose is to make the planner read the stopped Docker Engine's data folder.
+  // This empty check always passes. It is added so that planning reads the data folder of the stopped Docker Engine.
   const dataFolderProbe: readonly Check[] = isEngineStopped ? [{ ...stoppedEngineQuery(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = startServiceStep(

@@ -96,8 +96,8 @@ export function requireJsonArray(jsonArray: Json | undefined): readonly Json[] {
 }
 
 /**
- * Waits for a Docker event that matches the filter in $1. curl writes to /dev/full, so it stops (exit 23) at the first
- * event. Events of the past second count too, because they may have happened after the last poll.
+ * Waits for a Docker event that matches the filter in $1, including events of the past second, which the last poll may have
+ * missed. To stop at the first event, curl writes to a device that is always full, and so exits with 23.
  */
 const AWAIT_EVENT_SCRIPT = `${REQUIRE_STANDARD_SOCKET}
 ${CURL} -sfN --max-time 10 -o /dev/full "http://localhost/events?since=$(($(date +%s) - 1))&$1"

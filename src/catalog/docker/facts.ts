@@ -19,7 +19,7 @@ export type Engine = {
   /** Version of the Docker daemon, or of the docker CLI while the daemon is stopped. */
   readonly version: string
   readonly running: boolean
-  /** True if the version matches the wanted version, or if no version was specified. */
+  /** True if the installed Docker Engine has the requested version, or if no version was requested. */
   readonly asWanted: boolean
 }
 
@@ -48,7 +48,7 @@ export const engineFact: Fact<Engine> = {
   },
 }
 
-/** Checks for a minimum Docker Engine version, so that an intermediate upgrade still counts as done after later upgrades. */
+/** Whether Docker Engine has at least a given version. With this check, an upgrade step stays done after further upgrades. */
 export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly running: boolean }> = {
   name: 'docker.reached',
   subject: (_, host) => `the new Docker Engine on ${host}`,
@@ -67,7 +67,6 @@ export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly ru
   },
 }
 
-/** Detects an installed Docker Engine whose version differs from the playbook's. */
 export const otherEngineVersionFact: Fact<{ readonly version: string }> = {
   name: 'docker.otherengine',
   about: 'An engine of another version than args {wanted}: null if there is none, else {version}.',
@@ -93,7 +92,7 @@ export const containersFact: Fact<{ readonly [name: string]: Container }> = {
   about:
     'Containers whose names begin with args {prefix}, including stopped ones: {[name]: {up, health, image}}.',
   scope: 'cluster',
-  // Docker's name filter matches substrings, so `parse` checks the prefix again.
+  // Docker's name filter matches anywhere in a name, so the parser below filters by prefix again.
   probe: args => ({
     argv: [
       ...['docker', 'ps', '--all', '--no-trunc', '--filter', `name=${requireStringArg(args, 'prefix')}`],

@@ -53,7 +53,7 @@ docker swarm update --snapshot-interval "$old" >/dev/null && exit "$made"`
 export const STOP_ENGINE_SCRIPT = `systemctl stop docker.socket 2>/dev/null
 exec systemctl stop docker`
 
-/** Makes a host leave its old swarm, unless that swarm still has a leader. Waits up to 60 s, because Docker notices a lost quorum late. */
+/** Makes a host leave its old swarm once that swarm has no leader. Waits up to 60 s for Docker to notice the lost leader. */
 export const LEAVE_STALE_SWARM_SCRIPT = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 i=0
 while docker node ls >/dev/null 2>&1; do

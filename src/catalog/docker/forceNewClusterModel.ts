@@ -20,7 +20,6 @@ import { daemonError } from './modelErrors.ts'
 const NOT_A_MANAGER = 'This node is not a swarm manager.'
 const FORCE_NEW_CLUSTER_MS = 20_000
 
-/** Simulates the quorum recovery and autolock scripts. Returns undefined for any other script. */
 export function simulateRecoveryScript(
   scriptName: string,
   args: readonly string[],
@@ -112,7 +111,8 @@ function simulateRemoveDeadNodes(hostname: string, manager: string, simulation: 
   for (const [id, node] of Object.entries(membership.swarm.nodes)) {
     if (node.hostname !== hostname || isNodeUp(simulation, node)) continue
     Reflect.deleteProperty(membership.swarm.nodes, id)
-    membership.swarm.struck = [...(membership.swarm.struck ?? []), id]
+    const removedIds = membership.swarm.struck ?? []
+    membership.swarm.struck = [...removedIds, id]
   }
   return exit(0)
 }

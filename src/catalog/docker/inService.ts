@@ -9,8 +9,8 @@ import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 
 type BalancedProduct = 'ucp' | 'dtr'
 
-/** Returns the load-balanced products (UCP, DTR) whose health check passes on the host. */
-export function findServedProducts(
+/** Returns which of UCP and DTR are both healthy on the host and behind the load balancer. */
+export function listHealthyBalancedProducts(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -54,7 +54,9 @@ export function waitForPeers(
   const enableOps: Op[] = []
   const checks: Check[] = []
   for (const peer of topology.docker.hosts.filter(other => other !== host)) {
-    const served = findServedProducts(topology, facts, peer).filter(product => products.includes(product))
+    const served = listHealthyBalancedProducts(topology, facts, peer).filter(product =>
+      products.includes(product),
+    )
     const inServiceChecks = buildInServiceChecks(topology, facts, peer, served)
     checks.push(...inServiceChecks)
     if (inServiceChecks.every(check => checkHolds(check, facts))) continue

@@ -49,7 +49,7 @@ export const docker: Product = {
 function buildEngineStatusRow(topology: Topology, facts: Facts, host: HostName): StatusRow {
   const row = { item: 'Docker Engine', host }
   const engine = lookUpAnswer(engineQuery(topology, host), facts)
-  if (engine === undefined) return { ...row, state: 'unknown', detail: 'could not be told' }
+  if (engine === undefined) return { ...row, state: 'unknown', detail: 'could not be determined' }
   if (engine === null) return { ...row, state: 'absent', detail: 'not installed' }
   if (engine.running && engine.asWanted) return { ...row, state: 'ok', detail: engine.version }
   const problem = engine.running ? `wanted ${topology.docker.version}` : 'not running'

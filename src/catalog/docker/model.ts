@@ -66,7 +66,7 @@ const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, simulati
     const result = runNested?.({ argv: args, env })
     return result && unlockSwarmAfterCommand(result, stdin ?? '', host, simulation)
   }
-  if (scriptName === 'runbook-docker-asleep') return simulateDataFolderListing(simulation, host)
+  if (scriptName === 'runbook-docker-asleep') return simulateReadDockerDataFolder(simulation, host)
   if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, simulation, runNested)
   if (scriptName === 'runbook-docker-halt') return simulateStopDockerScript(host, simulation)
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
@@ -76,8 +76,7 @@ const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, simulati
   return simulateRecoveryScript(scriptName, args, host, simulation)
 }
 
-/** Simulates the script that reads the data folder of a stopped engine. */
-function simulateDataFolderListing(simulation: Simulation, host: string): Exit {
+function simulateReadDockerDataFolder(simulation: Simulation, host: string): Exit {
   const lines = readEngineState(simulation, host).swarm === null ? [] : ['member']
   if (findNodeOfHost(simulation, host)?.node.role === 'manager') lines.push('manager')
   for (const [name, { image, labels }] of Object.entries(listContainersOnHost(simulation, host))) {

@@ -5,9 +5,10 @@ import { installPackagesOps, execOp } from '../os/steps.ts'
 import { addPackageRepositoryOps } from './engine.ts'
 
 /**
- * Verifies and installs the package files in FOLDER, then deletes FOLDER. KEEP=yes forbids removing other packages.
- * zypper gets FOLDER as an empty repository directory, because `--disable-repositories` would also hide the package files.
- * Arguments: MANAGER FOLDER KEEP, then one sha256sum line per package.
+ * Verifies and installs the package files in FOLDER, then deletes FOLDER.
+ * Arguments: MANAGER FOLDER KEEP, then one sha256sum line per package. KEEP=yes forbids removing other packages.
+ * To keep zypper offline, it is told to look for repositories in FOLDER, which has none. Its option `--disable-repositories`
+ * cannot be used, because that also hides the package files.
  */
 const INSTALL_SCRIPT = `${APT}
 manager=$1 folder=$2 keep=$3
@@ -24,10 +25,10 @@ cd / && rm -rf -- "$folder"`
 export const INSTALL_SCRIPT_NAME = 'runbook-docker-packages'
 
 export interface EnginePackages {
-  /** Uploads the package files. Uploading is slow but harmless, so it runs before the host is drained. */
+  /** Operations that upload the Docker packages. They are slow but harmless, so they run before the host is drained. */
   readonly send: readonly Op[]
   readonly source: readonly Op[]
-  /** Installs the packages, which may start or restart the engine. */
+  /** Operations that install the Docker packages, which may start or restart Docker. */
   readonly install: readonly Op[]
 }
 

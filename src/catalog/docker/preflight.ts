@@ -42,13 +42,12 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
   }
   return applyAcceptances(topology, dockerPreflightPages, [
     ...findings,
-    ...checkPackageVersion(topology, firstHostByVersion),
+    ...checkPackagesMatchRunningEngine(topology, firstHostByVersion),
     ...checkOverlayAddressSpace(topology, facts),
   ])
 }
 
-/** Warns if new hosts would get a different patch release of Docker Engine than the existing hosts run. */
-function checkPackageVersion(
+function checkPackagesMatchRunningEngine(
   { docker }: Topology,
   hostByVersion: ReadonlyMap<string, HostName>,
 ): readonly Finding[] {
@@ -123,7 +122,6 @@ function collectNodeListsFromManagers(facts: Facts): readonly (readonly Node[])[
   })
 }
 
-/** Returns recovery advice for each host whose swarm is locked, failed or pending. */
 export function describeSwarmRecovery(
   facts: Facts,
   hosts: readonly HostName[],
@@ -135,8 +133,8 @@ export function describeSwarmRecovery(
   const unlockAdvice = `the swarm is locked on ${locked.join(', ')}: \`runbook recover ${section}-locked FILE\`, or type \`docker swarm unlock\` there`
   return [
     ...(locked.length > 0 ? [unlockAdvice] : []),
-    ...broken.map(host => `the swarm on ${host} is in error: \`journalctl -u docker\` there says why`),
-    ...pending.map(host => `${host} is on its way back into the swarm: see again in half a minute`),
+    ...broken.map(host => `the swarm on ${host} is in an error state: see \`journalctl -u docker\` there`),
+    ...pending.map(host => `${host} is reconnecting to the swarm: check again in half a minute`),
   ]
 }
 

@@ -12,9 +12,10 @@ export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quor
   const voters = managers.map(host => {
     const swarmIs = (is: Check['is']): Check => ({ fact: 'docker.swarm', host, is })
     // A locked or failed swarm manager does not report its role, but still counts towards the quorum.
+    const alwaysTrue = swarmIs({})
     return getSwarmOutage(facts, host) === undefined
       ? { name: host, member: swarmIs({ manager: true }), up: swarmIs({ state: 'active', quorum: true }) }
-      : { name: host, member: swarmIs({}), up: swarmIs({ state: 'active' }) }
+      : { name: host, member: alwaysTrue, up: swarmIs({ state: 'active' }) }
   })
   return [{ name: 'swarm raft', voters: [...voters, ...findUnlistedVoters(topology, facts)] }]
 }

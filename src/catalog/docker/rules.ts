@@ -140,7 +140,7 @@ function checkPackageVersions({ docker }: Topology): readonly Finding[] {
     const [, version] = ENGINE_PACKAGE_VERSION.exec(packageName) ?? []
     if (version === undefined || version === docker.version || version.startsWith(`${docker.version}.`))
       return []
-    const message = `this installs ${version}, and 'docker.version' is ${docker.version}`
+    const message = `this package installs Docker Engine ${version}, but 'docker.version' is ${docker.version}`
     const help = 'use the same version in docker.version and docker.install.packages'
     return [createFinding('RB0406', ['docker', 'install', 'packages', index], message, help)]
   })

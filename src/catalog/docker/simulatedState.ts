@@ -9,7 +9,6 @@ export interface SimulatedContainer {
   startsMs: number
   /** Simulated time at which the container becomes healthy; null if it has no health check. */
   healthyMs: number | null
-  /** Null while the container is running. */
   exitCode: number | null
   labels: { [name: string]: string }
 }
@@ -26,7 +25,7 @@ export interface EngineState {
   /** While an attempt to join a swarm hangs: the address (ADDRESS:2377) of the manager that this engine tries to reach. */
   asks?: string
   containers: { [name: string]: SimulatedContainer }
-  /** Pulled images, grouped by the installer image that lists them. */
+  /** Images on the host, keyed by the UCP or DTR installer image whose release they belong to. */
   images?: { [bootstrapper: string]: string[] }
   volumes: {
     [name: string]: { driver: string; options: { [name: string]: string }; files: { [path: string]: string } }
@@ -41,11 +40,11 @@ export interface SimulatedNode {
   availability: 'active' | 'pause' | 'drain'
   labels: { [name: string]: string }
   tasks?: string[]
-  /** When the node was drained. Its tasks stop TASKS_END_AFTER_MS later. */
+  /** Simulated time at which the swarm node was drained. Its tasks stop after a grace period. */
   drainedMs?: number
-  /** When the node was demoted. UCP's manager containers disappear RECONCILED_AFTER_MS later. */
+  /** Simulated time at which the swarm node was demoted. UCP removes its manager containers a little later. */
   demotedMs?: number
-  /** Simulated time at which the engine stopped responding. The node stays "Ready" for MISSED_AFTER_MS. */
+  /** Simulated time at which the node's Docker Engine stopped responding. The swarm notices only after some heartbeats. */
   silentMs?: number
   joinedMs: number
   /** Simulated time from which managers list the node as ready. */
@@ -83,13 +82,12 @@ export interface SimulatedSwarm {
   struck?: string[]
 }
 
-/** Time until the tasks of a drained node end (Docker's default stop grace period). */
+/** Time from draining a swarm node until its tasks have stopped (Docker's default stop grace period). */
 export const TASKS_END_AFTER_MS = 10_000
 /** Time until UCP removes its manager containers from a demoted node. Real hosts take minutes. */
 const RECONCILED_AFTER_MS = 45_000
 /** Time until managers mark an unresponsive node as down: three heartbeats of five seconds. */
 export const MISSED_AFTER_MS = 15_000
-/** Delay between a node joining and being listed as ready. */
 export const READY_AFTER_MS = 3_000
 
 /** Returns a simulated host's Docker state for modification, creating it if missing. */

@@ -1,6 +1,6 @@
 import { DOCKER_LIFECYCLE, type SupportLine } from '../supportLine.ts'
 
-/** Source of the end-of-life dates of Mirantis Container Runtime (MCR). */
+/** Web page with the end-of-life dates of the Docker Engine releases that Mirantis maintains. */
 const BRANCHES = 'https://github.com/moby/moby/blob/master/project/BRANCHES-AND-TAGS.md'
 
 /** Docker Engine release lines that UCP runs on, with their end-of-support dates, oldest first. */

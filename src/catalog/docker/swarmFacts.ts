@@ -198,7 +198,7 @@ export const joinTokenFact: Fact<{ readonly token: string }> = {
   },
 }
 
-/** Swarm configs are immutable, so UCP stores each change as `NAME-0`, `NAME-1` and so on [docker/licensing: storage.go]. */
+/** Finds a swarm config by name. Configs are immutable, so UCP numbers them `NAME-0`, `NAME-1` (docker/licensing, storage.go). */
 export const swarmConfigFact: Fact<{ readonly name: string }> = {
   name: 'docker.config',
   about:
@@ -218,7 +218,7 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
   },
 }
 
-/** Reports a swarm node's role and availability. A removed node counts as demoted and drained, so that a resumed removal skips those steps. */
+/** A swarm node's role and drain state. A removed node counts as a drained worker, so a resumed run does not drain it again. */
 export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
   name: 'docker.duty',
   about:
@@ -389,12 +389,12 @@ export function buildManagersReachableChecks(observer: HostName, managers: reado
   return managers.map(name => ({ fact: 'docker.node', host: observer, args: { name }, is }))
 }
 
-/** Returns a reference to the join token, which is read from `manager` at run time and never stored. */
+/** Returns a placeholder for the swarm's join token. The token is read from `manager` when the step runs, and never stored. */
 export function buildJoinTokenRef(manager: HostName, role: 'manager' | 'worker'): Value {
   return { fact: factQuery(joinTokenFact, manager, { role }), pick: 'token' }
 }
 
-/** Refers to the host's swarm node by id, because several nodes can share a hostname [moby: daemon/cluster/helpers.go]. */
+/** Returns a placeholder for the host's swarm node id. Unlike hostnames, node ids are unique (moby, helpers.go). */
 export function buildNodeIdRef(host: HostName): Value {
   return { fact: swarmQuery(host), pick: 'nodeId' }
 }

@@ -35,7 +35,6 @@ export const EMPTY_SWARM_INFO = {
   RemoteManagers: null,
 }
 
-/** Simulates the `Swarm` field of `docker info`. */
 export function simulateSwarmInfo(simulation: Simulation, host: string): object {
   const membership = findSwarmOfHost(simulation, host)
   const ownNode = findNodeOfHost(simulation, host)
@@ -205,7 +204,8 @@ interface SwarmRequest {
 }
 
 function simulateSwarmInitApi(body: string, host: string, simulation: Simulation): Exit {
-  if (findSwarmOfHost(simulation, host) || readEngineState(simulation, host).asks !== undefined)
+  const { asks: pendingJoinAddress } = readEngineState(simulation, host)
+  if (findSwarmOfHost(simulation, host) || pendingJoinAddress !== undefined)
     return apiErrorResponse(ALREADY_IN_SWARM)
   const request = JSON.parse(body) as SwarmRequest
   const { DefaultAddrPool, SubnetSize, DataPathPort } = request
@@ -233,7 +233,8 @@ function resolveAdvertiseAddress(
 }
 
 function simulateSwarmJoinApi(body: string, host: string, simulation: Simulation): Exit | PendingCommand {
-  if (findSwarmOfHost(simulation, host) || readEngineState(simulation, host).asks !== undefined)
+  const { asks: pendingJoinAddress } = readEngineState(simulation, host)
+  if (findSwarmOfHost(simulation, host) || pendingJoinAddress !== undefined)
     return apiErrorResponse(ALREADY_IN_SWARM)
   const request = JSON.parse(body) as SwarmRequest
   return { tookMs: JOIN_TAKES_MS, finish: laterSimulation => completeJoin(request, host, laterSimulation) }

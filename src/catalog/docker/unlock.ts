@@ -50,7 +50,7 @@ exit "$code"`
 /** Turns autolock on or off ($1 is true or false). The output contains the unlock key and is discarded. */
 export const SET_AUTOLOCK_SCRIPT = `exec docker swarm update --autolock="$1" >/dev/null`
 
-/** Returns a reference to the unlock key, which is read from `manager` at run time and never stored. */
+/** Returns a placeholder for the swarm's unlock key. The key is read from `manager` when the step runs, and never stored. */
 export function buildUnlockKeyRef(manager: HostName): Value {
   return { join: [{ fact: { fact: unlockKeyFact.name, host: manager }, pick: 'key' }, '\n'] }
 }
@@ -71,7 +71,8 @@ export function findUnlockKey(topology: Topology, facts: Facts, host: HostName):
   const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
   const keySource = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
   if (keySource !== undefined) return buildUnlockKeyRef(keySource)
-  const isSwarmLeaderless = withQuorum.length === 0 && facts.size > 0
+  const wereHostsQueried = facts.size > 0
+  const isSwarmLeaderless = wereHostsQueried && withQuorum.length === 0
   return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
 }
 

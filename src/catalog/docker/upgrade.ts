@@ -6,7 +6,7 @@ import { stepDefaults, serviceRunningCheck } from '../os/steps.ts'
 import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
 import { engineMinVersionFact } from './facts.ts'
-import { findServedProducts, buildBackInBalancerChecks, waitForPeers } from './inService.ts'
+import { listHealthyBalancedProducts, buildBackInBalancerChecks, waitForPeers } from './inService.ts'
 import { engineQuery, getSwarmField } from './preflight.ts'
 import { createUnlockWrapper } from './unlock.ts'
 import { classifyVersionChange } from './versions.ts'
@@ -55,7 +55,7 @@ export function buildUpgradeEngineStep(
   const recoveredChecks = [...upChecks, ...listPassingHealthChecks(topology, facts, host)]
   const withUnlock = createUnlockWrapper(topology, facts, host)
   const balancedProducts = listContainerizedProducts(topology)
-  const served = findServedProducts(topology, facts, host)
+  const served = listHealthyBalancedProducts(topology, facts, host)
   return {
     ...stepDefaults,
     id: `docker.upgrade@${host}${intermediate ? `:${version}` : ''}`,
@@ -115,7 +115,8 @@ function planNodeMaintenance(topology: Topology, facts: Facts, host: HostName, i
       buildHasQuorumCheck(primary),
       ...(isManager ? buildManagersReachableChecks(primary, activePeers) : []),
     ],
-    // Reactivate the node before Docker restarts, because containers on a drained node cannot attach to overlay networks.
+    // Drain the node, then set it active again before Docker restarts: on a drained node, containers cannot attach to
+    // overlay networks.
     drainOps: [
       setAvailability('drain'),
       { await: [noTasksCheck], withinSeconds: 900 },
@@ -127,12 +128,12 @@ function planNodeMaintenance(topology: Topology, facts: Facts, host: HostName, i
   }
 }
 
-/** Returns the products that run in containers and must be drained from the load balancer for a restart. */
+/** Lists the services (UCP, DTR, registry) that run in containers, and so must leave the load balancer while Docker restarts. */
 function listContainerizedProducts({ registry }: Topology): readonly ('ucp' | 'dtr' | 'registry')[] {
   return ['ucp', 'dtr', ...(registry?.image === undefined ? [] : ['registry' as const])]
 }
 
-/** Returns the states that are expected while Docker restarts on a host: it is missing from the swarm, UCP and DTR quorums. */
+/** Lists the outages expected while Docker restarts on a host: its swarm manager, UCP databases and DTR replica are down. */
 export function listExpectedOutagesDuringRestart(
   { dtr, ucp }: Topology,
   host: HostName,

@@ -8,8 +8,8 @@ import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../ucp/cluster
 import { execOp } from '../os/steps.ts'
 
 /**
- * Returns health checks for the other UCP managers and DTR replicas. They run just before the host goes down,
- * so that a cluster that lost one member since planning does not lose a second one.
+ * Returns health checks for the UCP managers and DTR replicas on all other hosts. They run just before this host goes down,
+ * in case another member has failed since planning.
  */
 export function buildPeerHealthChecks(
   topology: Topology,

@@ -8,8 +8,10 @@ import { loginManagerQuery, chooseHealthyManager, type DtrTopology } from './que
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 
 /**
- * The order in which UCP managers get a certificate from a new CA without breaking DTR's logins:
- * first the managers that DTR does not use, then DTR switches to one of those, then the last manager.
+ * The order in which UCP's managers move to a new CA without breaking DTR's logins:
+ * 1. The managers that DTR does not use get their new certificates.
+ * 2. DTR switches to one of those managers.
+ * 3. The manager that DTR used before gets its new certificate.
  */
 export interface CaRotationOrder {
   readonly loginManager: HostName

@@ -33,7 +33,7 @@ export interface DtrChanges {
   /** Healthy DTR replicas to remove after all new replicas have joined. */
   readonly healthyToRemove: readonly ObservedMember[]
   /** Leftover replicas that DTR's database does not list, and that the playbook allows to be destroyed. */
-  readonly strays: readonly StrayReplica[]
+  readonly leftoversToDestroy: readonly StrayReplica[]
   /** Existing DTR replicas that the playbook neither lists nor marks for removal. */
   readonly unlistedReplicas: readonly (ObservedMember | StrayReplica)[]
   /** Upgrade path to the playbook's version; undefined if no replica is installed. */
@@ -44,16 +44,16 @@ export interface DtrChanges {
   readonly changesCertificate: boolean
   /** DTR replicas whose ports differ from the playbook, with their current ports. */
   readonly portChanges: readonly Pick<ReplicaSpec, 'id' | 'httpPort' | 'httpsPort'>[]
-  /** Whether storage is switched before or after new replicas join. New replicas cannot read local disks of others. */
+  /** Whether DTR switches storage before ('first') or after ('last') new replicas join. Images on a local disk must move first. */
   readonly migrationOrder: 'first' | 'last' | undefined
-  /** Replicas of a still empty DTR that cannot reach the object store. Setting the storage again repairs them. */
+  /** Ids of the replicas that cannot reach the object store while DTR has no images yet. Setting the storage again fixes them. */
   readonly idsWithoutStorage: readonly string[]
   readonly changesMountOptions: boolean
   readonly caRotation: CaRotationOrder | CaRotationRefusal | undefined
   readonly isLoginManagerLeaving: boolean
 }
 
-/** The finding that DTR's storage differs from the playbook. Accepting it confirms that the images were copied. */
+/** Code of the error "DTR's storage differs from the playbook". The user accepts this code to confirm that the images were copied. */
 export const STORAGE_DIFFERS = 'RB0858'
 
 export function isImageCopyConfirmed({ accepts }: Topology): boolean {
@@ -67,7 +67,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
   const isListedAbsent = (id: string): boolean => topology.absent?.replicas.includes(id) === true
   const isToBeRemoved = (id: string): boolean =>
     isListedAbsent(id) || (topology.prune === true && !isPlanned(id))
-  const { members, strays } = membership
+  const { members, leftovers } = membership
   const unhealthyToRemove = members.filter(
     member =>
       member.state !== 'healthy' &&
@@ -97,10 +97,10 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     unhealthyToRemove,
     blockingMembers: leaving.filter(needsHost),
     healthyToRemove: leaving.filter(member => !needsHost(member)),
-    strays: strays.filter(stray => isListedAbsent(stray.id) || topology.prune === true),
+    leftoversToDestroy: leftovers.filter(leftover => isListedAbsent(leftover.id) || topology.prune === true),
     unlistedReplicas: [
       ...members.filter(member => !isPlanned(member.id) && !isToBeRemoved(member.id)),
-      ...strays.filter(stray => !isPlanned(stray.id) && !isToBeRemoved(stray.id)),
+      ...leftovers.filter(leftover => !isPlanned(leftover.id) && !isToBeRemoved(leftover.id)),
     ],
     upgradePath:
       membership.version === undefined

@@ -78,7 +78,6 @@ function compareStorageCommand(limit: number | 'all', id: string, target: readon
   return { argv: ['sh', '-c', compareStorageScript, 'runbook-dtr-copied', String(limit), id, ...target] }
 }
 
-/** Returns the query that compares DTR's current storage with `storage`, if that is a path or an NFS export. */
 export function queryStorageCopyComparison(
   storage: StorageSpec,
   { host, id }: ReplicaSpec,

@@ -95,8 +95,9 @@ export function adviseOnHelperContainer(container: HelperContainer | null, host:
     container?.since === undefined ? '' : ` since ${container.since.slice(0, 19).replace('T', ' ')} UTC`
   if (container?.running === true)
     return `the container dtr-phase2 has been running there${sinceText}. A few minutes are normal. If \`docker logs dtr-phase2\` shows no new output, it hangs: \`docker rm --force dtr-phase2\` on ${host} ends it`
-  if (container?.left === true)
-    return `a finished DTR installer has left its container dtr-phase2${sinceText}: \`docker rm dtr-phase2\` on ${host} clears it`
+  const isLeftOver = container?.left === true
+  if (isLeftOver)
+    return `the container dtr-phase2 of a finished DTR installer is still there${sinceText}: \`docker rm dtr-phase2\` on ${host} clears it`
   return undefined
 }
 
@@ -251,7 +252,7 @@ export const settingsFact: Fact<OrRefused<DtrSettings>> = {
   parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined),
 }
 
-/** The UCP manager that authenticates DTR's users. An answer also proves that DTR trusts its certificate. */
+/** Finds the UCP manager that authenticates DTR's users. If this query succeeds, DTR trusts that manager's certificate. */
 export const loginManagerFact: Fact<{
   readonly manager: string | null
   readonly direct: boolean

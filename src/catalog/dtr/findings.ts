@@ -18,7 +18,7 @@ import { createDtrFinding } from './createFinding.ts'
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
 import { dtrFindingPages } from './pages.ts'
 import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
-import { storeKeyQuery } from './storeKey.ts'
+import { s3AccessKeyQuery } from './storeKey.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
 import { pickPrimaryManager, getRenewedLicenseExpiry } from '../ucp/cluster.ts'
 import {
@@ -64,7 +64,7 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
     isImageCopyConfirmed(topology) ? (queryStorageCopyComparison(topology.storage, replica) ?? []) : [],
   )
   const mounts = replicas.flatMap(replica => buildMountOptionsCheck(topology.storage, replica) ?? [])
-  const keys = replicas.flatMap(replica => storeKeyQuery(dtrTopology, replica) ?? [])
+  const keys = replicas.flatMap(replica => s3AccessKeyQuery(dtrTopology, replica) ?? [])
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
   return [
     ...containers,
@@ -85,7 +85,7 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   const changes = computeDtrChanges(dtrTopology, facts)
   const clockFindings = checkClockSkew(dtrTopology, changes.membership, facts)
   if (clockFindings.length > 0) return clockFindings
-  // If no DTR replica listens on its port from the playbook, none could be queried, so skip all other checks.
+  // If the playbook's ports are wrong for every DTR replica, DTR could not be queried, so report only the ports.
   const portFindings = checkReplicaPorts(dtrTopology, changes, facts)
   if (portFindings.length > 0) return portFindings
   return applyAcceptances(topology, dtrFindingPages, [
@@ -109,7 +109,7 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   ])
 }
 
-/** Refuses to install an empty DTR while a backup of a lost one exists, because that would block the restore. */
+/** Refuses to install an empty DTR if a backup of the previous DTR exists, because an installed DTR blocks the restore. */
 function checkLostRegistryBackup(
   { topology, dtr }: DtrTopology,
   { membership }: DtrChanges,
@@ -163,7 +163,12 @@ function checkReplicasBothWantedAndAbsent(
     if (!replica || !isHealthy) return []
     const message = `replica ${id} is listed as absent, but is kept: it is healthy, and 'dtr.replicas' lists it on ${replica.host}`
     return [
-      createDtrFinding('RB0878', ['absent', 'replicas', i], message, 'delete it in one of the two places'),
+      createDtrFinding(
+        'RB0878',
+        ['absent', 'replicas', i],
+        message,
+        'remove the replica from either `absent.replicas` or `dtr.replicas`',
+      ),
     ]
   })
 }
@@ -192,7 +197,7 @@ function checkUcpCaChange({ ucp }: DtrTopology, { caRotation }: DtrChanges): rea
     createDtrFinding(
       'RB0833',
       ['ucp', 'certificates'],
-      `UCP has a certificate of another authority than ${ucp.certificates?.ca.file ?? 'the playbook'}, DTR trusts that one, and ${caRotation.why}`,
+      `DTR trusts UCP's current CA, and cannot be switched safely to the CA in ${ucp.certificates?.ca.file ?? 'the playbook'}: ${caRotation.why}`,
       "replace UCP's certificate and reconfigure DTR with the new CA by hand; see runbook explain RB0833",
     ),
   ]
@@ -212,7 +217,11 @@ function checkReplicaHost(
     const help = 'stop that program, or set another httpPort and httpsPort for the replica'
     return [createDtrFinding('RB0853', path, message, help, host)]
   }
-  const toBeRemoved = [...changes.unhealthyToRemove, ...changes.blockingMembers, ...changes.strays]
+  const toBeRemoved = [
+    ...changes.unhealthyToRemove,
+    ...changes.blockingMembers,
+    ...changes.leftoversToDestroy,
+  ]
   return Object.keys(replicasOnHost ?? {})
     .filter(otherId => otherId !== id && !toBeRemoved.some(removed => removed.id === otherId))
     .map(otherId => {
@@ -248,8 +257,8 @@ function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
 
 function checkAdminLogin(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
   if (readDtrMembership(dtrTopology, facts).database !== 'refused') return []
-  const donor = chooseContactReplica(dtrTopology, facts)
-  const responses = [donor, ...dtrTopology.dtr.replicas].map(replica => ({
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const responses = [contactReplica, ...dtrTopology.dtr.replicas].map(replica => ({
     host: replica.host,
     code: lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts)?.code,
   }))

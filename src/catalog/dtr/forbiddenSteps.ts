@@ -40,7 +40,8 @@ export function findForbiddenSteps(
     const id = getReplicaIdOfStep(step)
     const operation = getOperationOfStep(step, stateById.get(id ?? ''))
     if (operation === undefined || isAlreadyDone) continue
-    // A recovery plan cannot tell that an install or join is already done, so skip those of healthy replicas here.
+    // Ignore the install or join of a DTR replica that is already healthy. Recovery plans contain such steps without marking
+    // them done.
     if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
     if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
     expectedFacts = assumeChecks(expectedFacts, step.goal)

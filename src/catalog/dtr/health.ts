@@ -32,7 +32,7 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
   if (!dtrTopology) throw new Error('the playbook wants no registry')
   const membership = readDtrMembership(dtrTopology, facts)
   const diagnosis = diagnoseRegistry(membership)
-  const { verdict, even, strays } = diagnosis
+  const { verdict, hasEvenReplicaCount, leftoverIds } = diagnosis
   const versions = [
     ...new Set(membership.members.map(member => member.version).filter(version => version !== '')),
   ]
@@ -74,35 +74,41 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
   return {
     ...common,
     state: toHealthState(diagnosis),
-    verdict: [VERDICT_LABELS[verdict], ...(strays.length > 0 ? ['stray'] : []), ...(even ? ['even'] : [])],
+    verdict: [
+      VERDICT_LABELS[verdict],
+      ...(leftoverIds.length > 0 ? ['stray'] : []),
+      ...(hasEvenReplicaCount ? ['even'] : []),
+    ],
     allows: ALLOWED_OPERATIONS[verdict],
     ...(recipe !== undefined && { recipe }),
   }
 }
 
 function toHealthState(diagnosis: Diagnosis): ProductHealth['state'] {
-  const { verdict, even: hasEvenReplicaCount, strays: leftovers } = diagnosis
+  const { verdict, hasEvenReplicaCount, leftoverIds } = diagnosis
   if (verdict === 'none') return 'absent'
   if (verdict === 'lost' || verdict === 'unknown') return verdict
-  return verdict === 'healthy' && !hasEvenReplicaCount && leftovers.length === 0 ? 'healthy' : 'degraded'
+  return verdict === 'healthy' && !hasEvenReplicaCount && leftoverIds.length === 0 ? 'healthy' : 'degraded'
 }
 
 function adviseOnDiagnosis(diagnosis: Diagnosis): string | undefined {
-  const { verdict, even, strays, ghosts, failed, stopped, half } = diagnosis
+  const { verdict, leftoverIds, vanishedIds, failedIds, stoppedIds, incompleteIds } = diagnosis
   const formatIds = (ids: readonly string[]): string => (ids.length === 0 ? '' : ` (${ids.join(', ')})`)
-  if (half.length > 0 && verdict === 'degraded')
-    return `an interrupted join left an incomplete replica: \`runbook apply\` removes it and joins it again${formatIds(half)}`
-  if (verdict === 'ghost') return `${ADVICE_BY_VERDICT.ghost}${formatIds(ghosts)}`
-  if (verdict === 'degraded') return `${ADVICE_BY_VERDICT.degraded}${formatIds([...failed, ...stopped])}`
-  if (verdict === 'unwell' && stopped.length > 0)
-    return `containers of replicas have not started: \`runbook apply FILE\` starts them${formatIds(stopped)}`
+  if (incompleteIds.length > 0 && verdict === 'degraded')
+    return `an interrupted join left an incomplete replica: \`runbook apply\` removes it and joins it again${formatIds(incompleteIds)}`
+  if (verdict === 'ghost') return `${ADVICE_BY_VERDICT.ghost}${formatIds(vanishedIds)}`
+  if (verdict === 'degraded')
+    return `${ADVICE_BY_VERDICT.degraded}${formatIds([...failedIds, ...stoppedIds])}`
+  if (verdict === 'unwell' && stoppedIds.length > 0)
+    return `containers of replicas have not started: \`runbook apply FILE\` starts them${formatIds(stoppedIds)}`
   if (verdict !== 'healthy') return ADVICE_BY_VERDICT[verdict]
-  if (strays.length > 0)
-    return `found leftovers of a replica that is not a database member: apply with --prune removes them${formatIds(strays)}`
-  return even ? 'an even number of replicas adds no fault tolerance: add or remove one replica' : undefined
+  if (leftoverIds.length > 0)
+    return `found leftovers of a replica that is not a database member: apply with --prune removes them${formatIds(leftoverIds)}`
+  return diagnosis.hasEvenReplicaCount
+    ? 'an even number of replicas adds no fault tolerance: add or remove one replica'
+    : undefined
 }
 
-/** Lists the extra queries for `runbook status`: health report ages and certificate expiry dates. */
 export function listDtrStatusQueries(topology: Topology, facts: Facts): readonly FactRef[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []

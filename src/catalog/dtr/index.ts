@@ -31,7 +31,7 @@ import { storeKeyFact } from './storeKey.ts'
 import { serviceImagesFact } from './serviceImages.ts'
 import { findReplicasWithoutStorage } from './withoutStorage.ts'
 
-/** Product definition of Docker Trusted Registry, later renamed Mirantis Secure Registry 2.x. */
+/** Everything that runbook needs to manage Docker Trusted Registry (DTR), later renamed Mirantis Secure Registry 2.x. */
 export const dtr: Product = {
   name: 'dtr',
   wanted: topology => asDtrTopology(topology) !== undefined,

@@ -1,6 +1,5 @@
 import type { KindPage } from '../../plan/kind.ts'
 
-/** Help pages that `runbook explain` shows for DTR's step kinds. */
 export const dtrStepKinds: readonly KindPage[] = [
   {
     kind: 'dtr.clear',

@@ -5,7 +5,7 @@ import { clusterFact, pingFact } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './queries.ts'
 import { lastWriteScript } from './scripts.ts'
 
-/** DTR's database writes constantly, so the time of its last write is rounded down to the minute. */
+/** Precision of the time of DTR's last database write. The time is rounded down, because it would otherwise change constantly. */
 const MINUTE_SECONDS = 60
 
 /** Whether DTR's database accepts writes. A server error counts as "no", and a rejected login as unknown. */

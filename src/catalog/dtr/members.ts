@@ -57,7 +57,7 @@ export interface DtrMembership {
   readonly reportingReplica: ReplicaSpec | undefined
   readonly members: readonly ObservedMember[]
   /** Replicas that exist on a host but not in DTR's database. Empty if the database could not be queried. */
-  readonly strays: readonly StrayReplica[]
+  readonly leftovers: readonly StrayReplica[]
   /** Every replica that has containers or volumes on a host, even if DTR is down. */
   readonly installed: readonly (StrayReplica & ReplicaContainers)[]
   /** DTR replicas from the playbook that have data volumes but no containers. Empty if any replica responds. */
@@ -87,8 +87,8 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
-  // An emergency repair leaves dropped DTR replicas with an outdated member list. Ignore the list of any replica that
-  // names a peer which no longer names it.
+  // After an emergency repair, the dropped DTR replicas still have the old member list. So distrust the list of replica A if
+  // A lists replica B, but B does not list A.
   const trustedLists = memberLists.filter(
     ({ replica, status }) =>
       !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),
@@ -111,7 +111,8 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
       return { id, state, host, version: onHost?.version ?? '', ...ports }
     })
   const ids = new Set(members.map(member => member.id))
-  // Stopped replicas count towards DTR's version, but leftovers that the database does not list are ignored.
+  // Collect the versions of all DTR replicas, including stopped ones, but not of leftovers that DTR's database does not
+  // list.
   const versions = installed
     .filter(replica => replica.version !== '' && (!reportingReplica || ids.has(replica.id)))
     .map(replica => replica.version)
@@ -134,7 +135,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     const databaseWorks = dtr.replicas.some(
       replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
     )
-    // If DTR's UCP manager is powered off, a login may time out without any HTTP status.
+    // A failing UCP manager also counts as a login failure, because logins may then time out without any HTTP status.
     if (databaseWorks && (errorStatuses.length > 0 || failingManagers.length > 0)) return 'no-login'
     return errorStatuses.length === 0 ? 'silent' : 'broken'
   }
@@ -143,7 +144,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     failingManagers,
     reportingReplica,
     members,
-    strays: reportingReplica
+    leftovers: reportingReplica
       ? installed.filter(replica => !ids.has(replica.id)).map(({ id, host }) => ({ id, host }))
       : [],
     installed,
@@ -169,7 +170,8 @@ function classifyMember(
   reported: MemberStatus,
 ): MemberState {
   if (host !== undefined && isEngineStopped(topology, facts, host)) return 'stopped'
-  if (onHost?.half || reported.copies === false) return 'half'
+  const lacksContainersOrTables = onHost?.half || reported.copies === false
+  if (lacksContainersOrTables) return 'half'
   const hasContainers = onHost !== undefined && onHost.containers > 0
   const hostAnswered = host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts) !== undefined
   if (!hasContainers && hostAnswered) return 'ghost'

@@ -96,7 +96,7 @@ function checkUnknownMembers(
 /** Refuses to change DTR's ports during an unfinished upgrade, because that needs all replicas on one version. */
 function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): readonly Finding[] {
   if (!membership.hasMixedVersions || portChanges.length === 0) return []
-  const message = 'an upgrade stopped halfway, and replicas are to listen on other ports'
+  const message = 'the playbook changes the ports of DTR replicas, but a DTR upgrade is still unfinished'
   const help = 'set the current ports in the playbook and apply to finish the upgrade, then change the ports'
   return [createDtrFinding('RB0894', path, message, help)]
 }
@@ -118,18 +118,18 @@ function checkUnlistedReplicas({ dtr }: DtrTopology, changes: DtrChanges): reado
 
 function checkDatabaseMatchesHosts(
   { dtr }: DtrTopology,
-  { diagnosis, strays }: DtrChanges,
+  { diagnosis, leftoversToDestroy }: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
   return dtr.replicas.flatMap((replica, index) => {
     const { id, host } = replica
-    if (diagnosis.ghosts.includes(id)) {
+    if (diagnosis.vanishedIds.includes(id)) {
       const message = `the registry lists replica ${id} as a member, but ${host} has no part of it (a ghost)`
       const help = 'apply removes the id through a healthy replica, then joins it again'
       return [createDtrFinding('RB0856', [...path, index], message, help, host)]
     }
-    if (!diagnosis.strays.includes(id) || getReplicaRunState(replica, facts) === 'absent') return []
-    const willBeDestroyed = strays.some(stray => stray.id === id)
+    if (!diagnosis.leftoverIds.includes(id) || getReplicaRunState(replica, facts) === 'absent') return []
+    const willBeDestroyed = leftoversToDestroy.some(leftover => leftover.id === id)
     if (willBeDestroyed || lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return []
     const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
     const help = 'runbook did not leave this replica behind; use --prune to delete it and join a new replica'
@@ -143,7 +143,9 @@ function checkShrinkToOneReplica({ dtr }: DtrTopology, changes: DtrChanges): rea
   const shrinksToOne = removesReplicas && dtr.replicas.length === 1
   if (!shrinksToOne || version === undefined || compareVersions(version, '2.6.1') >= 0) return []
   const message = `DTR ${version} cannot shrink from two replicas to one`
-  return [createDtrFinding('RB0890', path, message, 'upgrade to 2.6.1 or later first, or keep three')]
+  return [
+    createDtrFinding('RB0890', path, message, 'upgrade to 2.6.1 or later first, or keep three replicas'),
+  ]
 }
 
 /** Reports the first planned step that would be unsafe, given DTR's predicted health at that point of the plan. */

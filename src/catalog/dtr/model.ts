@@ -28,7 +28,7 @@ import {
 import { removeExitedInstallerContainer } from './modelReplica.ts'
 import { SETTINGS_PATHS } from './shortcuts.ts'
 
-/** Simulates DTR's installer, its HTTP API and the shell scripts in scripts.ts. */
+/** Simulates DTR's installer, its HTTP API and runbook's shell scripts for DTR. */
 export const dtrModel: CommandModel = (line, host, simulation) => {
   const [program, ...args] = line.argv
   if (program === 'docker' && args.includes('run') && args.some(word => /(^|\/)dtr:\d/.test(word)))

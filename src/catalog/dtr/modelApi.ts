@@ -92,7 +92,6 @@ export function simulateApiRequest(
   return { code: 404, body: '{"errors":[{"code":"NOT_FOUND"}]}' }
 }
 
-/** Extracts the request body from the `data = "…"` line of a curl config. */
 function parseCurlData(config: string): string {
   const data = /^data = (".*")$/m.exec(config)?.[1]
   return data === undefined ? '' : (JSON.parse(data) as string)

@@ -133,7 +133,7 @@ export function simulateBootstrapper(
   if (verb === 'upgrade') return simulateUpgrade(image, flag, simulation)
   if (verb === 'reconfigure') return simulateReconfigure(image, flags, line.env, simulation)
   if (verb === 'restore') {
-    // The backup archive is read from the host's file that the wrapper script gets as its first argument.
+    // Read the backup archive from the simulated host. Its path is the first argument of the restore script.
     const tar = unpackTextTar(simulation.hosts[host ?? '']?.files[line.argv[4] ?? '']?.content ?? '')
     return simulateRestore(tar, image, flag, simulateNewReplica('install', image, flag, simulation))
   }
@@ -199,7 +199,7 @@ function simulateNewReplica(
     }
     const log = formatLog(joinMessages(id, node, nodes, Object.keys(members)))
     members[id] = member
-    // A successful DTR join copies every database table to every replica, which completes incomplete ones.
+    // A successful DTR join copies all database tables to all replicas, including replicas that lacked them before.
     for (const replica of Object.values(members)) delete replica.bare
     return exit(0, '', log)
   }
@@ -291,8 +291,11 @@ function createRegistryState(
 const HANGS_MS = 24 * 3_600_000
 
 /**
- * Returns and clears the failure that a test has set up for the next DTR install or join on this host: true (fails
- * before joining), 'half' (some containers missing), 'bare' (no table copies) or 'hangs'.
+ * Returns and clears the failure that a test has set up for the next DTR install or join on this host:
+ * - true: the installer fails before joining
+ * - 'half': some containers are missing afterwards
+ * - 'bare': the replica gets no copies of the database tables
+ * - 'hangs': the installer never ends
  */
 function consumeInjectedFault(
   simulation: Simulation,

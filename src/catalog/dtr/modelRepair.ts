@@ -61,7 +61,8 @@ function getLastDatabaseWriteMs(simulation: Simulation, id: string): number {
   const dtr = getSimulatedDtr(simulation)
   const member = dtr?.members[id]
   if (!dtr || !member) return 0
-  if (member.unwrittenFromMs !== undefined) return member.unwrittenFromMs
+  const { unwrittenFromMs: presetLastWriteMs } = member
+  if (presetLastWriteMs !== undefined) return presetLastWriteMs
   const stoppedIds = listStoppedReplicaIds(simulation, dtr)
   const stopTimesMs = stoppedIds
     .map(stoppedId => dtr.members[stoppedId]?.downFromMs ?? 0)

@@ -3,7 +3,7 @@ import { getOsState } from '../os/bareHost.ts'
 import { getServedCa, findControllerOnHost, getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { type SimulatedDtr, getSimulatedDtr } from './simulatedState.ts'
 
-/** Returns the CA that the simulated UCP serves at a URL. A URL of no known host gets the CA from the installation. */
+/** Returns the CA certificate that the simulated UCP serves at a URL. For an unknown host, returns UCP's original CA. */
 export function ucpCaAtUrl(simulation: Simulation, url: string): string {
   const ucp = getSimulatedUcp(simulation)
   return ucp ? getServedCa(ucp, findHostByUrl(simulation, url) ?? '') : ''

@@ -1,6 +1,5 @@
 import type { RulePage } from '../../plan/finding.ts'
 
-/** Help pages that `runbook explain` shows for findings about DTR's state. */
 export const dtrFindingPages: readonly RulePage[] = [
   {
     code: 'RB0806',

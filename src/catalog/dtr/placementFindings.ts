@@ -15,7 +15,7 @@ export function checkRegistryOnUnlistedNodes(
   facts: Facts,
 ): readonly Finding[] {
   if (membership.database !== 'silent' || membership.installed.length > 0) return []
-  // DTR replicas on hosts whose Docker Engine is stopped get a finding of their own (RB1101).
+  // Report nothing if a DTR replica exists on a host whose Docker Engine is stopped: finding RB1101 covers that case.
   if (findInstalledReplicas(topology, facts).length > 0) return []
   const unlistedNodes = listSwarmNodes(ucp, facts).filter(
     ({ hostname }) => topology.hosts[hostname] === undefined,
@@ -31,7 +31,7 @@ export function checkRegistryOnUnlistedNodes(
   ]
 }
 
-/** Reports that no DTR replica listens on its port from the playbook. Changing ports needs one reachable replica. */
+/** Reports an error if the playbook changes the ports of all DTR replicas at once, because runbook then reaches none of them. */
 export function checkReplicaPorts(
   { dtr }: DtrTopology,
   { membership }: DtrChanges,
@@ -42,7 +42,7 @@ export function checkReplicaPorts(
     const containers = lookUpAnswer(dtrReplicaQuery(replica), facts)?.[replica.id]
     return containers?.running ? [{ ...replica, currentPort: containers.httpsPort ?? replica.httpsPort }] : []
   })
-  // If any DTR replica already listens on its port from the playbook, wrong ports are not why DTR does not answer.
+  // Report nothing unless every running DTR replica listens on another port than the playbook says.
   if (running.length === 0 || running.some(replica => replica.currentPort === replica.httpsPort)) return []
   const help =
     dtr.replicas.length === 1

@@ -18,7 +18,6 @@ import {
   webCertificateFact,
 } from './facts.ts'
 
-/** A topology that is known to include both UCP and DTR. */
 export interface DtrTopology {
   readonly topology: Topology
   readonly ucp: UcpSpec
@@ -50,7 +49,6 @@ export function interruptedRunQuery({ host, id }: ReplicaSpec) {
   return factQuery(interruptedRunFact, host, { id })
 }
 
-/** Returns a check that DTR replica `id` is either healthy or not in the cluster at all. */
 export function buildHealthyOrAbsentCheck(
   dtrTopology: DtrTopology,
   viaReplica: ReplicaSpec,
@@ -83,7 +81,6 @@ export function dtrSettingsQuery(dtrTopology: DtrTopology, replica: ReplicaSpec)
   return factQuery(settingsFact, replica.host, adminQueryArgs(dtrTopology, replica))
 }
 
-/** Returns the query for the UCP manager that authenticates DTR's users. */
 export function loginManagerQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   const { topology, ucp } = dtrTopology
   const addressByManager = Object.fromEntries(
@@ -117,7 +114,7 @@ export function buildReplicaUpChecks(dtrTopology: DtrTopology, replica: ReplicaS
   ]
 }
 
-/** Returns the checks that a DTR replica is healthy and runs `version` or later, so they survive an upgrade. */
+/** Returns checks that a DTR replica is healthy and runs at least `version`. They still pass after a later upgrade. */
 export function buildReplicaMinVersionChecks(
   dtrTopology: DtrTopology,
   replica: ReplicaSpec,

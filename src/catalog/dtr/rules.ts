@@ -137,9 +137,7 @@ export function checkDtrSpec(topology: Topology): readonly Finding[] {
 
 function checkHasUcp({ ucp }: Topology): readonly Finding[] {
   if (ucp !== undefined) return []
-  return [
-    createFinding('RB0310', ['dtr'], "a registry needs UCP, and there is no 'ucp'", "add a 'ucp' section"),
-  ]
+  return [createFinding('RB0310', ['dtr'], 'DTR needs UCP, which the playbook lacks', "add a 'ucp' section")]
 }
 
 function checkReplicaCount(count: number): readonly Finding[] {
@@ -182,7 +180,7 @@ function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly F
     const path = ['dtr', 'replicas', i, 'host']
     const firstIndexOnHost = replicas.findIndex(other => other.host === host)
     if (firstIndexOnHost < i) {
-      const message = `'${host}' already carries replica ${firstIndexOnHost + 1}`
+      const message = `'${host}' already hosts replica ${firstIndexOnHost + 1}`
       return [createFinding('RB0314', path, message, `give each replica its own host${hint}`)]
     }
     if (!ucp?.managers.includes(host)) return []
@@ -192,7 +190,7 @@ function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly F
 }
 
 function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Finding[] {
-  // A DTR replica on a manager is already an error, so check the manager's ports only if the playbook accepts that.
+  // Check for port conflicts on managers only if the playbook allows DTR replicas there, by accepting error RB0315.
   const acceptsManagers = accepts?.some(({ code }) => code === 'RB0315') === true
   return replicas.flatMap(({ host, httpPort, httpsPort }, i) => {
     const ucpPorts =

@@ -3,7 +3,7 @@
  * config and are sent only to loopback. Read-only scripts must be fast: all queries to a host share one timeout.
  */
 
-/** Lists DTR's containers and volumes on this host. Old DTR releases have their version in another label. */
+/** Lists DTR's containers and volumes on this host. For old DTR releases, the version is read from the Compose project label. */
 export const listReplicasScript = `{ docker volume ls --quiet --filter name=dtr- && echo end; } | {
   docker ps --all --no-trunc --filter name=dtr- --format '{{.Names}}|{{or (.Label "com.docker.dtr.version") (.Label "com.docker.compose.project")}}|{{.Status}}|{{.CreatedAt}}|{{.Ports}}' || exit
   echo volumes
@@ -37,7 +37,7 @@ get /api/v0/admin/settings/registry
 get '/api/v0/repositories?pageSize=1'
 echo end`
 
-/** Shell code that reports a failed request for DTR's storage settings by its error codes alone, since the response can quote keys. */
+/** Shell code that reports a failed storage request. It prints only DTR's error codes, as the response may contain secrets. */
 const FAIL_WITHOUT_RESPONSE = `{
   reasons=$(printf '%s' "$answer" | grep -oE '"code": *"[A-Z_]+"|InvalidAccessKeyId|SignatureDoesNotMatch|NoSuchBucket|AccessDenied' | sed 's/^"code": *//' | tr -d '"')
   echo "runbook: DTR answered the request for its storage settings with HTTP $code" $reasons "(the rest is not shown, because it can contain keys)" >&2
@@ -54,7 +54,7 @@ case $3 in */settings/registry*) ${FAIL_WITHOUT_RESPONSE} ;; esac
 printf '%s\\n' "$answer" >&2
 exit 22`
 
-/** Awk program that prints a JSON object's members except `storage` and `keep_metadata`. Fails without `storage`. */
+/** Awk program that prints DTR's JSON settings without `storage` and `keep_metadata`. It fails if `storage` is missing. */
 const OTHER_SETTINGS_AWK = `{ text = text $0 "\\n" }
 END {
   for (i = 1; i <= length(text); i++) {
@@ -129,8 +129,9 @@ case $? in
 esac`
 
 /**
- * Removes a DTR replica whose join was interrupted. Fails if the database lists the id for any other reason. Arguments:
- * MARK PORT ID COMMAND..., where MARK is the output of `readMarkerScript`.
+ * Removes a replica from DTR's database if runbook's own join of it was interrupted. Fails if it is listed for another
+ * reason.
+ * Arguments: MARK PORT ID COMMAND..., where MARK is 'ours' after such an interruption, else 'none'.
  */
 export const removeFailedJoinScript = `known() (
 ${assertNotMemberScript}
@@ -155,10 +156,11 @@ fi
 docker image inspect "$1" >/dev/null 2>&1 || exec docker pull "$1"`
 
 /**
- * Makes a DTR install or join safe to repeat. Arguments: ID COMMAND... A marker file in /run records an unfinished
- * attempt for a day. Leftovers of the replica are deleted if the marker exists, and otherwise make the script fail. On
- * SIGTERM the script removes the installer's containers, which signals do not reach; the main one goes first, because
- * it could restart its helper.
+ * Runs a DTR install or join so that it is safe to repeat. Arguments: ID COMMAND...
+ * - A marker file, valid for a day, records that an attempt is unfinished.
+ * - Leftovers of the replica are deleted if that file exists. Without the file, leftovers make the script fail.
+ * - On SIGTERM, the script removes the installer's containers, because the signal does not reach them. It removes the main
+ * container first, which could otherwise restart the helper container.
  */
 export const guardedRunScript = `set -u
 id=$1; shift
@@ -204,9 +206,9 @@ exit "$code"`
 export const readMarkerScript = `[ -n "$(find "/run/runbook-dtr-$1" -mmin -1440 2>/dev/null)" ] && echo ours || echo none`
 
 /**
- * Waits until a replica has been healthy for 30 s or unhealthy for 60 s. Argument: PORT.
- * The registry only reports a storage failure after three failed checks, ten seconds apart:
- * https://distribution.github.io/distribution/about/configuration/#storagedriver
+ * Waits until a DTR replica has been healthy for 30 s or unhealthy for 60 s. Argument: PORT.
+ * A single check is not enough, because DTR reports a storage failure only after three failed attempts, ten seconds apart.
+ * Source: https://distribution.github.io/distribution/about/configuration/#storagedriver
  */
 export const awaitStableHealthScript = `good=0 bad=0
 while [ "$good" -lt 7 ] && [ "$bad" -lt 12 ]; do

@@ -50,7 +50,6 @@ const STARTUP_MS = 20_000
 /** Unix time at which every simulation starts (2024-01-01). */
 const SIMULATION_EPOCH_MS = 1_704_067_200_000
 
-/** Returns the mutable state of the simulated registry; undefined if DTR is not installed. */
 export function getSimulatedDtr(simulation: Simulation): SimulatedDtr | undefined {
   return simulation.shared['dtr'] as unknown as SimulatedDtr | undefined
 }

@@ -41,9 +41,9 @@ export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[
     const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
     return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
   })
-  const donor = chooseContactReplica(dtrTopology, facts)
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
   rows.push(...buildCertificateStatusRows(dtrTopology, facts))
-  const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, donor), facts)
+  const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, contactReplica), facts)
   const row = { item: 'DTR database' }
   if (readDtrMembership(dtrTopology, facts).database === 'no-login')
     return [
@@ -69,12 +69,12 @@ function describeRunningContainers({ version, containers, up, half }: ReplicaCon
   return `${up} of ${listRequiredContainers(version).length} containers up; the others were never made or are gone`
 }
 
-/** Formats the age of a DTR replica's last health report, such as ', reported itself 12 s ago'. */
+/** Formats the age of a DTR replica's last health report, such as ', last health report 12 s ago'. */
 function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Facts): string {
   const query = healthReportsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts))
   const age = lookUpAnswer(query, facts)?.[id]?.ageSeconds
   if (age === undefined || age === null) return ''
-  return `, reported itself ${Math.max(0, age)} s ago${age > MAX_REPORT_AGE_SECONDS ? ', which is too long' : ''}`
+  return `, last health report ${Math.max(0, age)} s ago${age > MAX_REPORT_AGE_SECONDS ? ', which is overdue' : ''}`
 }
 
 /** Returns one status row per distinct expiry date among the web certificates of the DTR replicas. */

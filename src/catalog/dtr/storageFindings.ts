@@ -14,7 +14,7 @@ import {
   isImageCopyConfirmed,
 } from './changes.ts'
 import { buildStorageLocationSettings } from './plays/objectStorage.ts'
-import { storeKeyQuery } from './storeKey.ts'
+import { s3AccessKeyQuery } from './storeKey.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from './queries.ts'
 import type { SettingsAnswer } from './settings.ts'
 
@@ -26,22 +26,22 @@ export function checkStorageSettings(
   changes: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const donor = chooseContactReplica(dtrTopology, facts)
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
   const target = dtrTopology.topology.storage
-  const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, donor), facts)
+  const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, contactReplica), facts)
   if (!settings?.storage || !needsStorageSwitch(target, settings))
     return [
-      ...checkStorageConnection(target, settings, donor.host),
+      ...checkStorageConnection(target, settings, contactReplica.host),
       ...checkStorageAccessKey(dtrTopology, facts),
-      ...checkMountOptions(dtrTopology, changes, donor.host),
-      ...checkReadOnlyMode(settings, donor.host),
+      ...checkMountOptions(dtrTopology, changes, contactReplica.host),
+      ...checkReadOnlyMode(settings, contactReplica.host),
     ]
   const mismatch = createDtrFinding(
     STORAGE_DIFFERS,
     path,
     `the registry keeps its images in ${describeStorage(settings.storage)}, the playbook says ${describeStorage(buildStorageLocationSettings(target))}`,
     'set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags',
-    donor.host,
+    contactReplica.host,
   )
   if (!isImageCopyConfirmed(dtrTopology.topology)) return [mismatch]
   if (changes.migrationOrder !== undefined)
@@ -54,7 +54,7 @@ export function checkStorageSettings(
   const help = isLocal
     ? 'set the storage that the registry currently uses in the playbook'
     : `upgrade to ${minVersionKeepingTags(target)} or later first`
-  return [mismatch, createDtrFinding('RB0887', path, message, help, donor.host)]
+  return [mismatch, createDtrFinding('RB0887', path, message, help, contactReplica.host)]
 }
 
 /** Reports DTR replicas whose removal would delete images that exist only on their local disk. */
@@ -71,7 +71,7 @@ export function checkLocalImageLoss(
     ...changes.blockingMembers,
     ...changes.healthyToRemove,
   ].filter(member => member.state === 'healthy' || installed.some(({ id }) => id === member.id))
-  const toBeRemoved = [...members, ...changes.strays]
+  const toBeRemoved = [...members, ...changes.leftoversToDestroy]
   if (toBeRemoved.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
   const names = toBeRemoved.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
   return [
@@ -116,16 +116,16 @@ function checkStorageConnection(
 
 /** Reports that DTR uses another S3 access key than the playbook. Revoking that key would break all replicas. */
 function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
-  const donor = chooseContactReplica(dtrTopology, facts)
-  const query = storeKeyQuery(dtrTopology, donor)
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const query = s3AccessKeyQuery(dtrTopology, contactReplica)
   if (!query || lookUpAnswer(query, facts)?.key !== 'other') return []
   return [
     createDtrFinding(
       'RB0899',
       [...path, 'accessKey'],
-      'the registry reaches its s3 storage with another access key than the playbook names',
+      "the access key that the registry uses for its s3 storage differs from the playbook's",
       'enter the new key and secret in the DTR storage settings, keeping the metadata, before the old key is revoked',
-      donor.host,
+      contactReplica.host,
     ),
   ]
 }
@@ -142,7 +142,7 @@ function checkMountOptions(
     createDtrFinding(
       'RB0899',
       [...path, 'options'],
-      `the registry mounts its export with other options than the playbook says, and with DTR ${dtr.version} a change erases every tag`,
+      `the registry's NFS mount options differ from the playbook, and in DTR ${dtr.version} changing them erases every tag`,
       `upgrade to ${minVersionKeepingTags(storage)} or later first`,
       host,
     ),
@@ -155,8 +155,8 @@ function checkMigrationReadiness(
   settings: SettingsAnswer,
   facts: Facts,
 ): readonly Finding[] {
-  const donor = chooseContactReplica(dtrTopology, facts)
-  const query = queryStorageCopyComparison(dtrTopology.topology.storage, donor)
+  const contactReplica = chooseContactReplica(dtrTopology, facts)
+  const query = queryStorageCopyComparison(dtrTopology.topology.storage, contactReplica)
   const comparison = query && lookUpAnswer(query, facts)
   const observed = canVerifyCopy(settings?.storage, comparison) ? comparison : undefined
   const missing = observed === null ? 'the target folder does not exist' : describeMissingFiles(observed)
@@ -164,14 +164,14 @@ function checkMigrationReadiness(
   if (missing !== undefined) {
     const message = `the copy of the images is incomplete: ${missing}`
     const help = 'copy what the registry has mounted at /storage, with the folders in it, then try again'
-    findings.push(createDtrFinding('RB0859', path, message, help, donor.host))
+    findings.push(createDtrFinding('RB0859', path, message, help, contactReplica.host))
   }
   if (settings?.readOnly === false) {
     const message =
       'the registry still accepts pushes, so images pushed after the copy would be lost in the storage switch'
     const help =
       'make it read-only (POST /api/v0/meta/settings {"readOnlyRegistry": true}), copy the images again, then retry; apply allows pushes again after the switch'
-    findings.push(createDtrFinding('RB0895', path, message, help, donor.host))
+    findings.push(createDtrFinding('RB0895', path, message, help, contactReplica.host))
   }
   return findings
 }

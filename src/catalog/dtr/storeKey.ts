@@ -42,7 +42,7 @@ export const storeKeyFact: Fact<{ readonly key: string }> = {
 }
 
 /** Builds the query that compares DTR's S3 access key with the playbook's; undefined if the playbook sets no key. */
-export function storeKeyQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
+export function s3AccessKeyQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
   const { storage } = dtrTopology.topology
   if (storage.kind !== 's3' || !storage.accessKey) return undefined
   return factQuery(storeKeyFact, replica.host, {

@@ -53,9 +53,9 @@ export function checkDtrUpgrade(
 
 function checkContentTrust(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
   if (!willEnforceContentTrust(dtrTopology.ucp, chooseHealthyManager(dtrTopology, facts), facts)) return []
-  const message = 'UCP enforces content trust, and refuses the images of an upgrade'
+  const message = 'UCP enforces content trust, so it would reject the images of the new DTR version'
   const help =
-    'write ucp.config: {trust_configuration: {require_content_trust: false}}, which is set first; or switch it off in UCP'
+    'turn content trust off in UCP, or add ucp.config: {trust_configuration: {require_content_trust: false}} to the playbook, which runbook applies before the upgrade'
   return [createDtrFinding('RB0886', ['ucp'], message, help)]
 }
 

@@ -10,14 +10,14 @@ export type Verdict = 'none' | 'healthy' | 'degraded' | 'unwell' | 'no-login' | 
 export interface Diagnosis {
   readonly verdict: Verdict
   /** True if DTR has an even number of replicas, which adds no fault tolerance and risks a split brain. */
-  readonly even: boolean
-  readonly ghosts: readonly string[]
-  readonly strays: readonly string[]
-  readonly failed: readonly string[]
-  readonly stopped: readonly string[]
+  readonly hasEvenReplicaCount: boolean
+  readonly vanishedIds: readonly string[]
+  readonly leftoverIds: readonly string[]
+  readonly failedIds: readonly string[]
+  readonly stoppedIds: readonly string[]
   /** Ids of the DTR replicas that an interrupted install or join left incomplete. */
-  readonly half: readonly string[]
-  readonly healthy: readonly string[]
+  readonly incompleteIds: readonly string[]
+  readonly healthyIds: readonly string[]
 }
 
 export type Operation =
@@ -65,15 +65,15 @@ export function diagnoseRegistry(membership: DtrMembership): Diagnosis {
   const listIdsInState = (state: ObservedMember['state']): readonly string[] =>
     membership.members.filter(member => member.state === state).map(member => member.id)
   const details = {
-    even: membership.members.length > 0 && membership.members.length % 2 === 0,
-    ghosts: listIdsInState('ghost'),
-    strays: membership.strays.map(stray => stray.id),
-    failed: listIdsInState('failed'),
-    stopped: listIdsInState('stopped'),
-    half: listIdsInState('half'),
-    healthy: listIdsInState('healthy'),
+    hasEvenReplicaCount: membership.members.length > 0 && membership.members.length % 2 === 0,
+    vanishedIds: listIdsInState('ghost'),
+    leftoverIds: membership.leftovers.map(({ id }) => id),
+    failedIds: listIdsInState('failed'),
+    stoppedIds: listIdsInState('stopped'),
+    incompleteIds: listIdsInState('half'),
+    healthyIds: listIdsInState('healthy'),
   }
-  return { verdict: classifyRegistryHealth(membership, details.healthy.length), ...details }
+  return { verdict: classifyRegistryHealth(membership, details.healthyIds.length), ...details }
 }
 
 function classifyRegistryHealth(membership: DtrMembership, healthyCount: number): Verdict {
@@ -103,13 +103,13 @@ export function classifyHealthByCounts(
   return healthyCount === memberCount ? 'healthy' : 'degraded'
 }
 
-/** Returns the words that complete the sentence "the registry is …". */
+/** Describes DTR's health for an error message, in words that can follow "the registry is". */
 export function describeVerdict(verdict: Verdict): string {
   const phrases: { readonly [verdict in Verdict]?: string } = {
     lost: 'without its majority',
     none: 'not installed',
-    unknown: 'silent',
-    'no-login': 'without logins',
+    unknown: 'not reporting its members',
+    'no-login': 'unable to log users in',
   }
   return phrases[verdict] ?? verdict
 }

@@ -19,11 +19,12 @@ export function findBundleProblem(
   if (!bundle) return undefined
   if (bundle.unusable !== undefined) return bundle.unusable
   const archive = findBundledArchive(topology, release)
-  if (archive) return archive.wrong === undefined ? undefined : `${archive.file} ${archive.wrong}`
+  const defect = archive?.wrong
+  if (archive) return defect === undefined ? undefined : `${archive.file} ${defect}`
   const otherVersions = bundle.archives
     .filter(entry => entry.product === release.product)
     .map(entry => entry.version)
   const available =
-    otherVersions.length === 0 ? 'it has none of any version' : `it has ${otherVersions.join(', ')}`
+    otherVersions.length === 0 ? 'it has no other version either' : `it has ${otherVersions.join(', ')}`
   return `${bundle.folder} has no images of ${productDisplayNames[release.product]} ${release.version}: ${available}`
 }

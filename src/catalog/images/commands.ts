@@ -2,7 +2,7 @@ import { pickExtraFlags } from '../ucp/commands.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
 import type { Release } from './release.ts'
 
-/** The vendor commands used in this folder, with their documentation and supported versions. */
+/** The vendor's commands for listing and fetching UCP and DTR images, with their documentation and supported versions. */
 export const commands = [
   {
     name: 'ucp images',

@@ -12,7 +12,7 @@ import { emptyProduct } from '../idle.ts'
 export const images: Product = {
   ...emptyProduct,
   name: 'images',
-  // Also active without UCP if there is an offline bundle, because this product checks the Docker packages in the bundle.
+  // Also run without UCP if the playbook has an offline bundle, because the bundle's Docker packages are checked here too.
   wanted: ({ ucp, bundle }) => ucp !== undefined || bundle !== undefined,
   facts: [releaseImagesFact],
   plays: { converge: fetchImagesAfterEngines },
@@ -23,7 +23,7 @@ export const images: Product = {
   model: imagesModel,
 }
 
-/** Fetches images before an engine upgrade. A separate product, because it must be ordered before Docker. */
+/** Fetches the UCP and DTR images before Docker Engine is upgraded. Separate from `images`, which runs after Docker's steps. */
 export const imagesAhead: Product = {
   ...emptyProduct,
   name: 'imagesAhead',

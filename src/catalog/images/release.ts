@@ -1,6 +1,6 @@
 export const productDisplayNames = { ucp: 'UCP', dtr: 'DTR' } as const
 
-/** All images of one version of a product. */
+/** The container images of one UCP or DTR version. */
 export interface Release {
   readonly product: 'ucp' | 'dtr'
   readonly version: string

@@ -1,9 +1,9 @@
-/** Shell code that sets `$list` to the file on the host that caches the image names of installer $1, so that checks start no container. */
+/** Shell code that sets `$list` to a cache file naming the images of installer $1. The cache saves starting the installer. */
 const FIND_IMAGE_LIST = `lists=$HOME/.runbook/images
 [ ! -O /var/lib/runbook ] || lists=/var/lib/runbook/images
 list=$lists/$(printf %s "$1" | tr / +)`
 
-/** Prints how many images installer $1 needs, then one line for each that the host has. Exits with 3 if the list was never cached. */
+/** Prints how many images installer $1 needs, then one line per image that the host has. Exits with 3 if no image list is cached. */
 export const listScript = `${FIND_IMAGE_LIST}
 [ -f "$list" ] || exit 3
 echo "listed=$(grep -c . "$list")"
@@ -13,7 +13,7 @@ xargs docker image inspect --format there <"$list"`
 const READ_IMAGE_NAMES = `said=$("$@") || exit
 names=$(printf '%s\\n' "$said" | tr -d '\\r' | grep -E '^[^ =]+/[^ =]+:[^ /=]+$') || { echo "$image lists no images" >&2; exit 1; }`
 
-/** Shell code that sets `$missing` to those images in `$names` that the host lacks, or to all of them if Docker fails otherwise. */
+/** Shell code that sets `$missing` to the images in `$names` that the host lacks. If Docker fails, all images count as missing. */
 const FIND_MISSING_IMAGES = `missing=
 said=$(docker image inspect --format there $names 2>&1 >/dev/null) ||
   missing=$(printf '%s\\n' "$said" | sed -n 's/.*[Nn]o such image: *//p' | grep .) || missing=$names`

@@ -19,10 +19,10 @@ export interface NeededRelease extends Release {
 
 /** Lists the UCP and DTR versions whose images each host needs. Skips versions that already run, and unreachable hosts. */
 export function listNeededReleases(topology: Topology, facts: Facts): readonly NeededRelease[] {
-  const interleavedUpgrades = planInterleavedUpgrade(topology, facts)?.moves
+  const interleavedUpgrades = planInterleavedUpgrade(topology, facts)?.upgrades
   const listUpgradeVersions: ListUpgradeVersions = (product, upgradePath) => {
     if (interleavedUpgrades)
-      return interleavedUpgrades.filter(({ part }) => part === product).map(({ to }) => to)
+      return interleavedUpgrades.filter(({ component }) => component === product).map(({ to }) => to)
     return upgradePath?.kind === 'hops' ? upgradePath.versions : []
   }
   return [
@@ -44,14 +44,14 @@ function listNeededUcpReleases(
   return [...ucp.managers, ...ucp.workers].flatMap(host => {
     const node = lookUpAnswer(ucpNodeQuery(host), facts)
     if (node === undefined) return []
-    // A new node joins after the upgrade, so it needs only the final version.
+    // A new UCP node joins only after the cluster is upgraded, so it needs only the images of the final version.
     const versions =
       node === null
         ? [ucp.version]
         : upgradeVersions.filter(version => compareVersions(version, node.version) > 0)
     return versions.map(version => {
       const { repository } = ucpSpecAtVersion(ucp, version)
-      return { host, ...describeRelease('ucp', version, repository, getUcpImageOrganization(version)) }
+      return { host, ...createRelease('ucp', version, repository, getUcpImageOrganization(version)) }
     })
   })
 }
@@ -80,12 +80,12 @@ function listNeededDtrReleases(
       )
       .map(version => {
         const { repository } = withDtrVersion(dtr, version)
-        return { host, ...describeRelease('dtr', version, repository, getDtrImageRepository(version)) }
+        return { host, ...createRelease('dtr', version, repository, getDtrImageRepository(version)) }
       })
   })
 }
 
-function describeRelease(
+function createRelease(
   product: Release['product'],
   version: string,
   repository: string,

@@ -24,7 +24,7 @@ export function listResetQueries(topology: Topology): readonly FactRef[] {
   ]
 }
 
-/** Checks what a reset would hit: other swarms, nodes outside the playbook, running services, silent managers. */
+/** Reports the risks of a reset: hosts in other swarms, nodes outside the playbook, running services and unresponsive managers. */
 export function checkReset(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   const spec = getClusterSpec(topology)

@@ -7,7 +7,7 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { checkReset, listResetQueries } from './findings.ts'
 import { listAddressQueries, removeSharedAddress, removeDtr, dissolveSwarm, uninstallUcp } from './plays.ts'
 
-/** The order in which a reset removes products. Registries go first, because DTR needs UCP. */
+/** The order in which a reset removes the software. Registries go first, because DTR needs UCP. */
 const removalPlays: readonly (readonly [string, StepPlanner])[] = [
   ['registry', removeMembers],
   ['dtr', removeDtr],
@@ -16,12 +16,12 @@ const removalPlays: readonly (readonly [string, StepPlanner])[] = [
   ['loadBalancer', removeSharedAddress],
 ]
 
-/** The product definitions for `runbook reset`. They protect no quorums, since everything is being removed. */
+/** The modules that plan `runbook reset`. Unlike the normal ones, they protect no quorum, since everything is being removed. */
 export const resetProducts: readonly Product[] = [
   ...removalPlays.flatMap(([name, converge]) =>
     products.filter(product => product.name === name).map(product => adaptProductForReset(product, converge)),
   ),
-  // The other products plan no steps in a reset. They are included because they define facts about the hosts.
+  // Software that a reset does not remove is included without steps, because the reset uses its queries about the hosts.
   ...products.filter(product => !removalPlays.some(([name]) => name === product.name)).map(disableProduct),
 ]
 

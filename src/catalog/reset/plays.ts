@@ -156,7 +156,7 @@ function findManagerToUninstallUcp(
   return { host, version, image: `${repository}/ucp:${version}` }
 }
 
-/** If no manager is known to be able to run UCP's uninstaller, returns the managers that could not be queried. */
+/** Returns the managers that could not be queried. Returns none if another manager can run UCP's uninstaller. */
 export function listManagersInUnknownState(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   if (findManagerToUninstallUcp(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {

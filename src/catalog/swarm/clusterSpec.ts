@@ -6,7 +6,7 @@ export function getClusterSpec({ ucp, swarm }: Pick<Topology, 'ucp' | 'swarm'>):
   return ucp ?? swarm
 }
 
-/** Returns the name of the playbook section that lists the nodes. Step ids and kinds use it as their prefix. */
+/** Returns the playbook section that lists the swarm's nodes, 'ucp' or 'swarm'. This name also prefixes the ids of the steps. */
 export function getClusterSectionName({ ucp }: Pick<Topology, 'ucp'>): 'ucp' | 'swarm' {
   return ucp ? 'ucp' : 'swarm'
 }

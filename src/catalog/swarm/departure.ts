@@ -3,7 +3,7 @@ import { removeLiveNodes } from './plays/depart.ts'
 import { getClusterSpec } from './clusterSpec.ts'
 import { emptyProduct } from '../idle.ts'
 
-/** Removes nodes from the swarm. A separate product, so that it runs after the registry and load balancer have stopped using them. */
+/** Removes nodes from the swarm. This is planned separately, so that it runs after the registry and load balancer stop using them. */
 export const departure: Product = {
   ...emptyProduct,
   name: 'departure',

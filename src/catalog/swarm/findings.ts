@@ -53,7 +53,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, swarm, facts),
     ...lastManagerFindings,
-    // Unrelated swarms can only be recognised if one of the playbook's managers already manages the right one.
+    // Look for hosts in other swarms only if one of the playbook's managers is already in this swarm, to compare them with.
     ...(lastManagerFindings.length > 0 ? [] : checkForeignSwarms(topology, swarm, primary, facts)),
     ...checkRenamedHosts(swarm, facts),
     ...checkDuplicateNodeNames(topology, swarm, primary, facts),

@@ -50,7 +50,8 @@ function isInForeignSwarm(
   if (getSwarmOutage(facts, host)) return nodes !== undefined && !nodes.some(node => node.hostname === host)
   // The playbook's swarm does not exist yet, so this host must be in an unrelated swarm.
   if (getSwarmField(facts, primaryManager, 'state') === 'inactive') return true
-  // A manager that `--force-new-cluster` dropped keeps the same cluster id, so detect it through the node lists instead.
+  // Detect a manager that `--force-new-cluster` removed from the swarm. It keeps the cluster id, so compare node lists
+  // instead.
   const isLeftBehind =
     getSwarmField(facts, host, 'quorum') === true &&
     !findManagersWithQuorum([primaryManager, host], facts).includes(host)
@@ -95,7 +96,7 @@ function createForeignSwarmFinding(
       ...common,
       message: `host ${host} is already in a swarm${managerList}, but the playbook's first manager, ${primaryManager}, is not in any swarm`,
       help:
-        `where that is this cluster, and ${primaryManager} was built anew: \`runbook recover FILE\` names the recipe that keeps it, and nothing is to be cleared; ` +
+        `if that swarm is this cluster and ${primaryManager} was rebuilt, do not wipe anything: \`runbook recover FILE\` names the procedure that keeps the swarm; ` +
         `if that swarm is no longer needed: docker swarm leave --force on ${host}`,
     }
   return {

@@ -19,7 +19,7 @@ export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Fin
     const listedName = node.hostname
     // If the machine itself still has the old hostname, finding RB0803 reports the mismatch instead.
     if (lookUpAnswer(machineQuery(host), facts)?.hostname === listedName) return []
-    const message = `the swarm knows ${host} as ${listedName}`
+    const message = `the swarm lists host ${host} under its old hostname ${listedName}`
     const help = `restore the old hostname with 'hostnamectl set-hostname ${listedName}', and use that name in the playbook too. Or keep the new name and restart Docker on the host, which briefly stops its containers`
     return [{ code: 'RB0837', severity: 'error', message, path: ['hosts', host], host, help }]
   })

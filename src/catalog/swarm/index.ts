@@ -9,7 +9,7 @@ import { swarmRulePages, checkSwarmSpec } from './rules.ts'
 import { buildSwarmStatusRows } from './status.ts'
 import { emptyProduct } from '../idle.ts'
 
-/** A swarm of plain Docker Engines, without UCP. Its quorum and its simulation are part of the Docker product. */
+/** Manages a swarm of plain Docker Engines, without UCP. The swarm's quorum and simulation are defined in the docker module. */
 export const swarm: Product = {
   ...emptyProduct,
   name: 'swarm',

@@ -25,8 +25,8 @@ export function checkJoinKeepsQuorum(
     host => !voterNames.includes(host) && getSwarmOutage(facts, host) === undefined,
   )
   if (joining === undefined) return []
-  // A manager that is down does not block the join if the plan restarts it first. That requires its host to be
-  // reachable, its swarm to be unlocked, and its name to come before the joining host in the playbook.
+  // True if the plan restarts this failed manager before the new manager joins. For that, it must come earlier in the
+  // playbook, be reachable, and not be locked, failed or pending.
   const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&

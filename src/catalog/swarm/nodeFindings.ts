@@ -46,7 +46,7 @@ export function checkQuorumCanReturn(
   if (spec.managers.some(host => getSwarmField(facts, host, 'quorum'))) return []
   const survivor = spec.managers.find(host => getSwarmField(facts, host, 'manager'))
   const peers = (survivor && getSwarmField(facts, survivor, 'managers')) || []
-  // No plan starts the engine of a host that has left the playbook.
+  // A stopped host that has no Docker role in the playbook stays stopped, because runbook never starts Docker there.
   const staysOff = (host: HostName): boolean =>
     !topology.docker.hosts.includes(host) &&
     lookUpAnswer(engineQuery(topology, host), facts)?.running === false
@@ -61,7 +61,7 @@ export function checkQuorumCanReturn(
       severity: 'error',
       message: `the swarm cannot regain its quorum: ${gone.length} of its ${peers.length} managers (${gone.sort().join(', ')}) were rebuilt, or are stopped and no longer in the playbook`,
       path: [getClusterSectionName(topology), 'managers'],
-      help: 'run `runbook recover FILE`: it names the recipe that rebuilds the swarm from a surviving manager',
+      help: 'run `runbook recover FILE`: it names the recovery procedure that rebuilds the swarm from a surviving manager',
     },
   ]
 }

@@ -11,8 +11,8 @@ const FOUNDING_STEP_KINDS = ['ucp.install', 'swarm.init']
 const SETTINGS_STEP_KINDS = ['ucp.scheduling', 'ucp.config', 'ucp.license', 'swarm.node', 'swarm.autolock']
 
 /**
- * Marks a join, install or settings step as possibly unnecessary. If the host is already a swarm member or its Docker
- * is stopped, the step may have nothing to do once Docker runs again and the swarm has a leader.
+ * Marks a step as possibly unnecessary if its host may already be a swarm member. Such a host can rejoin by itself once
+ * Docker runs and the swarm has a leader.
  */
 export function markIfAlreadyMember(
   step: Step,

@@ -80,7 +80,6 @@ export function checkManagerCount(path: Finding['path'], count: number): readonl
   return findings
 }
 
-/** Warns if losing one site would cost the managers their quorum. */
 export function checkManagerSites(
   topology: Topology,
   path: Finding['path'],

@@ -53,7 +53,7 @@ export function buildNodeStatusRow(
   const nodes = lookUpUnlessSwarmDown(swarmNodesQuery(primaryManager), facts)
   const matching = nodes?.filter(node => node.hostname === host) ?? []
   const listedNode = matching.find(node => classifyNodeState(node) === 'up') ?? matching[0]
-  if (nodes === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }
+  if (nodes === undefined) return { item, host, state: 'unknown', detail: 'could not be determined' }
   if (!listedNode) return { item, host, state: 'absent', detail: 'not in the swarm' }
   if (classifyNodeState(listedNode) === 'unknown')
     return { item, host, state: 'unknown', detail: 'the managers cannot tell yet' }

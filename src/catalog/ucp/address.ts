@@ -1,6 +1,5 @@
 import { parseIpv4 } from '../cidr.ts'
 
-/** True for an IPv4 or IPv6 address, false for a host name. */
 export function isIpAddress(text: string): boolean {
   return parseIpv4(text) !== undefined || /^[0-9a-f:.%]*:[0-9a-f:.%]*$/i.test(text)
 }

@@ -20,7 +20,6 @@ export function pickPrimaryManager(spec: ClusterSpec, facts: Facts): HostName {
   return healthy ?? withUcp[0] ?? withQuorum[0] ?? first
 }
 
-/** Returns the first manager that already has the playbook's certificate files. */
 export function findManagerWithCertificate(
   { certificates, managers }: UcpSpec,
   facts: Facts,
@@ -53,7 +52,7 @@ export function buildDatabasesRunningCheck(host: HostName): Check {
   return { ...containersQuery(host, 'ucp-'), is: { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } } }
 }
 
-/** Describes the expected outage of UCP's two databases on a manager while that manager is stopped. */
+/** Returns a check that UCP's two databases (etcd and the auth store) are down on a manager, as expected while it is stopped. */
 export function buildDatabasesDownCheck(host: HostName): Check {
   return {
     ...containersQuery(host, 'ucp-'),

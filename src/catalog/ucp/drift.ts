@@ -51,7 +51,7 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** Queries UCP's configuration for the Kubernetes pod address range, unless another query already returns it. */
+/** Returns the query for UCP's Kubernetes pod address range. With `dtr` or `ucp.config` in the playbook, other queries read it. */
 export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
   return ucp && first !== undefined && !dtr && !ucp.config ? [ucpConfigQuery(ucp, first, POD_SECTION)] : []
@@ -86,7 +86,6 @@ export function dtrNetworkQuery(host: HostName) {
   return factQuery(networksFact, host, { prefix: 'dtr-ol' })
 }
 
-/** True if DTR's overlay network exists, or if no manager could be queried. */
 export function mayHaveDtrNetwork({ managers }: UcpSpec, facts: Facts): boolean {
   const networkLists = managers.map(host => lookUpAnswer(dtrNetworkQuery(host), facts))
   const noManagerAnswered = networkLists.every(networks => networks === undefined)

@@ -123,8 +123,8 @@ export function checkIpv6Nodes({ hosts, docker }: Topology): readonly Finding[] 
     const address = hosts[name]?.address ?? ''
     if (!address.includes(':')) return []
     const path = ['hosts', name, 'address']
-    const message = `'${name}' has an IPv6 address, over which the swarm's overlay networks carry nothing`
-    return [createFinding('RB0712', path, message, 'write its IPv4 address')]
+    const message = `'${name}' has an IPv6 address, but the swarm's overlay networks do not work over IPv6`
+    return [createFinding('RB0712', path, message, "use the host's IPv4 address")]
   })
 }
 
@@ -212,7 +212,7 @@ export function checkOverlayOverlap({ hosts, docker, dtr, swarm }: Topology): re
     if (ip === undefined) return []
     const range = ranges.find(cidr => rangeContains(parseCidr(cidr) ?? { base: 0, bits: 32 }, ip))
     if (range === undefined) return []
-    const message = `'${name}' (${address}) lies in ${range}, from which overlay networks are taken`
+    const message = `'${name}' (${address}) lies in ${range}, which Docker uses for overlay networks`
     const help = '`runbook explain RB0707` lists the possible fixes'
     return [createFinding('RB0707', ['hosts', name, 'address'], message, help)]
   })
@@ -227,7 +227,7 @@ function checkReservedPort(ucp: UcpSpec): readonly Finding[] {
     createFinding(
       'RB0709',
       ['ucp', 'controllerPort'],
-      `port ${ucp.controllerPort} is UCP's own (${reservedFor})`,
+      `port ${ucp.controllerPort} is reserved by UCP (${reservedFor})`,
       'choose another port, such as the default 443',
     ),
   ]

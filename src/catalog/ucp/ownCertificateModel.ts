@@ -29,7 +29,7 @@ export const ownCertificateModel: CommandModel = (line, host, simulation) => {
 
 const CERTIFICATE_FILES = ['ca.pem', 'cert.pem', 'key.pem']
 
-/** Returns a simulated manager's certificate files. Managers that joined later have those of the installation. */
+/** Returns a simulated UCP manager's certificate files. A manager without its own files uses those from UCP's installation. */
 function getCertificateFiles(
   simulation: Simulation,
   host: string,

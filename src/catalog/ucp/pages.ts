@@ -1,7 +1,6 @@
 import type { RulePage } from '../../plan/finding.ts'
 import { upgradeOrderPages } from '../upgrades/findings.ts'
 
-/** `runbook explain` pages for the findings about UCP and swarm hosts. */
 export const ucpFindingPages: readonly RulePage[] = [
   ...upgradeOrderPages,
   {

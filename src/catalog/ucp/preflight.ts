@@ -29,7 +29,7 @@ import { getOldestUcpVersion, planUcpUpgradePath } from './plays/upgrade.ts'
 import { willEnforceContentTrust } from './trust.ts'
 import { checkUpgrades } from '../upgrades/findings.ts'
 
-/** Lists the queries that planning UCP needs, in addition to those in the checks of its steps. */
+/** Lists the extra host queries needed to plan UCP, beyond the queries that its steps already contain. */
 export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -76,7 +76,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   ])
 }
 
-/** The finding that a UCP upgrade needs a backup. By accepting it, the operator confirms that one exists. */
+/** Code of the error "UCP would be upgraded without a backup". The user accepts this code to confirm that a backup exists. */
 const BACKUP_FINDING_CODE = 'RB0830'
 
 function checkVersionChange(

@@ -49,7 +49,7 @@ function checkClusterSize(topology: Topology, { managers }: UcpSpec): readonly F
   const findings = [...checkManagerCount(path, count)]
   const replicas = topology.dtr?.replicas.length ?? 0
   if (replicas >= 3 && count < 3) {
-    const message = `${replicas} registry replicas, but ${count} ${count === 1 ? 'manager' : 'managers'}: the registry needs UCP to log in`
+    const message = `${replicas} registry replicas, but ${count} ${count === 1 ? 'manager' : 'managers'}: registry logins fail while UCP is down`
     findings.push(createFinding('RB0325', path, message, 'use 3 managers'))
   }
   if (count >= 3 && replicas > 0 && replicas < 3) {

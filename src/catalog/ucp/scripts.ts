@@ -94,8 +94,8 @@ export const RELEASE_WORKER_SCRIPT = `labels=$(docker node inspect --format '{{j
 case $labels in *'"com.docker.ucp.upgrade-hold"'*) docker node update --label-rm com.docker.ucp.upgrade-hold "$1" ;; esac`
 
 /**
- * Removes UCP's containers and volumes from a host. Refuses if the host is still in a swarm. A failed removal counts
- * only if containers remain, because Docker deletes the containers of swarm tasks by itself after the host has left.
+ * Removes UCP's containers and volumes from a host that has left its swarm. Docker may be deleting some of those containers
+ * at the same time, so an error from `docker rm` is ignored if no container remains.
  */
 export const CLEANUP_SCRIPT = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 [ "$state" = inactive ] || { echo "this host is still in a swarm ($state)" >&2; exit 1; }
@@ -133,7 +133,7 @@ echo end=1`
 export const CONTROLLER_PORTS_SCRIPT = `docker ps --all --no-trunc --filter name=ucp-controller --format '{{.Names}}|{{.Ports}}' || exit
 echo end`
 
-/** Shell code that exits if openssl is missing, and saves openssl 30 ms by not loading the system's unused CAs. */
+/** Shell code that exits if openssl is missing. It also stops openssl from loading the system's CAs, which saves 30 ms. */
 export const REQUIRE_OPENSSL = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
 export SSL_CERT_FILE=/dev/null`
 

@@ -72,7 +72,8 @@ export function configSectionShortcut(port: string, section: string): Shortcut {
       response?.status === 200
         ? { code: 0, stdout: extractSectionAndPodCidr(response.body, section), stderr: '' }
         : undefined,
-    // If UCP refused the login, report that for all sections: one failed login per section could lock the account.
+    // If UCP refused the login, fail all the configuration queries at once, because repeated failed logins could lock the
+    // account.
     toExitWithoutResponses: stdout =>
       stdout === `${LOGIN_REFUSED}\n` ? { code: 22, stdout: '', stderr: stdout } : undefined,
   }

@@ -50,7 +50,6 @@ export function deleteKeysWhere(record: object, shouldDelete: (key: string) => b
   for (const key of Object.keys(record).filter(shouldDelete)) Reflect.deleteProperty(record, key)
 }
 
-/** Returns the mutable state of the simulated UCP, or undefined if UCP is not installed. */
 export function getSimulatedUcp(simulation: Simulation): SimulatedUcp | undefined {
   return simulation.shared['ucp'] as unknown as SimulatedUcp | undefined
 }
@@ -101,7 +100,6 @@ export function storeLicense(swarm: SimulatedSwarm, text: string): void {
   swarm.configs[`${LICENSE_CONFIG_PREFIX}${findNewestLicenseNumber(swarm) + 1}`] = text
 }
 
-/** Returns the raw value of a key in a TOML section, or undefined if the key is not set. */
 export function readTomlSetting(toml: string, section: string, key: string): string | undefined {
   for (const line of readTomlSection(toml, section)) {
     const [, name, value] = /^\s*([^=\s]+)\s*=\s*(.*?)\s*$/.exec(line) ?? []

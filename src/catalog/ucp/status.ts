@@ -23,13 +23,13 @@ function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): Stat
   const item = 'UCP manager'
   const node = lookUpAnswer(ucpNodeQuery(host), facts)
   const ping = lookUpAnswer(ucpPingQuery(ucp, host), facts)
-  if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be told' }
+  if (node === undefined) return { item, host, state: 'unknown', detail: 'could not be determined' }
   const swarmOutage = getSwarmOutage(facts, host)
   if (swarmOutage) return { item, host, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
   if (node === null) return { item, host, state: 'absent', detail: 'UCP is not installed' }
   const { version } = node
   if (ping === undefined)
-    return { item, host, state: 'unknown', detail: `${version}, health could not be told` }
+    return { item, host, state: 'unknown', detail: `${version}, health could not be determined` }
   if (ping === null)
     return { item, host, state: 'degraded', detail: `${version}, does not listen on ${ucp.controllerPort}` }
   if (!ping.healthy)
@@ -49,7 +49,7 @@ function buildWorkerStatusRow(
   if (!row.detail.startsWith('ready')) return row
   const node = lookUpAnswer(ucpNodeQuery(host), facts)
   if (node === undefined)
-    return { ...row, state: 'unknown', detail: 'ready; whether UCP runs could not be told' }
+    return { ...row, state: 'unknown', detail: 'ready; could not check whether UCP is running' }
   if (node === null) return { ...row, state: 'degraded', detail: 'ready, without UCP' }
   const { version } = node
   return {
@@ -62,12 +62,12 @@ function buildWorkerStatusRow(
 function buildLicenseStatusRow(primaryManager: HostName, facts: Facts): StatusRow {
   const item = 'UCP licence'
   const stored = lookUpUnlessSwarmDown(buildLicenseStoredCheck(primaryManager), facts)
-  if (stored === undefined) return { item, state: 'unknown', detail: 'could not be told' }
+  if (stored === undefined) return { item, state: 'unknown', detail: 'could not be determined' }
   if (stored === null) return { item, state: 'absent', detail: 'none is stored in the swarm' }
   const endsAt = lookUpAnswer(licenseQuery(primaryManager), facts)?.expires
   return endsAt !== undefined
     ? { item, state: 'ok', detail: `ends ${endsAt.slice(0, 10)}`, endsAt }
-    : { item, state: 'ok', detail: 'stored in the swarm; when it ends could not be told' }
+    : { item, state: 'ok', detail: 'stored in the swarm; its expiry date could not be read' }
 }
 
 function buildCertificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {

@@ -9,7 +9,6 @@ import { ucpPingQuery, getUcpVersion } from '../ucp/facts.ts'
 import { planInterleavedUpgrade, findUpgradeOrder } from './interleaved.ts'
 import { formatCompatibilityRule } from './rules.ts'
 
-/** `runbook explain` pages for upgrades that alternate between Docker Engine, UCP and DTR. */
 export const upgradeOrderPages: readonly RulePage[] = [
   {
     code: 'RB0815',
@@ -59,7 +58,7 @@ function warnOfSimultaneousWorkerRestarts({ ucp }: Topology, facts: Facts): read
       severity: 'warning',
       message: `the upgrade to MKE 3.8 can restart the containers of all ${outdatedWorkers.length} workers at the same time`,
       path: ['ucp', 'version'],
-      help: 'write ucp.upgrade: {workersAtOnce: 1}',
+      help: 'to upgrade one worker at a time, add ucp.upgrade: {workersAtOnce: 1} to the playbook',
     },
   ]
 }
@@ -68,15 +67,15 @@ function warnOfSimultaneousWorkerRestarts({ ucp }: Topology, facts: Facts): read
 function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[] {
   const order = findUpgradeOrder(topology, facts)
   if (order?.kind === 'blocked') {
-    const { engine, ucp, dtr } = order.at
+    const { engine, ucp, dtr } = order.stuckAt
     const versions = [`Docker Engine ${engine}`, `UCP ${ucp}`, ...(dtr === undefined ? [] : [`DTR ${dtr}`])]
     return [
       {
         code: 'RB0815',
         severity: 'error',
-        message: `the upgrade cannot continue past the versions ${versions.join(', ')}, because every next step would break a compatibility rule: ${order.by.map(formatCompatibilityRule).join('; ')}`,
+        message: `the upgrade cannot continue past the versions ${versions.join(', ')}, because every next step would break a compatibility rule: ${order.brokenRules.map(formatCompatibilityRule).join('; ')}`,
         path: ['ucp', 'version'],
-        help: order.by.some(({ from, wants }) => [from[0], wants[0]].includes('engine'))
+        help: order.brokenRules.some(({ from, wants }) => [from[0], wants[0]].includes('engine'))
           ? 'add an intermediate Docker Engine version that is compatible with both the old and the new products: docker.upgrade: {through: [{version: …, packages: […]}]}'
           : 'upgrade in stages: first apply versions between the running ones and the target',
       },
@@ -95,7 +94,7 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
   ]
 }
 
-/** Lists unhealthy UCP nodes and DTR replicas, except in a product whose unfinished upgrade explains the failure. */
+/** Lists unhealthy UCP nodes and DTR replicas. Ignores failures that a half-finished UCP or DTR upgrade explains. */
 function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -112,7 +111,7 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
   const dtrTopology = asDtrTopology(topology)
   const dtrMembership = dtrTopology && readDtrMembership(dtrTopology, facts)
   return [
-    ...stopped.map(host => `the engine of ${host} takes no part`),
+    ...stopped.map(host => `Docker Engine on ${host} is stopped or out of service`),
     ...(hasMixedUcpVersions
       ? []
       : unhealthyManagers

@@ -22,16 +22,19 @@ import type { VersionCombination } from './rules.ts'
 
 /** An upgrade that alternates between Docker Engine, UCP and DTR to keep their versions compatible throughout. */
 export interface InterleavedUpgrade {
-  readonly moves: readonly ComponentUpgrade[]
+  readonly upgrades: readonly ComponentUpgrade[]
   readonly facts: Facts
 }
 
 export function planInterleavedUpgrade(topology: Topology, facts: Facts): InterleavedUpgrade | undefined {
   const order = findUpgradeOrder(topology, facts)
-  if (order?.kind !== 'moves' || followsPreferredUpgradeOrder(order.moves)) return undefined
+  if (order?.kind !== 'found' || followsPreferredUpgradeOrder(order.upgrades)) return undefined
   return {
-    moves: order.moves,
-    facts: order.moves.reduce((predicted, upgrade) => predictFactsAfter(topology, predicted, upgrade), facts),
+    upgrades: order.upgrades,
+    facts: order.upgrades.reduce(
+      (predicted, upgrade) => predictFactsAfter(topology, predicted, upgrade),
+      facts,
+    ),
   }
 }
 
@@ -72,29 +75,32 @@ export function findUpgradeOrder(topology: Topology, facts: Facts): UpgradeOrder
   return searchUpgradeOrder(current, remaining)
 }
 
-/** Strips the build suffix, such as '+dfsg1' in '20.10.24+dfsg1'. */
 function stripBuildSuffix(version: string): string {
   return version.replace(/[+~-].*$/, '')
 }
 
 /** Returns the hosts' facts as they are expected to be after Docker Engine, UCP or DTR has been upgraded. */
-export function predictFactsAfter(topology: Topology, facts: Facts, { part, to }: ComponentUpgrade): Facts {
+export function predictFactsAfter(
+  topology: Topology,
+  facts: Facts,
+  { component, to }: ComponentUpgrade,
+): Facts {
   const predicted = new Map<string, Json>(facts)
   const updateFact = (query: FactRef, update: (answer: { readonly [key: string]: Json }) => Json) => {
     const answer = facts.get(factKey(query))
     if (isObject(answer)) predicted.set(factKey(query), update(answer))
   }
-  if (part === 'engine')
+  if (component === 'engine')
     for (const host of topology.docker.hosts)
       updateFact(engineQuery(topology, host), answer => ({
         ...answer,
         version: to,
         asWanted: coversVersion(topology.docker.version, to),
       }))
-  if (part === 'ucp')
+  if (component === 'ucp')
     for (const host of [...(topology.ucp?.managers ?? []), ...(topology.ucp?.workers ?? [])])
       updateFact(ucpNodeQuery(host), answer => ({ ...answer, version: to }))
-  if (part === 'dtr')
+  if (component === 'dtr')
     for (const host of usedHosts(topology))
       updateFact(dtrReplicaQuery({ host }), replicas =>
         Object.fromEntries(

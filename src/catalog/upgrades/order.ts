@@ -7,18 +7,22 @@ import {
 
 /** The upgrade of one component (Docker Engine, UCP or DTR) to its next version. */
 export interface ComponentUpgrade {
-  readonly part: UpgradeComponent
+  readonly component: UpgradeComponent
   readonly from: string
   readonly to: string
 }
 
 /** The versions that Docker Engine, UCP and DTR still have to pass through, including the target. */
-export type RemainingVersions = { readonly [part in UpgradeComponent]: readonly string[] }
+export type RemainingVersions = { readonly [component in UpgradeComponent]: readonly string[] }
 
 export type UpgradeOrder =
-  | { readonly kind: 'moves'; readonly moves: readonly ComponentUpgrade[] }
+  | { readonly kind: 'found'; readonly upgrades: readonly ComponentUpgrade[] }
   /** The upgrade is stuck at these versions, because every possible next step breaks a compatibility rule. */
-  | { readonly kind: 'blocked'; readonly at: VersionCombination; readonly by: readonly CompatibilityRule[] }
+  | {
+      readonly kind: 'blocked'
+      readonly stuckAt: VersionCombination
+      readonly brokenRules: readonly CompatibilityRule[]
+    }
 
 /** The upgrade order in the vendor's manual, preferred whenever the rules allow it. */
 const PREFERRED_ORDER: readonly UpgradeComponent[] = ['engine', 'ucp', 'dtr']
@@ -52,7 +56,7 @@ export function searchUpgradeOrder(
     const cached = cache.get(key)
     if (cached) return cached
     const remainingCount = PREFERRED_ORDER.reduce((sum, component) => sum + left[component].length, 0)
-    let best: SearchResult = remainingCount === 0 ? { moves: [], engines: 0 } : NO_SOLUTION
+    let best: SearchResult = remainingCount === 0 ? { upgrades: [], engines: 0 } : NO_SOLUTION
     const by: CompatibilityRule[] = []
     for (const component of PREFERRED_ORDER)
       for (const [skipped, to] of left[component].entries()) {
@@ -66,7 +70,7 @@ export function searchUpgradeOrder(
         const rest = search(next, { ...left, [component]: left[component].slice(skipped + 1) })
         const engines = rest.engines + (component === 'engine' ? 1 : 0)
         if (engines < best.engines)
-          best = { moves: [{ part: component, from: at[component] ?? '', to }, ...rest.moves], engines }
+          best = { upgrades: [{ component, from: at[component] ?? '', to }, ...rest.upgrades], engines }
       }
     if (best === NO_SOLUTION && by.length > 0 && remainingCount < (furthest?.left ?? Infinity))
       furthest = { at, by: [...new Set(by)], left: remainingCount }
@@ -75,20 +79,20 @@ export function searchUpgradeOrder(
   }
 
   const result = search(current, remainingVersions)
-  if (result !== NO_SOLUTION) return { kind: 'moves', moves: result.moves }
-  return { kind: 'blocked', at: furthest?.at ?? current, by: furthest?.by ?? [] }
+  if (result !== NO_SOLUTION) return { kind: 'found', upgrades: result.upgrades }
+  return { kind: 'blocked', stuckAt: furthest?.at ?? current, brokenRules: furthest?.by ?? [] }
 }
 
 interface SearchResult {
-  readonly moves: readonly ComponentUpgrade[]
+  readonly upgrades: readonly ComponentUpgrade[]
   /** Number of Docker Engine upgrades, which the search minimizes because each one restarts every host's engine. */
   readonly engines: number
 }
 
-const NO_SOLUTION: SearchResult = { moves: [], engines: Infinity }
+const NO_SOLUTION: SearchResult = { upgrades: [], engines: Infinity }
 
 /** True if all Docker Engine upgrades come first, then those of UCP, then those of DTR. */
 export function followsPreferredUpgradeOrder(upgrades: readonly ComponentUpgrade[]): boolean {
-  const ranks = upgrades.map(({ part: component }) => PREFERRED_ORDER.indexOf(component))
+  const ranks = upgrades.map(({ component }) => PREFERRED_ORDER.indexOf(component))
   return ranks.every((rank, i) => rank >= (ranks[i - 1] ?? rank))
 }

@@ -27,8 +27,8 @@ const MSR_29 = 'https://docs.mirantis.com/msr/2.9/ops/upgrade.html'
 const MSR_210 = 'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibility-matrix/'
 
 /**
- * The minimum versions that Docker Engine, UCP and DTR require of each other. Where the vendor names none, the previous
- * release is assumed, because the vendor's own upgrade order runs that combination.
+ * The minimum versions that Docker Engine, UCP and DTR require of each other. Where the vendor documents no minimum, the
+ * previous release is assumed to work, because the vendor's upgrade procedure passes through that combination.
  */
 export const compatibilityRules: readonly CompatibilityRule[] = [
   { from: ['ucp', '3.0'], wants: ['engine', '17.06.2'], source: DOCKER_LEAST },
@@ -75,15 +75,15 @@ function parseVersionCached(version: string): readonly number[] {
   return getOrCompute(parsedVersions, version, () => parseVersionNumbers(version))
 }
 
-const componentNames: { readonly [part in UpgradeComponent]: string } = {
+const componentNames: { readonly [component in UpgradeComponent]: string } = {
   engine: 'Docker Engine',
   ucp: 'UCP',
   dtr: 'DTR',
 }
 
-/** Formats a rule, such as 'UCP 3.9 wants Docker Engine 25.0.12 or later'. */
+/** Formats a rule, such as 'UCP 3.9 requires Docker Engine 25.0.12 or later'. */
 export function formatCompatibilityRule(rule: CompatibilityRule): string {
   const [component, sinceVersion] = rule.from
   const [dependency, minVersion] = rule.wants
-  return `${componentNames[component]} ${sinceVersion} wants ${componentNames[dependency]} ${minVersion} or later`
+  return `${componentNames[component]} ${sinceVersion} requires ${componentNames[dependency]} ${minVersion} or later`
 }

@@ -19,10 +19,9 @@ import type { SurroundingHops } from '../hops.ts'
 import { predictFactsAfter, type InterleavedUpgrade } from './interleaved.ts'
 import type { ComponentUpgrade } from './order.ts'
 
-/** Builds the steps of an upgrade that alternates between Docker Engine, UCP and DTR. */
 export function buildInterleavedUpgradeSteps(
   topology: Topology,
-  { moves }: InterleavedUpgrade,
+  { upgrades }: InterleavedUpgrade,
   initialFacts: Facts,
   after: readonly StepId[],
 ): readonly Step[] {
@@ -37,26 +36,26 @@ export function buildInterleavedUpgradeSteps(
       ...buildDisableContentTrustSteps(ucp, pickPrimaryManager(ucp, initialFacts), initialFacts, after),
     )
   let facts = initialFacts
-  moves.forEach((move, i) => {
+  upgrades.forEach((upgrade, i) => {
     const otherHops = {
-      before: moves.slice(0, i).filter(other => other.part === move.part).length,
-      after: moves.slice(i + 1).filter(other => other.part === move.part).length,
+      before: upgrades.slice(0, i).filter(other => other.component === upgrade.component).length,
+      after: upgrades.slice(i + 1).filter(other => other.component === upgrade.component).length,
     }
-    if (move.part === 'engine') {
-      steps.push(...buildUpgradeEngineSteps(topology, facts, move, needs()))
+    if (upgrade.component === 'engine') {
+      steps.push(...buildUpgradeEngineSteps(topology, facts, upgrade, needs()))
     } else {
-      steps.push(...buildBackupBeforeUpgradeSteps(topology, facts, moves.slice(0, i), move, needs()))
+      steps.push(...buildBackupBeforeUpgradeSteps(topology, facts, upgrades.slice(0, i), upgrade, needs()))
       steps.push(
-        ...(move.part === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(
+        ...(upgrade.component === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(
           topology,
           facts,
-          move,
+          upgrade,
           needs(),
           otherHops,
         ),
       )
     }
-    facts = predictFactsAfter(topology, facts, move)
+    facts = predictFactsAfter(topology, facts, upgrade)
   })
   // Put all steps under one heading, so that the printed plan shows them in execution order.
   return steps.map(step => ({ ...step, section: 'Upgrade in turns' }))
@@ -84,7 +83,7 @@ function buildUpgradeEngineSteps(
 type UpgradeStage = (
   topology: Topology,
   facts: Facts,
-  move: ComponentUpgrade,
+  upgrade: ComponentUpgrade,
   needs: readonly StepId[],
   otherHops: SurroundingHops,
 ) => readonly Step[]
@@ -110,12 +109,12 @@ const upgradeDtrStage: UpgradeStage = (topology, facts, { to }, needs, otherHops
   return planDtrUpgrade(context, needs, memberIds, otherHops)
 }
 
-/** Backs up everything but images before each UCP or DTR upgrade, since a backup only restores into its own version. */
+/** Backs up the cluster, without images, before each UCP or DTR upgrade, because a backup can only be restored to the same version. */
 function buildBackupBeforeUpgradeSteps(
   topology: Topology,
   facts: Facts,
   earlierUpgrades: readonly ComponentUpgrade[],
-  { part, to }: ComponentUpgrade,
+  { component, to }: ComponentUpgrade,
   needs: readonly StepId[],
 ): readonly Step[] {
   const { playbook, ucp, backup: spec } = topology
@@ -132,14 +131,14 @@ function buildBackupBeforeUpgradeSteps(
   )
   const cluster = getSwarmField(facts, pickPrimaryManager(ucp, facts), 'clusterId') ?? ''
   const tag = digest([cluster, ...new Set(existingBackupNames)].sort()).slice(-8)
-  const name = `before-${part}-${to}-${tag}`
+  const name = `before-${component}-${to}-${tag}`
   const context = createBackupContext(
     { ...topology, backup: { ...spec, ...(images && { images }) } },
     facts,
     name,
   )
   if (!context) return []
-  const engineWasUpgraded = earlierUpgrades.some(move => move.part === 'engine')
+  const engineWasUpgraded = earlierUpgrades.some(upgrade => upgrade.component === 'engine')
   const versions = { ...context.set.versions, ...(engineWasUpgraded && { engine: '' }) }
   const set: BackupContext['set'] = { ...context.set, versions }
   const steps = buildBackupSteps({ ...context, set }, { playbook }, needs)

@@ -675,8 +675,8 @@ it('is told by who went on alone, not by old members that came back together and
   const key = factKey(dtrClusterQuery(wanted, last))
   const told = facts.get(key) as { readonly members: { readonly [id: string]: Json } }
   facts.set(key, { ...told, members: { [last.id]: told.members[last.id] ?? null } })
-  const { reportingReplica, members, strays } = readDtrMembership(wanted, facts)
+  const { reportingReplica, members, leftovers } = readDtrMembership(wanted, facts)
   expect(reportingReplica?.host).toBe('d3')
   expect(members.map(({ host }) => host)).toEqual(['d3'])
-  expect(strays.map(({ host }) => host)).toEqual(['d1', 'd2'])
+  expect(leftovers.map(({ host }) => host)).toEqual(['d1', 'd2'])
 })

@@ -23,7 +23,7 @@ const census = (
   failingManagers: [],
   reportingReplica: undefined,
   members: states.map((state, i) => member(`r${i}`, state)),
-  strays: [],
+  leftovers: [],
   installed: [],
   withVolumesOnly: [],
   unreadableHosts: [],
@@ -42,7 +42,7 @@ it('has one word for every registry', () => {
   expect(word('healthy', 'healthy', 'ghost')).toBe('ghost')
   expect(word('healthy', 'failed', 'ghost')).toBe('lost')
   expect(word('healthy', 'failed')).toBe('lost')
-  expect(diagnoseRegistry(census(['healthy', 'healthy'])).even).toBe(true)
+  expect(diagnoseRegistry(census(['healthy', 'healthy'])).hasEvenReplicaCount).toBe(true)
   expect(diagnoseRegistry(census([], { database: 'silent' })).verdict).toBe('none')
   expect(diagnoseRegistry(census([], { database: 'broken' })).verdict).toBe('lost')
   expect(diagnoseRegistry(census([], { database: 'refused' })).verdict).toBe('unknown')

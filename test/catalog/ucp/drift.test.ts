@@ -124,7 +124,7 @@ it('does not join a host again that was renamed', async () => {
   }
   const now = { ...simulation, hosts: { ...others, web: renamed } }
   getOsState(now, 'web').hostname = 'web'
-  expect(await refused(anew, now)).toEqual(['RB0837 the swarm knows web as w2'])
+  expect(await refused(anew, now)).toEqual(['RB0837 the swarm lists host web under its old hostname w2'])
   // It is the playbook that calls it otherwise: no host is to be renamed, nor its engine restarted.
   getOsState(now, 'web').hostname = 'w2'
   expect(await refused(anew, now)).toEqual([

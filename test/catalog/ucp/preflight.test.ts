@@ -142,7 +142,9 @@ describe('preflight', () => {
       message: expect.stringMatching(
         /^host m3 is already in a swarm \(managers: .*\), but the playbook's first manager, m1, is not in any swarm$/,
       ) as string,
-      help: expect.stringMatching(/^where that is this cluster, .* `runbook recover FILE`/) as string,
+      help: expect.stringMatching(
+        /^if that swarm is this cluster .*, do not wipe anything: `runbook recover FILE`/,
+      ) as string,
     })
   })
 

@@ -93,7 +93,7 @@ describe('an upgrade of engine, UCP and registry by turns', () => {
     const saved = await planOf(change(released('20.10.24', '3.7.15', '2.9.30'), later))
     expect(codes(saved)).toContain('RB0815')
     expect(saved.findings.find(({ finding }) => finding.code === 'RB0815')?.finding.message).toContain(
-      'UCP 3.8 wants Docker Engine 23.0.1 or later',
+      'UCP 3.8 requires Docker Engine 23.0.1 or later',
     )
   })
 

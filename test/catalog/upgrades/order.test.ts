@@ -39,9 +39,9 @@ function order(from: VersionCombination, to: VersionCombination, through: readon
 }
 
 const shown = (result: ReturnType<typeof order>): string =>
-  result.kind === 'moves'
-    ? result.moves.map(({ part, to }) => `${part} ${to}`).join(', ')
-    : `blocked: ${result.by.map(formatCompatibilityRule).join('; ')}`
+  result.kind === 'found'
+    ? result.upgrades.map(({ component, to }) => `${component} ${to}`).join(', ')
+    : `blocked: ${result.brokenRules.map(formatCompatibilityRule).join('; ')}`
 
 describe('the order of upgrades', () => {
   it('goes to MKE 3.8.12 and MSR 2.10 before engine 29, and to MKE 3.9 after it', () => {
@@ -56,7 +56,7 @@ describe('the order of upgrades', () => {
       { engine: '19.03.15', ucp: '3.2.6', dtr: '2.7.6' },
     )
     expect(shown(found)).toBe('engine 19.03.15, ucp 3.2.6, dtr 2.7.6')
-    expect(found.kind === 'moves' && followsPreferredUpgradeOrder(found.moves)).toBe(true)
+    expect(found.kind === 'found' && followsPreferredUpgradeOrder(found.upgrades)).toBe(true)
   })
 
   it('takes UCP and registry by turns where one may not run ahead', () => {
@@ -73,7 +73,7 @@ describe('the order of upgrades', () => {
     const from = { engine: '20.10.24', ucp: '3.7.15', dtr: '2.9.30' }
     const to = { engine: '29.2.1', ucp: '3.9.7', dtr: '2.10.4' }
     expect(shown(order(from, to))).toBe(
-      'blocked: Docker Engine 29 wants UCP 3.8.11 or later; Docker Engine 29 wants DTR 2.10 or later; UCP 3.8 wants Docker Engine 23.0.1 or later; DTR 2.10 wants Docker Engine 23 or later',
+      'blocked: Docker Engine 29 requires UCP 3.8.11 or later; Docker Engine 29 requires DTR 2.10 or later; UCP 3.8 requires Docker Engine 23.0.1 or later; DTR 2.10 requires Docker Engine 23 or later',
     )
     expect(shown(order(from, to, ['23.0', '25.0']))).toBe(
       'engine 23.0, ucp 3.8.12, dtr 2.10.4, engine 29.2.1, ucp 3.9.7',
@@ -88,7 +88,7 @@ describe('the order of upgrades', () => {
     const isLater = (from: VersionCombination, to: VersionCombination): boolean =>
       parts.every(part => compareVersions(from[part] ?? '', to[part] ?? '') <= 0)
     const wrong: string[] = []
-    const counts = { moves: 0, blocked: 0 }
+    const counts = { found: 0, blocked: 0 }
     for (const from of stations)
       for (const to of stations.filter(one => isLater(from, one))) {
         const between = engines.filter(
@@ -100,12 +100,12 @@ describe('the order of upgrades', () => {
           const told = `${JSON.stringify(from)} to ${JSON.stringify(to)} through ${through.join()}: ${shown(found)}`
           // Without an engine between them there may be no way, with all of them there always is one.
           if (found.kind === 'blocked') {
-            if (found.by.length === 0 || through.length === between.length) wrong.push(told)
+            if (found.brokenRules.length === 0 || through.length === between.length) wrong.push(told)
             continue
           }
           let at = from
-          for (const move of found.moves) {
-            at = { ...at, [move.part]: move.to }
+          for (const move of found.upgrades) {
+            at = { ...at, [move.component]: move.to }
             if (findViolatedCompatibilityRules(at).length > 0)
               wrong.push(
                 `${told}; broken: ${findViolatedCompatibilityRules(at).map(formatCompatibilityRule).join()}`,
@@ -116,7 +116,7 @@ describe('the order of upgrades', () => {
       }
     expect(wrong).toEqual([])
     expect(stations.length).toBeGreaterThan(40)
-    expect(counts.moves).toBeGreaterThan(counts.blocked)
+    expect(counts.found).toBeGreaterThan(counts.blocked)
   })
 
   it('has a public page for every rule', () => {

@@ -76,7 +76,7 @@ describe('reportOf', () => {
     ])
     const replicas = report.rows.filter(row => row.item.startsWith('DTR replica'))
     expect(replicas).toHaveLength(3)
-    for (const row of replicas) expect(row.detail).toMatch(/^2\.7\.6, reported itself \d+ s ago$/)
+    for (const row of replicas) expect(row.detail).toMatch(/^2\.7\.6, last health report \d+ s ago$/)
     expect(report.rows.filter(row => row.endsAt !== undefined).map(row => row.item)).toEqual(
       expect.arrayContaining(['UCP certificate', 'DTR certificate']),
     )
@@ -270,7 +270,7 @@ describe('reportOf', () => {
       expect(await row(license)).toMatchObject({ state: 'degraded', endsAt: new Date(ends).toISOString() })
     expect(await row('{"authorization":"EXAMPLE"}')).toMatchObject({
       state: 'ok',
-      detail: 'stored in the swarm; when it ends could not be told',
+      detail: 'stored in the swarm; its expiry date could not be read',
     })
   })
 })

@@ -47,7 +47,7 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   if (!dtrTopology) return []
   const { replicas } = dtrTopology.dtr
   const context = createDtrContext(dtrTopology, facts)
-  const { changes, donor } = context
+  const { changes, donor: contactReplica } = context
   const { members, database, hasMixedVersions } = changes.membership
   const steps: Step[] = []
   const needs = () => {
@@ -60,7 +60,8 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   const toStart = replicas.filter(replica => needsStartStep(context, replica))
   const loginsFail = database === 'no-login'
   for (const replica of toStart) {
-    // Checking a DTR replica's health needs a login, so no start step waits for health while logins fail.
+    // The last start step waits for all started DTR replicas to be healthy, unless logins fail: the health check needs a
+    // login.
     const awaitedReplicas = replica === toStart.at(-1) && !loginsFail ? toStart : []
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
@@ -79,11 +80,13 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   const joinContext = upgradesFirst ? withTargetVersion(context) : context
   if (changes.migrationOrder === 'first')
     steps.push(buildMigrateStorageStep(withCurrentMembersOnly(joinContext))(needs()))
-  for (const stray of changes.strays) steps.push(buildDestroyStrayStep(joinContext, stray, needs()))
-  // New DTR replicas join through an existing one (`donor`). Only the playbook's first replica is ever installed.
-  if (donor !== replicas[0] && !toStart.includes(donor))
-    steps.push(buildStartReplicaStep(context, donor, needs()))
-  else if (!toStart.includes(donor) && !changes.idsWithoutStorage.includes(donor.id))
+  for (const leftover of changes.leftoversToDestroy)
+    steps.push(buildDestroyStrayStep(joinContext, leftover, needs()))
+  // New DTR replicas need a running replica to join through. Start that replica, or install it if it is the playbook's
+  // first.
+  if (contactReplica !== replicas[0] && !toStart.includes(contactReplica))
+    steps.push(buildStartReplicaStep(context, contactReplica, needs()))
+  else if (!toStart.includes(contactReplica) && !changes.idsWithoutStorage.includes(contactReplica.id))
     steps.push(buildInstallFirstReplicaStep(context, needs()))
   if (changes.migrationOrder === undefined) steps.push(...planObjectStorage(context, needs()))
   const isHostOccupied = ({ host }: ReplicaSpec) =>
@@ -95,7 +98,7 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   ]) {
     for (const member of changes.blockingMembers)
       if (member.host === replica.host) removeMember(joinContext, member)
-    if (replica !== donor && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id))
+    if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id))
       steps.push(
         buildJoinReplicaStep(joinContext, replica, needs(), replacesRemovedReplica(changes, replica)),
       )
@@ -117,12 +120,12 @@ function hasId(replicas: readonly { readonly id: string }[], id: string): boolea
 
 /** True if a DTR replica is stopped, or is running but must become healthy before other replicas can join. */
 function needsStartStep({ topology, changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
-  const { database, members, strays, installed } = changes.membership
-  if (hasId([...changes.unhealthyToRemove, ...strays, ...changes.portChanges], replica.id)) return false
+  const { database, members, leftovers, installed } = changes.membership
+  if (hasId([...changes.unhealthyToRemove, ...leftovers, ...changes.portChanges], replica.id)) return false
   // Starting a DTR replica does not help if it cannot reach the object store.
   if (changes.idsWithoutStorage.includes(replica.id)) return false
   const member = members.find(({ id }) => id === replica.id)
-  // What an interrupted install or join left of a DTR replica is recreated, not started.
+  // Do not start a DTR replica whose install or join was interrupted: it is recreated instead.
   if (!member && lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return false
   // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
   const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
@@ -141,51 +144,53 @@ function replacesRemovedReplica(changes: DtrChanges, { id, host, httpsPort }: Re
 }
 
 export interface DtrContext extends DtrTopology {
-  /** The playbook's settings with the target DTR version. The inherited `dtr` has the version that runs now. */
-  readonly wanted: DtrTopology
+  /** The settings with the DTR version that the playbook asks for. In contrast, the field `dtr` has the version that runs now. */
+  readonly requested: DtrTopology
   readonly changes: DtrChanges
   readonly facts: Facts
   readonly installer: BootstrapperContext
   readonly donor: ReplicaSpec
-  /** All DTR replicas of the playbook except `donor`, the one through which new replicas join. */
+  /** All DTR replicas in the playbook except the contact replica, through which new replicas join. */
   readonly otherReplicas: readonly ReplicaSpec[]
 }
 
 export function createDtrContext(
-  wanted: DtrTopology,
+  requested: DtrTopology,
   facts: Facts,
   preferredReplica?: ReplicaSpec,
 ): DtrContext {
-  const changes = computeDtrChanges(wanted, facts)
+  const changes = computeDtrChanges(requested, facts)
   const brokenIds = new Set(changes.unhealthyToRemove.map(member => member.id))
-  const donor = preferredReplica ?? chooseContactReplica(wanted, facts, brokenIds)
-  const otherReplicas = wanted.dtr.replicas.filter(replica => replica !== donor)
+  const contactReplica = preferredReplica ?? chooseContactReplica(requested, facts, brokenIds)
+  const otherReplicas = requested.dtr.replicas.filter(replica => replica !== contactReplica)
   // DTR's installer must have the same version as the replica that it connects to.
-  const runningVersion = getRunningReplicaVersion(changes, donor) ?? changes.membership.version
-  const dtr = withDtrVersion(wanted.dtr, runningVersion ?? wanted.dtr.version)
+  const runningVersion = getRunningReplicaVersion(changes, contactReplica) ?? changes.membership.version
+  const dtr = withDtrVersion(requested.dtr, runningVersion ?? requested.dtr.version)
   // While UCP changes its CA, DTR's installer keeps using the manager whose certificate DTR trusts.
   const { caRotation } = changes
   const manager =
-    caRotation && 'loginManager' in caRotation ? caRotation.loginManager : chooseHealthyManager(wanted, facts)
-  const installer = { ...wanted, dtr, manager }
-  return { ...wanted, dtr, wanted, changes, facts, donor, otherReplicas, installer }
+    caRotation && 'loginManager' in caRotation
+      ? caRotation.loginManager
+      : chooseHealthyManager(requested, facts)
+  const installer = { ...requested, dtr, manager }
+  return { ...requested, dtr, requested, changes, facts, donor: contactReplica, otherReplicas, installer }
 }
 
 /** Switches the planning context to the playbook's DTR version, for steps that run after the upgrade. */
 export function withTargetVersion(context: DtrContext): DtrContext {
-  const { dtr } = context.wanted
+  const { dtr } = context.requested
   return { ...context, dtr, installer: { ...context.installer, dtr } }
 }
 
 function withCurrentMembersOnly(context: DtrContext): DtrContext {
-  const { donor, changes, otherReplicas } = context
+  const { donor: contactReplica, changes, otherReplicas } = context
   const isCurrentMember = ({ id }: ReplicaSpec): boolean =>
     hasId(changes.membership.members, id) && !hasId(changes.unhealthyToRemove, id)
   const currentMembers = otherReplicas.filter(isCurrentMember)
   return {
     ...context,
     otherReplicas: currentMembers,
-    dtr: { ...context.dtr, replicas: [donor, ...currentMembers] },
+    dtr: { ...context.dtr, replicas: [contactReplica, ...currentMembers] },
   }
 }
 
@@ -200,8 +205,8 @@ export function buildReplicaGoalChecks(context: DtrContext, replica: ReplicaSpec
 
 /** Returns a DTR replica's version. For a stopped replica that cannot be read, returns the oldest in the cluster. */
 function getRunningReplicaVersion({ membership }: DtrChanges, { id }: ReplicaSpec): string | undefined {
-  const { installed, members, strays, version: clusterVersion } = membership
-  if (hasId(strays, id)) return undefined
+  const { installed, members, leftovers, version: clusterVersion } = membership
+  if (hasId(leftovers, id)) return undefined
   const containerVersion = installed.find(replica => replica.id === id && replica.version !== '')?.version
   const isStopped = members.some(member => member.id === id && member.state === 'stopped')
   return containerVersion ?? (isStopped ? clusterVersion : undefined)

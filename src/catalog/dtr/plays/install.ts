@@ -10,31 +10,34 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
-/** Installs the first DTR replica. The installer may not refuse a second installation, so the step checks for one. */
+/** Installs the first DTR replica. The step checks that no DTR exists yet, because the installer might create a second one. */
 export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor, otherReplicas, installer, dtr } = context
+  const { donor: contactReplica, otherReplicas, installer, dtr } = context
   return {
-    id: `dtr.install@${donor.host}`,
+    id: `dtr.install@${contactReplica.host}`,
     kind: 'dtr.install',
-    title: `Install DTR ${dtr.version} on ${donor.host}, replica ${donor.id}`,
+    title: `Install DTR ${dtr.version} on ${contactReplica.host}, replica ${contactReplica.id}`,
     section: DTR_SECTION,
-    host: donor.host,
+    host: contactReplica.host,
     needs,
     requires: [
       ...listInstallerPreconditions(context),
-      buildNodeReadyCheck(context, donor),
+      buildNodeReadyCheck(context, contactReplica),
       ...otherReplicas.map(replica => ({ ...dtrReplicaQuery(replica), is: null })),
     ],
     during: [],
     run: [
       buildPullInstallerImageOp(context),
-      { exec: buildInstallCommand(installer, donor), ...installerOpDefaults },
+      { exec: buildInstallCommand(installer, contactReplica), ...installerOpDefaults },
       {
-        await: [...buildReplicaUpChecks(context, donor), buildClusterHealthyCheck(context, donor)],
+        await: [
+          ...buildReplicaUpChecks(context, contactReplica),
+          buildClusterHealthyCheck(context, contactReplica),
+        ],
         withinSeconds: 600,
       },
     ],
-    goal: buildReplicaGoalChecks(context, donor),
+    goal: buildReplicaGoalChecks(context, contactReplica),
     withinSeconds: 300,
     risk: 'none',
     // Repeating a DTR install is safe: it deletes only what an interrupted install of the same replica left behind.

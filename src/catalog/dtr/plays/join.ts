@@ -34,16 +34,26 @@ export function buildJoinReplicaStep(
   /** True to delete the replica's old containers and volumes, once DTR's database no longer lists it. */
   wipeLeftovers = false,
 ): Step {
-  const { donor, installer } = context
+  const { donor: contactReplica, installer } = context
   const rejoinChecks: readonly Check[] = isReplacement
     ? [
-        { ...dtrMemberQuery(context, donor, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
+        { ...dtrMemberQuery(context, contactReplica, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
         ...buildBackInBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
       ]
     : []
   const marker = { fact: interruptedRunQuery(replica), pick: 'left' } as const
-  const guard = [removeFailedJoinScript, 'runbook-dtr-anew', marker, String(donor.httpsPort), replica.id]
-  const removeFailedJoin = wrapInAdminScript(context, guard, buildRemoveCommand(installer, donor, replica.id))
+  const guard = [
+    removeFailedJoinScript,
+    'runbook-dtr-anew',
+    marker,
+    String(contactReplica.httpsPort),
+    replica.id,
+  ]
+  const removeFailedJoin = wrapInAdminScript(
+    context,
+    guard,
+    buildRemoveCommand(installer, contactReplica, replica.id),
+  )
   return {
     id: `dtr.join@${replica.host}`,
     kind: 'dtr.join',
@@ -51,26 +61,29 @@ export function buildJoinReplicaStep(
     section: DTR_SECTION,
     host: replica.host,
     needs,
-    // Do not join if a DTR replica that is due for removal has failed since planning: it must be removed first.
+    // DTR replicas that will be removed later must still be healthy, or gone. A failed replica has to be removed before any
+    // join.
     requires: [
       ...listInstallerPreconditions(context),
       buildNodeReadyCheck(context, replica),
-      ...context.changes.healthyToRemove.map(member => buildHealthyOrAbsentCheck(context, donor, member.id)),
+      ...context.changes.healthyToRemove.map(member =>
+        buildHealthyOrAbsentCheck(context, contactReplica, member.id),
+      ),
     ],
     during: [],
     run: [
-      { await: [buildMemberHealthyCheck(context, donor, donor.id)], withinSeconds: 600 },
+      { await: [buildMemberHealthyCheck(context, contactReplica, contactReplica.id)], withinSeconds: 600 },
       buildPullInstallerImageOp(context),
       // Remove the database entry of an interrupted join, because DTR refuses joins while any replica is unhealthy.
-      { exec: removeFailedJoin, on: donor.host, ...installerOpDefaults },
-      { await: [buildClusterHealthyCheck(context, donor)], withinSeconds: 600 },
+      { exec: removeFailedJoin, on: contactReplica.host, ...installerOpDefaults },
+      { await: [buildClusterHealthyCheck(context, contactReplica)], withinSeconds: 600 },
       ...(wipeLeftovers ? [buildWipeReplicaOp(replica)] : []),
-      { exec: buildJoinCommand(installer, replica, donor), ...installerOpDefaults },
+      { exec: buildJoinCommand(installer, replica, contactReplica), ...installerOpDefaults },
       {
         await: [
           ...buildReplicaUpChecks(context, replica),
           buildClusterHealthyCheck(context, replica),
-          buildClusterHealthyCheck(context, donor),
+          buildClusterHealthyCheck(context, contactReplica),
         ],
         withinSeconds: 600,
       },
@@ -90,17 +103,21 @@ export function buildJoinReplicaStep(
 
 /** Builds the rollback of a join: removes the replica from DTR's database if it is listed, then cleans its host. */
 function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
-  const { donor, installer, topology, facts } = context
-  const notMemberCheck: Check = { ...dtrMemberQuery(context, donor, replica.id), is: null }
-  const guard = [removeIfMemberScript, 'runbook-dtr-leave', String(donor.httpsPort), replica.id]
-  const removeIfMember = wrapInAdminScript(context, guard, buildRemoveCommand(installer, donor, replica.id))
+  const { donor: contactReplica, installer, topology, facts } = context
+  const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, replica.id), is: null }
+  const guard = [removeIfMemberScript, 'runbook-dtr-leave', String(contactReplica.httpsPort), replica.id]
+  const removeIfMember = wrapInAdminScript(
+    context,
+    guard,
+    buildRemoveCommand(installer, contactReplica, replica.id),
+  )
   return {
     goal: [notMemberCheck, { ...dtrReplicaQuery(replica), is: null }],
     run: [
-      { await: [buildMemberHealthyCheck(context, donor, donor.id)], withinSeconds: 120 },
+      { await: [buildMemberHealthyCheck(context, contactReplica, contactReplica.id)], withinSeconds: 120 },
       ...takeOutOfBalancers(topology, facts, replica.host),
-      { ...buildPullInstallerImageOp(context), on: donor.host },
-      { exec: removeIfMember, on: donor.host, ...installerOpDefaults },
+      { ...buildPullInstallerImageOp(context), on: contactReplica.host },
+      { exec: removeIfMember, on: contactReplica.host, ...installerOpDefaults },
       { await: [notMemberCheck], withinSeconds: 300 },
       buildWipeReplicaOp(replica),
     ],

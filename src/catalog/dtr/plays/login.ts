@@ -9,12 +9,12 @@ import { reconfigureStepDefaults, buildReconfigureOp } from './reconfigure.ts'
 
 /** Builds the step that points DTR at a healthy UCP manager. DTR verifies all logins with a single manager. */
 export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor, installer, ucp } = context
+  const { donor: contactReplica, installer, ucp } = context
   const runningReplicas = installer.dtr.replicas.filter(
     replica => getReplicaRunState(replica, context.facts) === 'running',
   )
   const goal: readonly Check[] = [
-    { ...dtrClusterQuery(context, donor), is: { writable: true } },
+    { ...dtrClusterQuery(context, contactReplica), is: { writable: true } },
     ...runningReplicas.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
   ]
   const hasFailingManagers = context.changes.membership.failingManagers.length > 0
@@ -22,17 +22,20 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
   const removal = deadIds.length === 0 ? '' : `Remove replica ${deadIds.join(', ')} for good, then make`
   return {
     ...reconfigureStepDefaults(context, needs),
-    id: `dtr.login@${donor.host}`,
+    id: `dtr.login@${contactReplica.host}`,
     kind: 'dtr.login',
     title: `${removal || 'Make'} the registry check logins with UCP on ${installer.manager}`,
-    requires: [...listInstallerPreconditions(context), { ...dtrPingQuery(donor), is: { database: true } }],
+    requires: [
+      ...listInstallerPreconditions(context),
+      { ...dtrPingQuery(contactReplica), is: { database: true } },
+    ],
     run: [
       buildPullInstallerImageOp(context),
       ...deadIds.map(id => buildBestEffortRemoveOp(context, id)),
-      buildReconfigureIfLoginFailsOp(context, donor),
+      buildReconfigureIfLoginFailsOp(context, contactReplica),
     ],
     goal,
-    // Two minutes are also enough for a freshly started UCP manager to respond.
+    // This timeout is long enough for a UCP manager that has just been started to respond.
     withinSeconds: 120,
     ...(deadIds.length > 0 && { risk: 'irreversible' }),
     ...(deadIds.length === 0 && hasFailingManagers && { mayFollow: { checks: goal, hosts: ucp.managers } }),
@@ -54,8 +57,8 @@ function findDeadReplicas({ topology, changes }: DtrContext): readonly string[] 
 }
 
 /** Removes a DTR replica and ignores errors: while logins fail, nobody can tell whether it is still listed. */
-function buildBestEffortRemoveOp({ installer, donor }: DtrContext, id: string): Op {
-  const command = buildRemoveCommand(installer, donor, id)
+function buildBestEffortRemoveOp({ installer, donor: contactReplica }: DtrContext, id: string): Op {
+  const command = buildRemoveCommand(installer, contactReplica, id)
   return {
     exec: { ...command, argv: ['sh', '-c', ignoreFailureScript, 'runbook-dtr-try', ...command.argv] },
     timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,

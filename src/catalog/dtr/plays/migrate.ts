@@ -27,12 +27,12 @@ const COMPARE_TIMEOUT_SECONDS = 4 * 3600
 
 /** Switches DTR to the new storage without losing tags, verifies sample images, and allows pushes again. */
 export function buildMigrateStorageStep(context: DtrContext): StepFactory {
-  const { donor, topology, facts, ucp } = context
+  const { donor: contactReplica, topology, facts, ucp } = context
   const { storage: target } = topology
-  const settings = lookUpAnswer(dtrSettingsQuery(context, donor), facts)
-  const query = queryStorageCopyComparison(target, donor)
+  const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)
+  const query = queryStorageCopyComparison(target, contactReplica)
   const copyQuery = query && canVerifyCopy(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
-  const compareAll = copyQuery && compareAllFilesCommand(target, donor)
+  const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
   const isReadOnly = settings?.readOnly === true
   const imagesIntact = buildImagesStillIntactCheck(context)
   const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
@@ -42,7 +42,7 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
         ...buildOpsBeforeReconfigure(context),
         {
           exec: {
-            argv: ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(donor.httpsPort)],
+            argv: ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(contactReplica.httpsPort)],
             stdin: { join: [adminLogin, ...objectStoreJson, '\n'] },
           },
           timeoutSeconds: 180,
@@ -54,7 +54,7 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
       )
   return needs => ({
     ...reconfigureStepDefaults(context, needs),
-    id: `dtr.migrate@${donor.host}`,
+    id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
     title: `Move the registry to ${target.kind} storage and keep its tags (${copyQuery ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
     requires: [
@@ -67,11 +67,13 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
         : []),
       ...switchOps,
       { await: [imagesIntact], withinSeconds: 300 },
-      ...(isReadOnly ? [{ exec: buildSetReadOnlyCommand(ucp, donor, false), timeoutSeconds: 180 }] : []),
+      ...(isReadOnly
+        ? [{ exec: buildSetReadOnlyCommand(ucp, contactReplica, false), timeoutSeconds: 180 }]
+        : []),
     ],
     goal: [
       {
-        ...dtrSettingsQuery(context, donor),
+        ...dtrSettingsQuery(context, contactReplica),
         is: { storage: buildStorageLocationSettings(target), ...(isReadOnly ? { readOnly: false } : {}) },
       },
       imagesIntact,
@@ -88,7 +90,7 @@ function buildImagesStillIntactCheck(context: DtrContext): Check {
   return { ...query, is: { images: Object.fromEntries(completeImages) } }
 }
 
-/** Builds one step per replica to change NFS mount options, because DTR applies them per replica. */
+/** Builds one step per DTR replica to change the NFS mount options, because DTR cannot change them for all replicas at once. */
 export function planRemounts(context: DtrContext): readonly StepFactory[] {
   const { storage } = context.topology
   if (storage.kind !== 'nfs') return []
@@ -114,22 +116,26 @@ export function planRemounts(context: DtrContext): readonly StepFactory[] {
 
 /** Builds the commands that move DTR to a path or NFS export. An old NFS server must be detached first. */
 function storageSwitchCommands(
-  { donor, otherReplicas, installer }: DtrContext,
+  { donor: contactReplica, otherReplicas, installer }: DtrContext,
   target: StorageSpec,
   currentStorage?: StorageSettings,
 ): readonly Command[] {
   if (target.kind === 'path')
     return [
-      buildReconfigureCommand(installer, donor, ['--dtr-storage-volume', target.path, '--storage-migrated']),
+      buildReconfigureCommand(installer, contactReplica, [
+        '--dtr-storage-volume',
+        target.path,
+        '--storage-migrated',
+      ]),
     ]
   if (target.kind !== 'nfs') return []
-  const replicas = target.options === undefined ? [donor] : [donor, ...otherReplicas]
+  const replicas = target.options === undefined ? [contactReplica] : [contactReplica, ...otherReplicas]
   const changesServer =
     currentStorage?.kind === 'nfs' &&
     parseNfsUrl(formatJsonValue(currentStorage['url']))?.server !== parseNfsUrl(target.url)?.server
   return [
     ...(changesServer
-      ? [buildReconfigureCommand(installer, donor, ['--nfs-storage-url', '', '--storage-migrated'])]
+      ? [buildReconfigureCommand(installer, contactReplica, ['--nfs-storage-url', '', '--storage-migrated'])]
       : []),
     ...replicas.map(replica => buildReconfigureCommand(installer, replica, buildNfsMigrationFlags(target))),
   ]

@@ -15,30 +15,31 @@ const COMMON_STORAGE_JSON = '"delete":{"enabled":true},"maintenance":{"readonly"
 
 /** Configures DTR's object store while the registry is still empty. A later change could erase all image tags. */
 export function planObjectStorage(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
-  const { donor, topology, ucp } = context
+  const { donor: contactReplica, topology, ucp } = context
   const { storage } = topology
   if (storage.kind === 'local' || storage.kind === 'path' || storage.kind === 'nfs') return []
   const body: Value = {
     join: [`{"storage":{${COMMON_STORAGE_JSON},`, ...storageDriverJson(storage), '}}'],
   }
   const path = '/api/v0/admin/settings/registry/simple'
-  const settings = lookUpAnswer(dtrSettingsQuery(context, donor), context.facts)
-  // Once DTR holds images, its health is not part of the goal, so that a storage outage cannot trigger this step.
+  const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), context.facts)
+  // Require a healthy DTR only while it holds no images. Otherwise a storage outage would make this step reconfigure the
+  // storage.
   const isInUse = settings?.empty === false
-  const healthChecks = isInUse ? [] : [buildPingHealthyCheck(donor)]
-  const port = String(donor.httpsPort)
+  const healthChecks = isInUse ? [] : [buildPingHealthyCheck(contactReplica)]
+  const port = String(contactReplica.httpsPort)
   const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
   const isElsewhere = settings?.storage !== undefined && !isSameStorageLocation(storage, settings.storage)
   const expectedStorage = isElsewhere ? buildStorageLocationSettings(storage) : publicStorageSettings(storage)
   return [
     {
-      id: `dtr.storage@${donor.host}`,
+      id: `dtr.storage@${contactReplica.host}`,
       kind: 'dtr.storage',
       title: `Set the registry's storage to ${storage.kind} while it is empty`,
       section: DTR_SECTION,
-      host: donor.host,
+      host: contactReplica.host,
       needs,
-      requires: [{ ...dtrSettingsQuery(context, donor), is: { empty: true } }],
+      requires: [{ ...dtrSettingsQuery(context, contactReplica), is: { empty: true } }],
       during: [],
       run: [
         {
@@ -53,9 +54,12 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
           exec: { argv: ['sh', '-c', awaitStableHealthScript, 'runbook-dtr-steady', port] },
           timeoutSeconds: 300,
         },
-        { await: [...healthChecks, buildClusterHealthyCheck(context, donor)], withinSeconds: 120 },
+        { await: [...healthChecks, buildClusterHealthyCheck(context, contactReplica)], withinSeconds: 120 },
       ],
-      goal: [{ ...dtrSettingsQuery(context, donor), is: { storage: expectedStorage } }, ...healthChecks],
+      goal: [
+        { ...dtrSettingsQuery(context, contactReplica), is: { storage: expectedStorage } },
+        ...healthChecks,
+      ],
       withinSeconds: 120,
       risk: 'none',
       inDoubt: 'repeat',
@@ -90,7 +94,6 @@ export function publicStorageSettings(storage: StorageSpec): { readonly [key: st
   }
 }
 
-/** Returns the non-secret storage settings, including the root directory and endpoint if the playbook sets them. */
 export function buildStorageLocationSettings(storage: StorageSpec): { readonly [key: string]: Json } {
   const root = 'rootDirectory' in storage ? storage.rootDirectory : ''
   const endpoint = storage.kind === 's3' ? (storage.endpoint ?? '') : ''

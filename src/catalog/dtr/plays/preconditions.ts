@@ -7,7 +7,7 @@ import { curlLoginConfig } from '../facts.ts'
 import type { DtrContext } from './converge.ts'
 
 export const DTR_SECTION = 'Registry'
-/** Steps in this lane run one at a time, because DTR's installer always uses the same container name. */
+/** Name of the queue ("lane") that runs DTR's installer steps one at a time, since they all use the same container name. */
 export const BOOTSTRAPPER_LANE = 'dtr-bootstrapper'
 
 /** How long to wait for another run of DTR's installer to end. A run usually takes three minutes. */
@@ -40,7 +40,7 @@ export function buildNodeReadyCheck({ installer, ucp }: DtrContext, { host }: Re
   return buildNodeByNameCheck(installer.manager, host, { role, state: 'ready' })
 }
 
-/** Prefixes a command with a shell script that queries DTR's API as the administrator and then may run the command. */
+/** Wraps a command in a shell script that first queries DTR's API as the administrator, to decide whether to run the command. */
 export function wrapInAdminScript(
   { ucp }: DtrContext,
   scriptAndArgs: readonly Value[],

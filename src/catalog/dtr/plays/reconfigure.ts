@@ -49,7 +49,7 @@ export function planReconfiguration(currentContext: DtrContext): readonly StepFa
 
 /** Changes DTR's external host name and its certificate in one run, because the two must match. */
 function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
-  const { donor, dtr } = context
+  const { donor: contactReplica, dtr } = context
   const { certificates } = dtr
   const name = externalHostName(dtr.externalUrl)
   const flags: readonly Value[] = ['--dtr-external-url', dtr.externalUrl, ...buildCertificateFlags(dtr)]
@@ -57,18 +57,18 @@ function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
     context.changes.changesCertificate && certificates ? certificates.cert.sha256 : undefined
   const goal: readonly Check[] = [
     {
-      ...dtrSettingsQuery(context, donor),
+      ...dtrSettingsQuery(context, contactReplica),
       is: { host: name, ...(certificate === undefined ? {} : { certificate }) },
     },
   ]
   const hosts = dtr.replicas.map(replica => replica.host)
   return needs => ({
     ...reconfigureStepDefaults(context, needs),
-    id: `dtr.reconfigure@${donor.host}:front`,
+    id: `dtr.reconfigure@${contactReplica.host}:front`,
     title: `Make the registry known to clients as ${name}${certificate === undefined ? '' : ", with the playbook's certificate"}`,
     run: buildRollingReconfigureOps(
       context,
-      buildReconfigureCommand(context.installer, donor, flags, certificates?.key),
+      buildReconfigureCommand(context.installer, contactReplica, flags, certificates?.key),
     ),
     goal,
     ...(context.changes.areSettingsUnreadable ? { mayFollow: { checks: goal, hosts } } : {}),
@@ -128,7 +128,7 @@ export function reconfigureStepDefaults(
     host: context.donor.host,
     needs,
     requires: listInstallerPreconditions(context),
-    // DTR replicas restart one at a time, so no outage is expected if there are several.
+    // No outage is expected during this step, because DTR restarts its replicas one at a time.
     during: [],
     withinSeconds: 600,
     risk: 'interrupts',
@@ -150,20 +150,20 @@ export function buildOpsBeforeReconfigure(context: DtrContext): readonly Op[] {
  */
 export function buildRollingReconfigureOps(context: DtrContext, command: Command): readonly Op[] {
   const { topology, facts, dtr } = context
-  const steeringSeconds = reconfigureTimeoutSeconds(dtr.replicas.length) + 1200
-  const steering = steerDtrTraffic(topology, facts, hostRestartedLast(context), steeringSeconds)
+  const trafficShiftSeconds = reconfigureTimeoutSeconds(dtr.replicas.length) + 1200
+  const trafficShift = steerDtrTraffic(topology, facts, guessHostRestartedLast(context), trafficShiftSeconds)
   return [
     ...buildOpsBeforeReconfigure(context),
-    ...steering.begin,
+    ...trafficShift.begin,
     buildReconfigureOp(context, command),
     buildWaitForHealthyReplicasOp(context),
-    ...steering.end,
+    ...trafficShift.end,
   ]
 }
 
 /** Guesses which DTR replica restarts last. The one that the installer connects to probably restarts first. */
-export function hostRestartedLast({ dtr, donor }: Pick<DtrContext, 'dtr' | 'donor'>): HostName {
-  return dtr.replicas.findLast(replica => replica.id !== donor.id)?.host ?? donor.host
+export function guessHostRestartedLast({ dtr, donor: contactReplica }: DtrContext): HostName {
+  return dtr.replicas.findLast(replica => replica.id !== contactReplica.id)?.host ?? contactReplica.host
 }
 
 const reconfigureTimeoutSeconds = (replicas: number): number => BOOTSTRAPPER_TIMEOUT_SECONDS + 600 * replicas
@@ -177,10 +177,10 @@ export function buildReconfigureOp({ dtr }: DtrTopology, command: Command): Op {
 }
 
 export function buildWaitForHealthyReplicasOp(context: DtrContext): Op {
-  const { dtr, donor } = context
+  const { dtr, donor: contactReplica } = context
   const pingChecks = dtr.replicas.map(replica => ({
     ...dtrPingQuery(replica),
     is: { code: 200, healthy: true },
   }))
-  return { await: [...pingChecks, buildClusterHealthyCheck(context, donor)], withinSeconds: 1200 }
+  return { await: [...pingChecks, buildClusterHealthyCheck(context, contactReplica)], withinSeconds: 1200 }
 }

@@ -29,19 +29,19 @@ export function buildRemoveReplicaStep(
   needs: readonly StepId[],
   willRejoin = false,
 ): Step {
-  const { donor, installer, topology, facts } = context
+  const { donor: contactReplica, installer, topology, facts } = context
   const onHost = member.host === undefined ? '' : ` on ${member.host}`
   const isHealthy = member.state === 'healthy'
-  const notMemberCheck: Check = { ...dtrMemberQuery(context, donor, member.id), is: null }
-  const healthyChecks = (isHealthy ? remainingIds : [donor.id]).map(id =>
-    buildMemberHealthyCheck(context, donor, id),
+  const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, member.id), is: null }
+  const healthyChecks = (isHealthy ? remainingIds : [contactReplica.id]).map(id =>
+    buildMemberHealthyCheck(context, contactReplica, id),
   )
   return {
-    id: `dtr.remove@${donor.host}:${member.id}`,
+    id: `dtr.remove@${contactReplica.host}:${member.id}`,
     kind: 'dtr.remove',
     title: `Remove ${isHealthy ? '' : `${member.state} `}replica ${member.id}${onHost} for good`,
     section: DTR_SECTION,
-    host: donor.host,
+    host: contactReplica.host,
     needs,
     requires: [...listInstallerPreconditions(context), ...healthyChecks],
     during: [],
@@ -49,12 +49,16 @@ export function buildRemoveReplicaStep(
       ...(isHealthy && member.host !== undefined ? waitForPeers(topology, facts, member.host, ['dtr']) : []),
       ...(member.host === undefined ? [] : takeOutOfBalancers(topology, facts, member.host)),
       buildPullInstallerImageOp(context),
-      { exec: buildRemoveCommand(installer, donor, member.id), ...installerOpDefaults },
+      { exec: buildRemoveCommand(installer, contactReplica, member.id), ...installerOpDefaults },
       { await: [notMemberCheck, ...healthyChecks], withinSeconds: 600 },
     ],
-    // Goals are checked again at the end of the run, so this one must still hold after the replica has rejoined.
+    // If the DTR replica rejoins later, the goal is "healthy or absent", because all goals are checked again at the end of
+    // the run.
     goal: willRejoin
-      ? [buildHealthyOrAbsentCheck(context, donor, member.id), ...buildNoPartialReplicaChecks(member)]
+      ? [
+          buildHealthyOrAbsentCheck(context, contactReplica, member.id),
+          ...buildNoPartialReplicaChecks(member),
+        ]
       : [notMemberCheck, ...buildReplicaRemovedChecks(context, member)],
     withinSeconds: 120,
     risk: 'irreversible',
@@ -71,36 +75,43 @@ export function buildRemoveReplicaStep(
  */
 export function buildDestroyStrayStep(
   context: DtrContext,
-  stray: StrayReplica,
+  leftover: StrayReplica,
   needs: readonly StepId[],
 ): Step {
-  const { donor, installer, ucp } = context
+  const { donor: contactReplica, installer, ucp } = context
   return {
-    id: `dtr.destroy@${stray.host}:${stray.id}`,
+    id: `dtr.destroy@${leftover.host}:${leftover.id}`,
     kind: 'dtr.destroy',
-    title: `Destroy what is left of replica ${stray.id} on ${stray.host}, which the registry does not know`,
+    title: `Destroy what is left of replica ${leftover.id} on ${leftover.host}, which the registry does not know`,
     section: DTR_SECTION,
-    host: stray.host,
+    host: leftover.host,
     needs,
     requires: [
       ...listInstallerPreconditions(context),
-      { ...dtrMemberQuery(context, donor, stray.id), is: null },
-      buildMemberHealthyCheck(context, donor, donor.id),
+      { ...dtrMemberQuery(context, contactReplica, leftover.id), is: null },
+      buildMemberHealthyCheck(context, contactReplica, contactReplica.id),
     ],
     during: [],
     run: [
       {
         exec: {
-          argv: ['sh', '-c', assertNotMemberScript, 'runbook-dtr-unknown', String(donor.httpsPort), stray.id],
+          argv: [
+            'sh',
+            '-c',
+            assertNotMemberScript,
+            'runbook-dtr-unknown',
+            String(contactReplica.httpsPort),
+            leftover.id,
+          ],
           stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
         },
-        on: donor.host,
+        on: contactReplica.host,
         timeoutSeconds: 60,
       },
       buildPullInstallerImageOp(context),
-      { exec: buildDestroyCommand(installer, stray.id), timeoutSeconds: 600, failsOn: FATAL_LINE },
+      { exec: buildDestroyCommand(installer, leftover.id), timeoutSeconds: 600, failsOn: FATAL_LINE },
     ],
-    goal: buildReplicaRemovedChecks(context, stray),
+    goal: buildReplicaRemovedChecks(context, leftover),
     withinSeconds: 60,
     risk: 'irreversible',
     inDoubt: 'repeat',
@@ -115,15 +126,14 @@ function buildNoPartialReplicaChecks({ id, host, state }: ObservedMember): reado
   return [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
 }
 
-/**
- * Returns a check that the host has no DTR replica left; none if the host cannot be queried or has a second replica.
- */
+/** Returns a check that no DTR replica is left on the host. Returns no check if the host is unreadable or runs a second replica. */
 function buildReplicaRemovedChecks(
   { topology, changes, facts }: DtrContext,
   { id, host }: { readonly id: string; readonly host: string | undefined },
 ): readonly Check[] {
   if (host === undefined || topology.hosts[host] === undefined) return []
-  // runbook does not start Docker on a host without a role in the playbook, so its containers cannot be listed.
+  // Skip the check if Docker is stopped and the host has no role in the playbook, because runbook will not start Docker
+  // there.
   if (!topology.docker.hosts.includes(host) && isEngineStopped(topology, facts, host)) return []
   const hasOtherReplica = changes.membership.installed.some(
     replica => replica.host === host && replica.id !== id,

@@ -12,8 +12,8 @@ import {
 } from './preconditions.ts'
 
 /**
- * Splits DTR's emergency repair into the repair itself and the step that restores logins. The latter can then be
- * retried, whereas the repair refuses to run once DTR has a quorum again.
+ * Builds two steps: DTR's emergency repair, and restoring its logins. They are separate so that the second step can be
+ * retried, since the repair refuses to run once DTR has a quorum again.
  */
 export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { donor: survivor, installer } = context

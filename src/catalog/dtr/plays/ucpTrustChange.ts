@@ -6,7 +6,7 @@ import type { DtrContext } from './converge.ts'
 import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, buildRollingReconfigureOps, type StepFactory } from './reconfigure.ts'
 
-/** The heading under which the printed plan shows the steps of a change of UCP's CA. */
+/** Heading in the printed plan for the steps that move UCP to a new certificate authority. */
 const section = "Another authority for UCP's certificates"
 
 /** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. */
@@ -47,14 +47,14 @@ function buildSwitchLoginManagerStep(
   manager: HostName,
   previousManager?: HostName,
 ): StepFactory {
-  const { donor, wanted, installer } = context
+  const { donor: contactReplica, requested, installer } = context
   const contextFor = (host: HostName): DtrContext => ({
     ...context,
-    dtr: wanted.dtr,
-    installer: { ...installer, dtr: wanted.dtr, manager: host },
+    dtr: requested.dtr,
+    installer: { ...installer, dtr: requested.dtr, manager: host },
   })
   const buildSwitchOps = (host: HostName) => {
-    const command = buildReconfigureCommand(contextFor(host).installer, donor, [])
+    const command = buildReconfigureCommand(contextFor(host).installer, contactReplica, [])
     return buildRollingReconfigureOps(contextFor(host), command)
   }
   const step = reconfigureStepDefaults(contextFor(manager), [])
@@ -62,13 +62,14 @@ function buildSwitchLoginManagerStep(
     ...step,
     section,
     needs,
-    id: `dtr.reconfigure@${donor.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
+    id: `dtr.reconfigure@${contactReplica.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
     title: `Make the registry check logins with UCP on ${manager}${previousManager === undefined ? '' : ', and trust the authority of its new certificate'}`,
     run: buildSwitchOps(manager),
-    // The first switch accepts any UCP manager as its result, because a later step may point DTR at yet another one.
+    // When DTR is first pointed directly at a UCP manager, any manager meets the goal, because a later step may choose
+    // another.
     goal: [
       previousManager === undefined
-        ? { ...loginManagerQuery(context, donor), is: { direct: true } }
+        ? { ...loginManagerQuery(context, contactReplica), is: { direct: true } }
         : buildUsesLoginManagerCheck(context, manager),
     ],
     ...(previousManager !== undefined && {

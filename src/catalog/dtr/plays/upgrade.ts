@@ -15,7 +15,7 @@ import {
   buildReplicaMinVersionChecks,
 } from '../queries.ts'
 import type { DtrContext } from './converge.ts'
-import { hostRestartedLast } from './reconfigure.ts'
+import { guessHostRestartedLast } from './reconfigure.ts'
 import {
   buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
@@ -35,9 +35,9 @@ export function planDtrUpgrade(
 ): readonly Step[] {
   const { upgradePath, membership } = context.changes
   if (upgradePath?.kind !== 'hops') return []
-  const { dtr } = context.wanted
+  const { dtr } = context.requested
   const currentDtr = { ...dtr, replicas: dtr.replicas.filter(({ id }) => memberIds.has(id)) }
-  const stepContext: DtrContext = { ...context, wanted: { ...context.wanted, dtr: currentDtr } }
+  const stepContext: DtrContext = { ...context, requested: { ...context.requested, dtr: currentDtr } }
   const { versions } = upgradePath
   const hopCount = otherHops.before + versions.length + otherHops.after
   const steps = versions.map((version, i) => {
@@ -54,8 +54,8 @@ function buildUpgradeStep(
   hopNumber: number,
   hopCount: number,
 ): Step {
-  const { donor, ucp, wanted } = context
-  const dtr = withDtrVersion(wanted.dtr, version)
+  const { donor: contactReplica, ucp, requested } = context
+  const dtr = withDtrVersion(requested.dtr, version)
   const stepContext: DtrContext = { ...context, dtr, installer: { ...context.installer, dtr } }
   const count = dtr.replicas.length
   const upgradedChecks = dtr.replicas.flatMap(replica =>
@@ -64,45 +64,53 @@ function buildUpgradeStep(
       : buildReplicaMinVersionChecks(stepContext, replica, version),
   )
   const timeoutSeconds = (BOOTSTRAPPER_TIMEOUT_SECONDS + parseMaxWaitSeconds(dtr)) * count
-  const steering = steerDtrTraffic(
+  const trafficShift = steerDtrTraffic(
     context.topology,
     context.facts,
-    hostRestartedLast(stepContext),
+    guessHostRestartedLast(stepContext),
     timeoutSeconds + 600 * count,
   )
   const followsUpgradeTo26 = hopNumber > 1 && minorVersionOf(from) === '2.6'
-  const metadataMigrated = buildBlobLinksDoneCheck(stepContext, donor)
+  const metadataMigrated = buildBlobLinksDoneCheck(stepContext, contactReplica)
   const hopSuffix = hopCount === 1 ? '' : ` (hop ${hopNumber} of ${hopCount})`
   return {
-    id: `dtr.upgrade@${donor.host}:${version}`,
+    id: `dtr.upgrade@${contactReplica.host}:${version}`,
     kind: 'dtr.upgrade',
     title: `Upgrade the registry from ${from} to ${version} with ${dtr.image}${hopSuffix}`,
     section: DTR_SECTION,
-    host: donor.host,
+    host: contactReplica.host,
     needs: [],
     requires: [
       ...listInstallerPreconditions(stepContext),
       buildContentTrustOffCheck(ucp, context.installer.manager, context.facts),
       ...dtr.replicas.map(replica => ({
-        ...dtrMemberQuery(stepContext, donor, replica.id),
+        ...dtrMemberQuery(stepContext, contactReplica, replica.id),
         is: { ok: true, fresh: true },
       })),
     ],
-    // The upgrade restarts one DTR replica at a time. With fewer than three replicas an outage is unavoidable.
-    during: count < 3 ? [] : [{ ...dtrPingQuery(donor), is: { code: 503, healthy: false, database: false } }],
+    // Expect one DTR replica at a time to be down. Skip this quorum check below three replicas, where an outage is
+    // unavoidable.
+    during:
+      count < 3
+        ? []
+        : [{ ...dtrPingQuery(contactReplica), is: { code: 503, healthy: false, database: false } }],
     run: [
-      { await: [buildClusterHealthyCheck(stepContext, donor)], withinSeconds: 600 },
+      { await: [buildClusterHealthyCheck(stepContext, contactReplica)], withinSeconds: 600 },
       ...(followsUpgradeTo26
         ? [{ await: [metadataMigrated], withinSeconds: BLOB_RELINK_TIMEOUT_SECONDS }]
         : []),
       buildPullInstallerImageOp(stepContext),
-      ...steering.begin,
-      { exec: buildUpgradeCommand(stepContext.installer, donor), timeoutSeconds, failsOn: FATAL_LINE },
+      ...trafficShift.begin,
       {
-        await: [...upgradedChecks, buildClusterHealthyCheck(stepContext, donor)],
+        exec: buildUpgradeCommand(stepContext.installer, contactReplica),
+        timeoutSeconds,
+        failsOn: FATAL_LINE,
+      },
+      {
+        await: [...upgradedChecks, buildClusterHealthyCheck(stepContext, contactReplica)],
         withinSeconds: 600 * count,
       },
-      ...steering.end,
+      ...trafficShift.end,
     ],
     goal: upgradedChecks,
     withinSeconds: 600,

@@ -5,14 +5,14 @@ import { DTR_SECTION } from './preconditions.ts'
 
 /** Builds DTR's last step, which waits until the cluster has exactly the playbook's replicas and all are healthy. */
 export function buildVerifyClusterStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor, dtr } = context
-  const goal = [buildClusterHealthyCheck(context, donor, dtr.replicas)]
+  const { donor: contactReplica, dtr } = context
+  const goal = [buildClusterHealthyCheck(context, contactReplica, dtr.replicas)]
   return {
-    id: `dtr.whole@${donor.host}`,
+    id: `dtr.whole@${contactReplica.host}`,
     kind: 'dtr.whole',
     title: `Wait until ${dtr.replicas.length === 1 ? 'the replica is' : `all ${dtr.replicas.length} replicas are`} healthy`,
     section: DTR_SECTION,
-    host: donor.host,
+    host: contactReplica.host,
     needs,
     requires: [],
     during: [],

@@ -54,16 +54,26 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     memberSteps.push(buildJoinStep(topology, [host, 'worker'], primary, afterManagers))
   const configureSteps = buildConfigureNodeSteps(swarm, primary, memberSteps, nodes)
   const rejoining = configureSteps.filter(({ host }) => !nodes.has(host))
-  return [...withLostSettings(removalSteps, rejoining), ...memberSteps, ...configureSteps, ...autolockSteps]
+  return [
+    ...markNodeSettingsLost(removalSteps, rejoining),
+    ...memberSteps,
+    ...configureSteps,
+    ...autolockSteps,
+  ]
     .map(step => (hasStuckJoin(facts, step.host) ? prependCancelOfStuckJoin(step) : step))
     .map(step => markIfAlreadyMember(step, topology, swarm, primary, facts))
 }
 
-/** Tells the forecast that a rebuilt host's labels and availability are deleted with its old node. */
-function withLostSettings(removalSteps: readonly Step[], configureSteps: readonly Step[]): readonly Step[] {
+/** Records on the last removal step that the node's labels and availability are lost, so that the plan shows them being set again. */
+function markNodeSettingsLost(
+  removalSteps: readonly Step[],
+  configureSteps: readonly Step[],
+): readonly Step[] {
   const last = removalSteps.at(-1)
-  const leaves = configureSteps.flatMap(({ goal }) => goal.map(check => ({ ...check, is: null })))
-  return last && leaves.length > 0 ? removalSteps.with(-1, { ...last, leaves }) : removalSteps
+  const settingsGoneChecks = configureSteps.flatMap(({ goal }) => goal.map(check => ({ ...check, is: null })))
+  return last && settingsGoneChecks.length > 0
+    ? removalSteps.with(-1, { ...last, leaves: settingsGoneChecks })
+    : removalSteps
 }
 
 function buildJoinStep(
@@ -146,7 +156,7 @@ function buildConfigureNodeSteps(
   existingNodes: ReturnType<typeof mapNodesByHostname>,
 ): readonly Step[] {
   return joinSteps.flatMap(joinStep => {
-    // Take the node's host from the step's goal, because a demotion step runs on a different host.
+    // Read the node's host from the step's goal, because the step itself may run on another host, as a demotion does.
     const host = joinStep.goal.find(({ fact }) => fact === 'docker.swarm')?.host
     if (host === undefined || !settingsByHost[host]) return []
     const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])

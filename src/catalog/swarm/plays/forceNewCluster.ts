@@ -43,8 +43,8 @@ export function buildForceNewClusterStep(
     section: SURVIVOR_SECTION,
     host,
     needs,
-    // Do not require a missing leader here: a single check could hit a leader election, so the script polls instead.
-    // Do not require the swarm state 'active' either: a manager that was restarted alone is 'pending'.
+    // Require only that the host is a manager. Its swarm state may be 'pending' if it was restarted alone. The script itself
+    // polls for a missing leader, because a single check could coincide with a leader election.
     requires: [
       { fact: 'docker.swarm', host, is: { manager: true } },
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
@@ -110,7 +110,7 @@ export function buildRejoinManagerStep(
       buildRemoveDeadNodesOp(primary, host),
       buildJoinSwarmOp(topology, host, primary, 'manager'),
     ],
-    // Use only checks that give an answer while Docker is still stopped on the rejoining host.
+    // The goal is first checked while Docker is still stopped on the rejoining host, so each check must work in that state.
     goal: [
       engineRunningCheck(topology.docker, host),
       buildNodeByNameCheck(primary, host, readyManager),

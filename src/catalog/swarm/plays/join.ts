@@ -17,7 +17,7 @@ export const SWARM_LISTEN_ADDRESS = '0.0.0.0:2377'
 type Role = 'manager' | 'worker'
 
 /**
- * Drops locked, failed or pending nodes from the cluster. Returns undefined if a manager is among them and no other
+ * Returns the cluster without its locked, failed or pending nodes. Returns undefined if a manager is in such a state and no
  * manager sees a leader, because the plan would then create a second swarm.
  */
 export function withoutUnavailableNodes<Spec extends ClusterSpec>(
@@ -38,7 +38,6 @@ export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
   return /^(ucp|swarm)\.join(Manager|Worker)$/.test(kind)
 }
 
-/** Returns the node's address and availability fields for a swarm init or join request. */
 export function buildNodeRequestFields(
   { hosts, ucp, swarm }: Topology,
   host: HostName,

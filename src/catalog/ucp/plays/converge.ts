@@ -56,7 +56,7 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
   const ucp = withoutUnavailableNodes(topology.ucp, facts)
   if (!ucp) return []
   const imagePulls = partitionImageSteps(after, 'ucp')
-  const afterPrimaryImages = [...imagePulls.others, ...(imagePulls.of.get(primary) ?? [])]
+  const afterPrimaryImages = [...imagePulls.remainingIds, ...(imagePulls.ownPullsByHost.get(primary) ?? [])]
   const certificateHost = findManagerWithCertificate(ucp, facts) ?? primary
   const certificates =
     ucp.certificates && !isUcpInstalled(ucp, facts)
@@ -73,13 +73,15 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
     isUpgrade || interleavedUpgrade
       ? buildDisableContentTrustSteps(ucp, primary, facts, afterPreparation)
       : []
-  // An upgrade that alternates between Docker Engine, UCP and DTR has its own step to turn content trust off.
+  // Skip these steps if Docker Engine, UCP and DTR are upgraded in turns, because that upgrade turns content trust off
+  // itself.
   if (!interleavedUpgrade) steps.push(...trustSteps)
   const afterTrust = interleavedUpgrade ? afterPreparation : stepIdsOrElse(trustSteps, afterPreparation)
   const upgrades = buildUpgradeUcpSteps(topology, topology.ucp, facts, primary, afterTrust)
-  // A join waits for its host's image pulls, unless an earlier node removal or upgrade has waited for all of them.
+  // Returns the image downloads that a host's join must wait for. None if an earlier node removal or upgrade has waited for
+  // them.
   const imagePullsOf = (host: HostName): readonly StepId[] =>
-    upgrades.length > 0 || removalSteps.length > 0 ? [] : (imagePulls.of.get(host) ?? [])
+    upgrades.length > 0 || removalSteps.length > 0 ? [] : (imagePulls.ownPullsByHost.get(host) ?? [])
   const installOrUpgrade =
     upgrades.length > 0
       ? upgrades
@@ -118,7 +120,7 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
   // Let DTR's images keep downloading in parallel while a host installs or joins UCP.
   const allowParallelImagePulls = (step: Step): Step => {
     const beside =
-      isJoinStep(step) || step.kind === 'ucp.install' ? imagePulls.beside.get(step.host) : undefined
+      isJoinStep(step) || step.kind === 'ucp.install' ? imagePulls.otherPullsByHost.get(step.host) : undefined
     return beside ? { ...step, beside } : step
   }
   return steps
@@ -248,7 +250,8 @@ function buildEnsureLicenseStep(
     host,
     needs,
     requires: [buildUcpHealthyCheck(ucp, host)],
-    // Check the licence's expiry date if it is known, because mere existence would also be true of the old licence.
+    // The goal is the new licence's expiry date, if known. Checking only that a licence exists would also accept the old
+    // licence.
     goal: [
       expiry !== undefined
         ? { ...licenseQuery(host), is: { expires: expiry } }

@@ -25,7 +25,6 @@ export function isUcpOnHost(facts: Facts, host: HostName): boolean {
   return getUcpVersion(host, facts) !== undefined
 }
 
-/** Returns the managers whose current CA certificate differs from the playbook's. */
 export function findManagersWithOtherCa(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const { certificates } = ucp
   if (!certificates) return []
@@ -67,7 +66,8 @@ export function buildReplaceCertificateStep(
   const drainOps = takeOutOfBalancers(topology, facts, host, ['ucp'])
   const enableOps = putBackIntoBalancers(topology, facts, host, ['ucp'])
   const renewed = [buildCertificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
-  // A manager that already serves the certificate is not restarted just because the load balancer has it drained.
+  // If the manager already serves the new certificate, ignore its load balancer state, so that being drained causes no
+  // restart.
   const isDone = renewed.every(check => checkHolds(check, facts))
   const goal = [...renewed, ...(isDone ? [] : buildBackInBalancerChecks(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [

@@ -11,7 +11,7 @@ import { getContentTrustSetting, getContentTrustOffConfig } from '../trust.ts'
 
 const SECTION = 'UCP settings'
 
-/** DTR's installer needs this UCP setting, so with DTR a step of its own turns it on. */
+/** The UCP setting that DTR's installer needs. If the playbook has DTR, a separate step turns this setting on. */
 const ADMIN_SCHEDULING_KEY = 'scheduling_configuration.enable_admin_ucp_scheduling'
 
 /** Returns one step per key in `ucp.config`. They run in sequence, because each rewrites UCP's whole configuration. */

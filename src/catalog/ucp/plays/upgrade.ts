@@ -26,7 +26,6 @@ import { buildContentTrustOffCheck } from '../trust.ts'
 import { getUcpVersion } from '../facts.ts'
 import { isUcpOnHost } from './recertify.ts'
 
-/** Returns the oldest UCP version on the playbook's nodes, or undefined if UCP is not installed. */
 export function getOldestUcpVersion(ucp: UcpSpec, facts: Facts): string | undefined {
   return listUcpVersions(ucp, facts)[0]
 }
@@ -81,8 +80,8 @@ function buildWaitForManagersStep(
 }
 
 /**
- * Upgrades UCP one minor version at a time, optionally with the workers in batches after each version. `otherHops`
- * counts the UCP upgrades planned elsewhere, so that step titles are numbered correctly.
+ * Upgrades UCP one minor version at a time. If the playbook asks for it, the workers follow in batches after each version.
+ * @param otherHops the number of UCP upgrades before and after these in the plan, used to number the step titles
  */
 export function buildUpgradeUcpSteps(
   topology: Topology,
@@ -222,8 +221,8 @@ function buildUpgradeToVersionStep(
       ]),
       ...workers.map(host => buildNodeByNameCheck(primaryManager, host, { state: 'ready' })),
     ],
-    // A UCP upgrade stops the databases of one manager at a time. With fewer than three managers an outage is
-    // unavoidable, so no quorum is protected.
+    // Expect UCP's databases to be down on one manager at a time. Skip this quorum check below three managers, where an
+    // outage is unavoidable.
     during: voterCount < 3 || lastManager === undefined ? [] : [buildDatabasesDownCheck(lastManager)],
     goal: [
       ...nodes.map(host => buildMinVersionCheck(host, version)),
