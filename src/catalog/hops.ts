@@ -7,7 +7,7 @@ export type UpgradePath =
   /** The upgrade must pass through a minor version for which runbook knows no release to install. */
   | { readonly kind: 'no-station'; readonly line: string }
 
-/** In an upgrade through several versions: how many upgrades come before and after the ones being planned. */
+/** Position within a multi-version upgrade: the number of upgrades before and after those being planned. */
 export interface SurroundingHops {
   readonly before: number
   readonly after: number
@@ -19,13 +19,13 @@ export const noSurroundingHops: SurroundingHops = { before: 0, after: 0 }
 export interface ReleaseLines {
   readonly lines: readonly string[]
   readonly stations: { readonly [line: string]: string }
-  /** Minor versions that can only be reached from release `least` or later. An older installation first upgrades to `stop`. */
+  /** Prerequisites by minor version: upgrading to it needs at least release `least`, so older installations first upgrade to `stop`. */
   readonly entries?: { readonly [line: string]: { readonly least: string; readonly stop: string } }
 }
 
 /**
- * Returns the versions that an upgrade installs, including the target. Minor versions are never skipped.
- * @param newest the newest version on any host after an interrupted upgrade; no intermediate version may be older
+ * Returns the versions that an upgrade installs in turn, one for each minor version up to the target.
+ * @param newest the newest version on any host after an interrupted upgrade; the path never goes below it
  */
 export function findUpgradePath(
   { lines, stations, entries = {} }: ReleaseLines,
@@ -69,7 +69,7 @@ interface ImageSpec {
   readonly image: string
 }
 
-/** Returns the UCP or DTR settings for another version. A default image repository follows the version; a custom one stays. */
+/** Returns the UCP or DTR settings for another version. The image repository changes to that version's default, unless it is custom. */
 export function specAtVersion<Spec extends ImageSpec>(
   settings: Spec,
   product: 'ucp' | 'dtr',

@@ -15,7 +15,7 @@ export const emptyProduct: Omit<Product, 'name' | 'wanted'> = {
   model: () => undefined,
 }
 
-/** Returns a copy of the product that keeps its fact definitions, help pages and simulation but plans no steps. */
+/** Returns a copy of a product plugin that plans no steps, but keeps its query definitions, help pages and simulator. */
 export function disableProduct(
   product: Pick<Product, 'name' | 'facts' | 'pages' | 'kinds' | 'model'>,
 ): Product {

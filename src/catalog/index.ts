@@ -33,5 +33,5 @@ const builtInProducts: readonly Product[] = [
   migration,
 ]
 
-/** All products in dependency order. The playbook's custom steps are inserted between their steps. */
+/** All product plugins (Docker, UCP, DTR…) in dependency order, followed by the plugin for the playbook's custom steps. */
 export const products: readonly Product[] = [...builtInProducts, createPlaybookStepsProduct(builtInProducts)]

@@ -50,7 +50,7 @@ function listSuppliedCertificates(
 ): readonly SuppliedCertificate[] {
   const ucpNames = [
     ...(loadBalancer?.ucp === undefined ? [] : [loadBalancer.ucp.name]),
-    // DTR connects to each manager by the manager's own address.
+    // UCP's certificate must also cover every manager's address, because DTR connects to the managers directly.
     ...(dtr === undefined ? [] : (ucp?.managers ?? []).map(host => hosts[host]?.address ?? host)),
   ]
   const dtrNames = [
@@ -199,7 +199,7 @@ function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boole
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
 }
 
-/** Matches a host name against a certificate as Docker does: the common name is ignored, and so are partial wildcards like `a*.example.com`. */
+/** True if the certificate is valid for the host name by Docker's rules, which ignore the common name and partial wildcards. */
 function isIssuedFor(certificate: X509Certificate, name: string): boolean {
   const match = isIpAddress(name)
     ? certificate.checkIP(name)

@@ -13,7 +13,7 @@ export interface Context {
   readonly after: readonly StepId[]
 }
 
-/** A pure function that lists all steps of a procedure. Steps that are already done are included, and skipped at run time. */
+/** A pure function that returns all steps of a procedure, including those already done. Those are skipped when the plan runs. */
 export type StepPlanner = (context: Context, args?: Json) => readonly Step[]
 
 export interface StatusRow {
@@ -27,12 +27,12 @@ export interface StatusRow {
   readonly source?: string
 }
 
-/** The overall health of a product, its versions, and the operations that are currently allowed. */
+/** The health of an installed product (such as UCP or DTR), its versions, and the operations that its state allows. */
 export interface ProductHealth {
   readonly product: string
-  /** 'lost' means that a member reports the loss of quorum. A state that could not be read is 'unknown'. */
+  /** The overall state. 'lost': a cluster member reports that the quorum is lost. 'unknown': the state could not be read. */
   readonly state: 'healthy' | 'degraded' | 'lost' | 'absent' | 'unknown'
-  /** Labels for `runbook status`: 'healthy', 'degraded', 'lost majority', 'ghost', 'stray', 'even', 'not installed' or 'could not tell'. */
+  /** The labels that `runbook status` prints for the product's state, such as 'healthy', 'lost majority' or 'not installed'. */
   readonly verdict: readonly string[]
   /** All running versions, oldest first. */
   readonly versions: readonly string[]
@@ -43,7 +43,7 @@ export interface ProductHealth {
   readonly recipe?: string
 }
 
-/** The interface that every product (Docker, UCP, DTR, load balancer and so on) implements for the engine. */
+/** The plugin interface through which runbook plans, checks and simulates one product, such as Docker, UCP or DTR. */
 export interface Product {
   readonly name: string
   /** True if the playbook uses this product. */
@@ -73,7 +73,7 @@ export interface Product {
   readonly model: CommandModel
   /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
-  /** Lists the `onChange` handlers that `--only` did not select, but that a selected step could trigger. */
+  /** Lists the `onChange` handlers that a step selected with `--only` could trigger, but that are not selected themselves. */
   readonly followers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 

@@ -1,7 +1,7 @@
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-/** Finds a data centre whose outage would cost a cluster its quorum. Only applies from two sites and three members on. */
+/** Finds a data centre whose outage would cost a cluster its quorum. Ignores setups with one data centre or fewer than three members. */
 export function findSiteWhoseLossBreaksQuorum(
   topology: Topology,
   members: readonly HostName[],

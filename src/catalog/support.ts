@@ -15,7 +15,7 @@ export const supportLines: { readonly [product in SupportedProduct]: readonly Su
 }
 
 export interface SupportEnd extends SupportLine {
-  /** If this release line has no published end of support: the next line that has one. Its date serves as an upper bound. */
+  /** If this release line has no published end of support: the next newer line that has one. Support ends no later than that. */
   readonly later?: Required<SupportLine>
 }
 

@@ -24,7 +24,7 @@ import { type AddRemark, collectRemarks } from './remarks.ts'
 /** Everything discovered about a cluster, and how its hosts were reached. */
 export interface DiscoveredCluster {
   readonly name: string
-  /** A remark for the generated playbook that says how the cluster's name was chosen. */
+  /** Explains how the cluster's name was chosen. Written as a comment into the generated playbook. */
   readonly nameFrom: string
   readonly ssh: SshDefaults
   readonly nodes: readonly MemberNode[]
@@ -32,7 +32,7 @@ export interface DiscoveredCluster {
   readonly balancers: { readonly [host: HostName]: string }
   readonly unreachable: { readonly [host: HostName]: string }
   readonly admin: Admin
-  /** If runbook did not log in as the UCP administrator: the reason, to be shown to the user. */
+  /** Tells the user why runbook did not log in as the UCP administrator. Undefined if it did log in. */
   readonly noLogin?: string
   readonly facts: Facts
   readonly publicRepository: (product: 'ucp' | 'dtr', version: string) => string
@@ -65,7 +65,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const ucpSection = draftUcpSection(cluster, managers, workers, names, todo, note)
   const keepNodesSetting = keepNodes.length > 0 && { keepNodes }
   const ucp = ucpSection && { ...ucpSection, ...keepNodesSetting }
-  // Conclude that the swarm has no UCP only if a manager was reachable.
+  // If no manager was reachable, UCP may be installed although it was not found.
   const isPlainSwarm = !ucp && managers.some(host => unreachable[host] === undefined)
   const swarm = isPlainSwarm
     ? { ...draftSwarmSection(managers, workers, facts), ...keepNodesSetting }
@@ -178,7 +178,7 @@ function draftUcpSection(
   const sansByManager = managers
     .map(host => lookUpAnswer(factQuery(certificateNamesFact, host, { port: port ?? 443 }), facts)?.names)
     .filter(names => names !== undefined)
-  // Skip certificate names that only some managers have, because such names are specific to one host.
+  // Keep only the certificate names that all managers have; the other names belong to a single host.
   const sans = [...new Set(sansByManager.flat())]
     .filter(name => !defaultSans.has(name) && sansByManager.every(list => list.includes(name)))
     .sort()

@@ -15,7 +15,7 @@ export function listRegistryQueries(host: HostName): readonly FactRef[] {
   return [machineQuery(host), dtrSettingsQuery(host)]
 }
 
-/** True if the host runs an open registry; undefined if its configuration could not be read. */
+/** True if the host runs the open-source registry; undefined if the registry's configuration could not be read. */
 export function hasOpenRegistry(host: HostName, facts: Facts): boolean | undefined {
   const settings = lookUpAnswer(dtrSettingsQuery(host), facts)
   return settings === undefined ? undefined : settings !== null
@@ -179,7 +179,7 @@ function draftRegistryStorage(
   const folder = stringOrEmpty(storage['rootdirectory'])
   const options = stringOrEmpty(mount['options'])
   const [, server, path] = /^(.+?):(\/.*)$/.exec(stringOrEmpty(mount['source'])) ?? []
-  // Write `kind: nfs` only if the export is mounted where runbook itself would mount it. Otherwise keep it as a plain path.
+  // Describe the storage as NFS only if it is mounted at runbook's own mount point. Any other mount becomes `kind: path`.
   if (folder === registryPaths.shared && server !== undefined && path !== undefined)
     return { kind: 'nfs', url: `nfs://${server}${path}`, ...(options !== 'defaults' && { options }) }
   return folder === registryPaths.data ? { kind: 'local' } : { kind: 'path', path: folder }

@@ -29,7 +29,7 @@ export const backupRequiredPages: readonly RulePage[] = [
   ...lossPages,
 ]
 
-/** Upgrade steps are exempt here, because the upgrade rules of UCP and DTR demand a backup themselves. */
+/** Steps that the general "backup required" check skips, because the upgrade rules of UCP and DTR demand a backup themselves. */
 const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
@@ -111,7 +111,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
   const steps = plan.steps.filter(
     step =>
       step.risk === 'irreversible' &&
-      // Exclude user-defined steps that delete data, because a backup does not cover that data.
+      // Do not demand a backup for user-defined steps that delete data, because runbook's backups do not cover that data.
       step.inferredRisk !== true &&
       stepsToRun.some(forecast => forecast.step === step.id) &&
       !UPGRADE_KINDS.includes(step.kind) &&

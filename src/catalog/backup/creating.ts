@@ -18,10 +18,10 @@ import { type CreateBackupArgs, buildBackupSteps } from './plays/create.ts'
 import { archiveFileName } from './set.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
-/** Products whose quorums lose a member while a swarm manager is stopped for the backup. */
+/** Products whose quorum must be checked, because a backup briefly stops Docker on one swarm manager. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
 
-/** Returns the product definitions for `runbook backup create`: no installation steps, but the quorum checks of `apply`. */
+/** Adapts the product plugins (Docker, UCP, DTR…) for `runbook backup create`: they install nothing, but still check their quorums. */
 export function productsForBackup(set: string, args: CreateBackupArgs): readonly Product[] {
   return products.map(product => {
     const { name } = product
@@ -32,7 +32,7 @@ export function productsForBackup(set: string, args: CreateBackupArgs): readonly
         wanted,
         quorums: (topology, facts) => product.quorums(topology, facts),
       }
-    // Still query the load balancer, because backup steps drain a manager before they stop it.
+    // Keep the load balancer's queries, because the backup takes a manager out of the load balancer before stopping it.
     if (name === 'loadBalancer')
       return { ...disableProduct(product), wanted, asks: topology => product.asks(topology) }
     if (name !== 'backup') return disableProduct(product)

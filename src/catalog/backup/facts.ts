@@ -59,7 +59,7 @@ export type BackupRecord = {
   readonly ageSeconds: number
   readonly complete?: boolean
   readonly verified?: boolean
-  /** True if this backup was restored on the host rather than created there. */
+  /** True if the host has this backup's record because the backup was restored there, not created there. */
   readonly restored?: boolean
   readonly parts?: readonly string[]
   readonly versions?: { readonly [product: string]: string }

@@ -9,7 +9,7 @@ import { getUcpVersion } from '../ucp/facts.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 
 export type BackupFreshness =
-  /** Complete, verified, and younger than `backup.maxAgeHours`. */
+  /** The backup is complete, verified, and younger than `backup.maxAgeHours`. */
   | { readonly is: 'fresh'; readonly set: string; readonly ageSeconds: number }
   /** The newest verified backup is older than `backup.maxAgeHours`. */
   | { readonly is: 'stale'; readonly set: string; readonly ageSeconds: number }
@@ -56,7 +56,7 @@ export function findDtrBackup(topology: Topology, facts: Facts): string | undefi
   )?.set
 }
 
-/** Returns the backed-up version, such as 'UCP 3.2.6', of a product that now runs another version. A restore needs both to match. */
+/** Returns the backup's version, such as 'UCP 3.2.6', if it differs from the running version and so cannot be restored. */
 function findOutdatedVersion(
   topology: Topology,
   facts: Facts,

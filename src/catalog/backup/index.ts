@@ -7,7 +7,7 @@ import { restorePages } from './pages.ts'
 import { pages, checkBackupSpec } from './rules.ts'
 import { buildBackupStatusRows } from './status.ts'
 
-/** Registers the fact queries, help pages and simulator for backups. Their steps are planned in `creating.ts` and `restoring.ts`. */
+/** The backup plugin: host queries, help pages and simulator. Backup and restore steps are planned in `creating.ts` and `restoring.ts`. */
 export const backup: Product = {
   name: 'backup',
   wanted: topology => topology.backup !== undefined,

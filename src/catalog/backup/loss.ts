@@ -20,7 +20,7 @@ import type { BackupSet } from './set.ts'
 /** A component (swarm, UCP, DTR or images) that is missing on the hosts. Only a backup shows that it was ever installed. */
 export interface Loss {
   readonly recipe: RecipeName
-  /** The diagnostic code to report. RB1122 is only a warning, because clients already use the wiped storage again. */
+  /** The diagnostic code to report. RB1122 (storage was wiped, but has new images since) is a warning; the others are errors. */
   readonly code: 'RB0806' | 'RB1120' | 'RB1122'
   /** What is missing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
@@ -110,12 +110,12 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
     code: 'RB0806',
     symptom: 'no host has a replica of DTR',
     part: 'registry',
-    // A backup of a different swarm cannot be restored into the running swarm.
+    // Only a backup of this same swarm can restore DTR into it.
     isRestorableFrom: set => set.parts.includes('dtr') && swarmIds.includes(set.swarm.clusterId),
   }
 }
 
-/** Returns the registry's settings if no host finds its test image and the plan changes or backs up the registry: its storage may be lost. */
+/** Returns the registry's settings if its storage may be lost: no host finds runbook's test image, and the plan would change it or back it up. */
 function findRegistryMissingTestImages(
   topology: Topology,
   planWithFacts: PlanWithFacts,
@@ -180,7 +180,7 @@ function classifyStorage(
   const isUninstalled = registry.hosts.every(
     host => lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
   )
-  // If installed registry hosts cannot reach the storage, only the connection may be broken and the images intact.
+  // If the registry hosts cannot reach the storage, report no loss: the images may be intact.
   if (!isUninstalled && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
   if (folders.some(folder => folder.isMounted && folder.images === null)) return 'empty'
   // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.

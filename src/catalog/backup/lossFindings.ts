@@ -37,7 +37,7 @@ export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Findin
   }
 }
 
-/** @param mismatches the findings that would make the restore refuse this playbook */
+/** Builds the error that tells the user to restore a backup instead of reinstalling. `mismatches` must first be fixed in the playbook. */
 export function reportRestorableBackup(
   { code, symptom, part }: Loss,
   set: { readonly name: string; readonly keptAt?: string },

@@ -46,7 +46,7 @@ function simulateFileScript(
   const files = simulation.hosts[host]?.files ?? {}
   switch (scriptName) {
     case 'runbook-backup-part': {
-      // A marker file that names a DTR volume counts only while that volume exists, like the real symbolic link.
+      // On a real host the "restored" marker file is a symbolic link into a DTR volume, so ignore it once that volume is gone.
       const { content: volume = '' } = files[`${folder}/${file}.kept`] ?? {}
       if (volume !== '' && !readEngineState(simulation, host).volumes[volume]?.files[folder])
         return exit(0, 'end=1\n')

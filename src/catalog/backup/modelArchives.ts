@@ -60,7 +60,7 @@ export function buildUcpArchive(simulation: Simulation): string {
     './ucp-backup/1/etcd.backup.db': toAsciiJsonWithoutTimes(ucp ?? {}),
     './ucp-backup/1/auth-store.tar.gz': 'auth\n',
     ...Object.fromEntries([...caFiles, ...serverFiles].map(name => [`./${name}`, 'pem\n'])),
-    // The manuals of UCP 3.1 and earlier say that a valid backup has this key and over 100 files.
+    // Add a key and filler files, since the manuals of UCP 3.1 and earlier say that a valid backup has this key and over 100 files.
     ...(/^3\.[01]\./.test(ucp?.version ?? '') && {
       './ucp-node-certs/key.pem': 'pem\n',
       ...Object.fromEntries(Array.from({ length: 90 }, (_, i) => [`./ucp-kv/${String(i)}`, ''])),

@@ -7,7 +7,7 @@ import { setStore, getStore } from '../storage/state.ts'
 import { writeConfigArchive, writePrivateFile } from './modelArchives.ts'
 import { packTextTar, unpackTextTar } from './textTar.ts'
 
-/** Keeps only the files of a simulated storage that stand for users' images, whose content is a digest. */
+/** Returns the files of a simulated storage that represent users' images. Each such file contains just a digest. */
 function filterImageFiles(files: { readonly [name: string]: string }): { readonly [name: string]: string } {
   return Object.fromEntries(Object.entries(files).filter(([, content]) => content.startsWith('sha256:')))
 }

@@ -26,8 +26,8 @@ function imageBackupMethod({ storage, backup }: Topology): BackupSpec['images'] 
 }
 
 /**
- * Plans the backup of the open-source registry. Returns undefined if there is no registry, if it is a mirror, or
- * if the playbook also has a swarm and does not set `backup.images`.
+ * Plans the backup of the open-source registry, or returns undefined if there is none to back up.
+ * Mirrors are never backed up. A registry next to a swarm is backed up only if the playbook sets `backup.images`.
  */
 export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBackup | undefined {
   const { registry: spec, storage, backup } = topology

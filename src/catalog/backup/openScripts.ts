@@ -6,10 +6,10 @@ const IMAGES_ROOT = 'docker/registry/v2'
 export const NFS_CACHE_SECONDS = 60
 
 /**
- * Defines the shell function `held`, which prints the state of the image folder $at:
- * - `none` or `some`: whether the folder has images, not counting test images.
- * - `begun` or `restored`: the progress of a restore, read from the marker file $mark.
- * The function fails if the folder cannot be read.
+ * Defines the shell function `held`, which prints the state of the registry's storage folder $at, or fails if it is unreadable:
+ * - `none`: it has no images except runbook's test images.
+ * - `some`: it has users' images.
+ * - `begun` or `restored`: a restore has started or finished, according to the marker file $mark.
  */
 const STORAGE_STATE_FUNCTIONS = `any() {
   said=$(LC_ALL=C ls "$at" 2>&1 >/dev/null) || case $said in *'No such file'*) return 0 ;; *) echo "$said" >&2; return 1 ;; esac
@@ -55,10 +55,9 @@ while (<STDIN>) { my ($tag, $name) = split; print "$tag\\n" if lacks($name) }
 `
 
 /**
- * Script that archives the registry's images while clients keep pushing. Arguments: OUTPUT-FOLDER STORAGE-FOLDER SECONDS.
- * A push writes layers, then the manifest, then the tag. Reading them in reverse order keeps every archived tag complete.
- * After reading the tags, the script waits SECONDS for NFS directory caches to expire.
- * Half-written tags are read again. tar's exit code 1 only means that a file changed while it was read.
+ * Script that archives the registry's images while clients keep pushing. Arguments: OUTPUT-FOLDER STORAGE-FOLDER NFS-CACHE-SECONDS.
+ * It reads the tags, waits for NFS caches to expire, then reads manifests and layers. A push writes them in the opposite order, so every
+ * archived tag is complete. Half-written tags are read again. tar's exit code 1 (a file changed) is harmless.
  */
 export const ARCHIVE_REGISTRY_IMAGES = `set -u; umask 077
 folder=$1 at=$2 seconds=$3

@@ -18,7 +18,7 @@ export interface BackupContext {
   readonly topology: Topology
   readonly facts: Facts
   readonly spec: BackupSpec
-  /** Absent for a swarm without UCP. */
+  /** UCP's settings; undefined if the swarm has no UCP. */
   readonly ucp?: UcpSpec
   /** The hosts that keep a record of the finished backup: the swarm managers, or else the registry hosts. */
   readonly managers: readonly HostName[]

@@ -80,7 +80,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
   const isInBackedUpSwarm = (host: HostName): boolean =>
     getSwarmField(facts, host, 'clusterId') === set.swarm.clusterId
   const survivors = spec.managers.filter(isInBackedUpSwarm)
-  // Restoring on one manager while other managers still run that swarm would create a second swarm.
+  // Refuse to restore a manager while other managers still run the backed-up swarm, since that would create a second swarm.
   if (survivors.length > 0 && !survivors.includes(set.swarm.host)) {
     const path = [getClusterSectionName(topology), 'managers']
     const message = `the swarm of backup set ${set.set} still runs on ${survivors.join(', ')}, so a restore on ${set.swarm.host} would create a second swarm`
@@ -100,7 +100,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
     if (!spec.managers.includes(host) || isInBackedUpSwarm(host)) return findings
     const state = getSwarmField(facts, host, 'state')
     if (state === undefined) {
-      // On the backup's own host, the restore script checks the swarm state itself before it changes anything.
+      // Skip the host that is being restored, because the restore script checks its swarm state before changing anything.
       if (survivors.length === 0 && host !== set.swarm.host)
         findings.push(...checkManagerWithUnknownSwarm(topology, host, facts))
     } else if (state !== 'inactive') {
@@ -118,7 +118,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
   })
 }
 
-/** Reports a manager that could bring the old swarm back. Hosts that are unreachable or given up as lost are not judged here. */
+/** Reports a manager whose Docker Engine is not answering and might still be in the old swarm. Skips unreachable and lost hosts. */
 function checkManagerWithUnknownSwarm(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
   if (!lookUpAnswer(machineQuery(host), facts)) return []
   const isStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false

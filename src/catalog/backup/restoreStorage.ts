@@ -11,7 +11,7 @@ import { asDtrTopology } from '../dtr/queries.ts'
 import { describeStorage } from '../dtr/storageFindings.ts'
 import type { BackupSet } from './set.ts'
 
-/** Reports a restore that would put DTR's tags on another storage than their images, which the backup does not contain. */
+/** Reports an error if the backup contains no images and the playbook's storage is not the one in which DTR kept them. */
 export function checkRestoreStorage(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
   const dtrTopology = asDtrTopology(topology)
   const archived = set.dtr?.storage

@@ -74,14 +74,14 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
 }
 
 function isClusterFindingResolvedByRestore({ code, host }: Finding, source: RestoreSource, facts: Facts) {
-  // RB0829 is about the Kubernetes pod address range, which a restore takes from the backup instead of the playbook.
+  // RB0829 (the Kubernetes pod range differs from the playbook) does not matter, because a restore takes that range from the backup.
   return (
     code === 'RB0829' ||
     (code === 'RB0840' && host !== undefined && isWaitingForOldManager(host, source, facts))
   )
 }
 
-/** Until UCP is restored, a surviving DTR refuses logins or appears to have lost its quorum, which is no reason to stop. */
+/** True for DTR errors that the restore will fix. For example, DTR refuses logins and seems to lack a quorum until UCP is restored. */
 function isDtrFindingResolvedByRestore({ code }: Finding, { set }: RestoreSource, facts: Facts) {
   const isUcpMissing = lookUpAnswer(ucpNodeQuery(set.swarm.host), facts) === null
   return code === 'RB0806' || (isUcpMissing && ['RB0854', 'RB0891'].includes(code))
@@ -119,7 +119,7 @@ function isWaitingForOldManager(host: HostName, { set }: RestoreSource, facts: F
 const RESTORED_SETTING_KINDS =
   /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
 
-/** A restored backup may already contain the test image, so the plan shows these steps as possibly unnecessary. */
+/** Marks the planned steps as possibly unnecessary, because the restored backup may already contain their result (the test image). */
 function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context =>
     planSteps(context).map(step => ({ ...step, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } }))
@@ -127,7 +127,7 @@ function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: Ste
 
 type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
 
-/** Wraps a step planner so that some of its steps are replaced. Steps that depended on one now depend on its last replacement. */
+/** Wraps a step planner so that installation steps are replaced by restore steps, and updates the dependencies between the steps. */
 function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepReplacer): StepPlanner {
   return original => {
     const context = { ...original, topology: putBackupHostsFirst(original.topology, source) }

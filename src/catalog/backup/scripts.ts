@@ -36,7 +36,7 @@ ${DELETE_TMP_ON_EXIT}
 [ -s "$tmp" ] || { echo 'runbook: nothing was printed' >&2; exit 1; }
 mv -f "$tmp" "$folder/$file"`
 
-/** Adds --no-passphrase if the image supports it: late UCP 3.1 releases require it. Arguments: IMAGE COMMAND…. */
+/** Runs UCP's backup command, adding --no-passphrase if the image supports it (late 3.1 releases require it). Arguments: IMAGE COMMAND…. */
 export const ADD_NO_PASSPHRASE_FLAG = `image=$1
 shift
 case $(docker run --rm "$image" backup --help 2>&1) in *--no-passphrase*) set -- "$@" --no-passphrase ;; esac
@@ -85,8 +85,8 @@ esac
 
 /**
  * Script that archives a DTR replica's images. Arguments: OUTPUT-FOLDER REPLICA-ID STORAGE-PATH IS-SHARED.
- * Shared storage always has marker files, so an empty folder means that it is not mounted, and the script fails.
- * tar's exit code 1 (a push changed a folder) is harmless, because blobs are immutable.
+ * Fails if a shared storage folder is empty, which means that it is not mounted.
+ * Ignores tar's exit code 1 (a push changed a folder), because stored layers never change.
  */
 export const ARCHIVE_DTR_IMAGES = `set -u; umask 077
 folder=$1 id=$2 place=$3
@@ -229,7 +229,7 @@ shift
 "$@" <"$file" || exit
 rm -f "$file"`
 
-/** Shell code that sets `$own` to the path of the "images restored" marker, in a DTR volume so that it vanishes with the replica. */
+/** Shell code that sets `$own` to the file that records a finished image restore. It is in a DTR volume, so it vanishes with the replica. */
 const FIND_RESTORE_MARKER = `own=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-ca-$id" 2>/dev/null)
 [ -d "$own" ] || own=$folder
 own=$own/.runbook-\${folder##*/}`
@@ -257,7 +257,7 @@ free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
 [ "$free" -gt "$(($2 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the archive takes $2 MB, and $free MB are free in $1: name a larger disk as backup.spool" >&2; exit 3; }`
 
-/** Script that records on the host that the image snapshot is yet to be restored, for a run that resumes from another machine. */
+/** Script that notes on the host that the image snapshot still has to be restored, so that any machine can resume the restore. */
 export const MARK_IMAGES_PENDING = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
 
 /** Records that the image snapshot was restored for a replica. Arguments: FOLDER ID. */
@@ -266,7 +266,7 @@ folder=$1 id=$2
 ${FIND_RESTORE_MARKER}
 mkdir -p "$folder" && : >"$own" && ln -sfn "$own" "$folder/images.restored.kept" && rm -f "$folder/images.wanted.kept"`
 
-/** Extracts the swarm's unlock key from papers.tar, if present. Arguments: FOLDER. */
+/** Extracts the swarm's unlock key, if any, from the backup's configuration archive (papers.tar). Arguments: FOLDER. */
 export const EXTRACT_UNLOCK_KEY = `umask 077
 tar -tf "$1/papers.tar" | grep -qx 'unlock-key' && { tar -C "$1" -xf "$1/papers.tar" unlock-key || exit; }
 rm -f "$1/papers.tar"`

@@ -24,7 +24,7 @@ export interface BackupSet {
     readonly host: string
     readonly replicaId: string
     readonly externalUrl: string
-    /** The storage that had the images, as DTR reported it. Absent if unknown. */
+    /** DTR's image storage settings at the time of the backup; undefined if unknown. */
     readonly storage?: StorageSettings
   }
   readonly registry?: {
@@ -52,8 +52,8 @@ export function archiveFileName(part: PartName): string {
 }
 
 /**
- * Returns the files that an archive must contain to pass verification.
- * For UCP 3.2 the minimum is below the 27 files in its manual, since a real backup had 26.
+ * Returns the file names and the minimum number of files that a backup archive must contain to pass verification.
+ * For UCP 3.2 the minimum is lower than the documented 27 files, since a real backup had only 26.
  */
 export function expectedArchiveContents(
   part: PartName,
@@ -65,7 +65,7 @@ export function expectedArchiveContents(
       if (set.parts?.includes('swarm') === false)
         return { form: 'tar', entries: ['^playbook\\.yml$'], atLeast: 1 }
       const entries = ['^playbook\\.yml$', '^swarm-ca\\.pem$']
-      // A swarm without UCP has only the swarm's CA.
+      // Expect UCP's CA certificate in the archive only if the backup includes UCP.
       return set.parts?.includes('ucp') === false
         ? { form: 'tar', entries, atLeast: 2 }
         : { form: 'tar', entries: [...entries, '^ucp-ca\\.pem$'], atLeast: 3 }

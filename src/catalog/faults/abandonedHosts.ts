@@ -7,7 +7,7 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 const listManagers = (topology: Topology) => getClusterSpec(topology)?.managers ?? []
 const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
 
-/** Step kinds that rebuild a cluster from one member. `marker` is an argument that identifies the rebuilding command. */
+/** The kinds of steps that rebuild a cluster from one member. `marker` is an argument by which the step's rebuild command is found. */
 const newClusterSteps: Record<string, { marker: string; listMembers: typeof listManagers }> = {
   'docker.refound': { marker: 'runbook-docker-refound', listMembers: listManagers },
   'restore.swarm': { marker: 'runbook-restore-swarm', listMembers: listManagers },
@@ -30,9 +30,8 @@ function listOtherMembers({ kind, host }: Step, topology: Topology): readonly Ho
 }
 
 /**
- * Prevents a split brain when a drill rebuilds a cluster without its faulty hosts.
- * Just before the rebuild, inserts commands that change the undo script of each fault so that the old members stay off.
- * Otherwise undoing the faults (by timer, `drill stop` or the end of the drill) could revive the old cluster.
+ * Changes a recovery plan so that hosts which a failure drill has stopped stay off once the cluster is rebuilt without them.
+ * Otherwise undoing the drill's faults would restart those hosts, which could revive the old cluster (split brain).
  */
 export function keepAbandonedHostsOff(
   plan: Plan,

@@ -17,7 +17,7 @@ interface CanaryClient {
   readonly registry: string
   readonly repository: string
   readonly login: Value
-  /** The script's environment: the playbook's CA, and the URL of a token server that is separate from the registry. */
+  /** Environment of the test client's script: the registry's CA certificate, and the URL of a separate token server (REALM). */
   readonly env: { readonly REGISTRY_CA?: Value; readonly REALM?: string }
 }
 
@@ -71,7 +71,7 @@ export function buildCanaries(topology: Topology, from: HostName): Canaries | un
   }
 }
 
-/** Exit code 3 with `absent` means that the registry confirmed the item is missing. Other failures are inconclusive. */
+/** Parses the result of a drill's test push or pull. Only exit code 3 with the output `absent` proves that an item is missing. */
 function parseCanaryResult({ code, stdout, stderr }: Exit): CanaryResult {
   const digest = /^digest (sha256:[0-9a-f]{64})$/m.exec(stdout)?.[1]
   if (code === 0) return { ok: true, ...(digest !== undefined && { digest }) }

@@ -2,7 +2,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import { listFaultsScript } from './scripts.ts'
 
-/** Reads the faults that drills have injected on a host. The state 'armed' means that the injection is about to start. */
+/** Reads the faults that failure drills have injected on a host. A fault is 'armed' just before its injection, and 'on' after it. */
 export const drillFaultsFact: Fact = {
   name: 'drill.faults',
   about:

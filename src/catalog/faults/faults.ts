@@ -44,12 +44,12 @@ const stepKinds = {
 /** Folder in which UCP keeps a user-supplied controller certificate. */
 const CONTROLLER_CERTIFICATES = '/var/lib/docker/volumes/ucp-controller-server-certs/_data'
 
-/** The id becomes a folder name on the host, so unsafe characters are replaced. */
+/** Builds the id of an injected fault. Unsafe characters are replaced, because the id becomes a folder name on the host. */
 export function buildFaultId(drill: string, phase: string, number: number, host: HostName): string {
   return `${drill}.${phase}.${number}.${host}`.replaceAll(/[^A-Za-z0-9._-]/g, '-')
 }
 
-/** Builds one step per fault and host, in the order of the drill file. Each step starts an undo timer before it injects its fault. */
+/** Builds a drill's steps, one per fault and host. Each step first starts a timer on the host that will undo the fault, then injects it. */
 export function buildFaultSteps(
   faults: readonly FaultSpec[],
   topology: Topology,

@@ -4,7 +4,7 @@ import { drillKindPages } from './kinds.ts'
 import { drillModel } from './model.ts'
 import { drillPages } from './pages.ts'
 
-/** Product that provides fault injection and test clients. Only drills use its steps; playbooks never enable it. */
+/** The plugin for failure drills: fault injection and test clients. It adds no steps to a normal plan. */
 export const drillProduct = disableProduct({
   name: 'drill',
   facts: [drillFaultsFact],

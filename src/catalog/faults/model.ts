@@ -34,7 +34,7 @@ interface SimulatedFault {
   off?: true
 }
 
-/** Simulates a drill's fault injection and test clients. Undo timers run on simulated time, even while runbook is disconnected. */
+/** Simulates the commands of a failure drill. The timers that undo faults run on simulated time, even while runbook is disconnected. */
 export const drillModel: CommandModel = (line, host, simulation) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
   fireExpiredTimers(simulation)
@@ -290,7 +290,7 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
     case 'lose-data': {
       const { swarm, containers } = readEngineState(simulation, host)
       const state = simulation.hosts[host]?.state
-      // Do not overwrite containers or a swarm membership created since the fault.
+      // Restore the wiped Docker state only if the host has gained no containers and joined no swarm since the wipe.
       if (!state || swarm !== null || Object.keys(containers).length > 0) break
       state['docker'] = saved[0] ?? {}
       if (saved[1] !== undefined) simulation.shared['ucp'] ??= saved[1]

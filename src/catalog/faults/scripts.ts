@@ -240,8 +240,8 @@ systemctl stop "runbook-fault-$1.timer" >/dev/null 2>&1
 exit 0`
 
 /**
- * Changes the undo script of fault $1 so that the host's services stay stopped, because a recovery is about to continue
- * without this host. Keeps the original script as `back` for manual use. Exits with 4 if the fault was already undone.
+ * Script that keeps a host's services stopped when fault $1 is undone, because the cluster is being recovered without this host.
+ * The original undo script is saved as `back` for manual use. Exits with 4 if the fault was already undone.
  */
 export const giveUpScript = `dir=${FAULTS_DIR}/$1
 [ ! -e "$dir/undone" ] || [ -e "$dir/stays-off" ] || { echo "runbook: fault $1 is undone, so this host is back" >&2; exit 4; }

@@ -3,16 +3,16 @@ import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
 import { nginxPaths } from './nginxConfig.ts'
 
 /**
- * Shell functions that open SELinux for the load balancer, whose own configuration test does not notice blocked ports.
+ * Shell functions that let the load balancer use its ports under SELinux. Its own configuration test does not notice blocked ports.
  * Based on rhcs.te and apache.te in github.com/fedora-selinux/selinux-policy. Not tested on an enforcing host.
  */
 const SELINUX_FUNCTIONS = `enforced() { [ "$(getenforce 2>/dev/null)" = Enforcing ]; }
 allow() { case $(getsebool "$1") in *'--> on') ;; *) setsebool -P "$1" on ;; esac }`
 
 /**
- * Shell code that replaces the load balancer's configuration `$cfg` with the tested file `$new`, and reloads `$unit`.
- * `systemctl reload` succeeds even if the new process cannot bind its ports, so `is_loaded` must pass three times in a row.
- * Otherwise the previous configuration is restored. The including script defines `prepare CONFIG` and `is_loaded`.
+ * Shell code that installs the load balancer's new configuration and reloads it, or restores the old one if that fails.
+ * A reload seems to succeed even if the ports cannot be bound, so the check `is_loaded` must then pass three times in a row.
+ * The including script defines `$cfg`, `$new`, `$unit`, `prepare CONFIG` and `is_loaded`.
  */
 const SWAP_AND_LOAD = `next=$cfg; [ ! -e "$new" ] || next=$new
 prepare "$next" || { [ ! -e "$cfg" ] || prepare "$cfg" >/dev/null 2>&1; exit 1; }

@@ -1,6 +1,6 @@
 import { isSameIp, normalizeIp } from '../../plan/ip.ts'
 
-/** True if the balancer listens on all addresses of its host: `*` and `0.0.0.0` on IPv4, `::` on IPv4 and IPv6. */
+/** True if the load balancer's bind address is a wildcard: an asterisk or `0.0.0.0` (IPv4), or `::` (IPv4 and IPv6). */
 export function isWildcardBind(bind: string): boolean {
   return ['*', '0.0.0.0', '::'].includes(normalizeIp(bind))
 }

@@ -16,7 +16,7 @@ const section = 'Load balancer'
 const TRANSFERS_SECONDS = 120
 const NO_UNDO = { run: [], goal: [], withinSeconds: 0 }
 
-/** A switch of client traffic between two topologies that differ only in the servers behind the balancer. */
+/** A switch of the load balancer to other servers. `from` and `to` are the configurations before and after the switch. */
 export interface Cutover {
   readonly from: Topology
   readonly to: Topology
@@ -24,14 +24,14 @@ export interface Cutover {
   readonly requires: readonly Check[]
 }
 
-/** The steps of a cutover: `before` prepares it without affecting clients, `then` switches the traffic. */
+/** The steps that switch a load balancer to new servers: `before` prepares without affecting clients, and `then` moves the traffic. */
 export interface CutoverSteps {
   readonly before: readonly Step[]
   readonly then: (needs: readonly StepId[]) => readonly Step[]
 }
 
 /**
- * Plans switching the load balancer from one set of servers to another. Clients push to the new servers at once, so this is final.
+ * Plans switching the load balancers to new servers. The switch cannot be undone, because clients push to those servers at once.
  * Each load balancer therefore first tests its new configuration and its connection to the new servers.
  */
 export function planCutover(context: Context, { from, to, requires }: Cutover): CutoverSteps {
@@ -140,7 +140,7 @@ function buildCloseOldConnectionsStep(
   }
 }
 
-/** Builds a step for each server in `sourcePools` but not in `excludedPools`, to add it to or remove it from an external balancer. */
+/** Builds the steps that add servers to an external load balancer or remove them: those in `sourcePools` but not in `excludedPools`. */
 function buildExternalServerSteps(
   spec: ExternalSpec,
   verb: 'add' | 'remove',

@@ -34,7 +34,7 @@ function listPoolsOfHost(topology: Topology, host: HostName): readonly Pool[] {
   return listPools(topology).filter(pool => pool.servers.some(server => server.host === host))
 }
 
-/** Returns checks that the load balancers have drained the host. Empty unless they are HAProxy, which reports server states. */
+/** Returns checks that the load balancers have drained the host. Empty for NGINX and external ones, which report no server states. */
 export function hostDrainedChecks(topology: Topology, host: HostName): readonly Check[] {
   const spec = topology.loadBalancer
   const runtime = spec && findRuntimeApi(spec)
@@ -152,8 +152,8 @@ function buildHostUpChecks(
 }
 
 /**
- * Returns checks that the load balancers send clients to a host. A step that drains a host must have them among its success
- * checks, or a resumed run would take the step for done while the host is still drained.
+ * Returns checks that the load balancers send clients to a host. Every step that drains a host needs these checks.
+ * Without them, a resumed run would consider the step done while the host is still drained.
  */
 export function buildInServiceChecks(
   topology: Topology,
@@ -192,7 +192,7 @@ export function isBalancerCutOffFromPool(
   return !hasServerUp(balancerHost) && balancers.some(hasServerUp)
 }
 
-/** Returns `pool/host` for each pool of the running balancer that has the host. Sorted, so that live and saved facts give the same plan. */
+/** Returns the host's entries in the pools of a running load balancer. They are sorted, so that the plan is reproducible. */
 function listServersOfHost(
   runtime: RuntimeApi,
   facts: Facts,

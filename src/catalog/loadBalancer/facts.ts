@@ -55,7 +55,7 @@ export function otherProgramsQuery(
   return programNames.filter(name => name !== kind).map(name => balancerQuery(name, host))
 }
 
-/** Returns HAProxy or NGINX if that program still runs on the host although the playbook now names the other one. */
+/** Returns the load balancer program (HAProxy or NGINX) that still runs on the host although the playbook has switched to the other. */
 export function findReplacedProgram(
   { kind }: ManagedSpec,
   facts: Facts,
@@ -96,7 +96,7 @@ function labelExternalCommand(
   return ['sh', '-c', skipLabelsAndRun, `runbook-balancer-${verb}`, product, member, ...argv]
 }
 
-/** Returns the playbook's command within a command from `labelExternalCommand`, or undefined for any other command. */
+/** Extracts the user's own add or remove command from the wrapper that runbook put around it. Undefined for any other command. */
 export function unlabelExternalCommand({ argv }: Command): Command | undefined {
   const [, , , label, _product, _member, ...command] = argv
   return label === 'runbook-balancer-add' || label === 'runbook-balancer-remove'

@@ -37,7 +37,7 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
   ])
 }
 
-/** Warns of hand-written or hand-edited configurations, since apply replaces the whole file. */
+/** Warns if a load balancer's configuration was written or edited by hand, since `apply` replaces the whole file. */
 function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap((host): readonly Finding[] => {
@@ -97,7 +97,7 @@ function reportHaproxyCrashLoops(spec: ManagedSpec, facts: Facts): readonly Find
   })
 }
 
-/** Refuses to send clients away from the registry that the running balancer leads them to, be that HAProxy or NGINX. */
+/** Reports an error if the new configuration would disconnect clients from the registry that the load balancer serves now. */
 function findCutOffClients(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers ?? {}

@@ -2,7 +2,7 @@ import { digest } from '../../plan/canonical.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { formatEndpoint, type HealthCheck, isMainPool, type Pool } from './pools.ts'
 
-/** HAProxy's file paths. /var/lib/haproxy exists in both Debian's and Red Hat's package and survives a reboot. */
+/** HAProxy's file paths. The folder of the socket and state file exists in Debian's and Red Hat's packages, and survives a reboot. */
 export const haproxyPaths = {
   config: '/etc/haproxy/haproxy.cfg',
   candidate: '/etc/haproxy/haproxy.cfg.runbook',
@@ -96,7 +96,7 @@ ${lines.join('\n')}
 `
 }
 
-/** Renders the HAProxy frontend that keepalived polls: `/` answers 200 while HAProxy runs, `/PRODUCT` while that product has a server up. */
+/** Renders HAProxy's status endpoint for keepalived. The root path answers 200 while HAProxy runs; a product's path, while it has a server up. */
 export function renderStatusFrontend(pools: readonly Pool[]): string {
   const poolStatusRules = pools
     .filter(isMainPool)

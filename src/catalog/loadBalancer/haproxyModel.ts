@@ -8,7 +8,7 @@ import { simulateHttpStatus, getLoadedFiles } from '../registry/state.ts'
 import { findControllerOnHost } from '../ucp/simulatedState.ts'
 import { getSimulatedBalancer, isProgramRunning, type ProgramModel, setSimulatedBalancer } from './state.ts'
 
-/** Time that HAProxy's health checks need to settle a server's status (`inter 1s fall 2 rise 2`). */
+/** Time after a reload until HAProxy's health checks have found out whether a server is up (`inter 1s fall 2 rise 2`). */
 const CHECKED_AFTER_MS = 2_000
 
 export const haproxyModel: ProgramModel = {

@@ -4,9 +4,9 @@ import { haproxyPaths } from './haproxyConfig.ts'
 export const RUNTIME = `runtime() { echo "$1" | socat -t5 - UNIX-CONNECT:${haproxyPaths.socket}; }`
 
 /**
- * awk program that filters HAProxy's `show servers state` output for a new configuration, before it is saved as the state file.
- * Columns: 2 backend, 4 server, 5 address, 6 up (2) or down (0), 7 maintenance (1) and drain (8), 11 and 12 last check,
- * 18 DNS name, 19 port. Columns after the 20th would override the configuration and are dropped [HAProxy's src/server_state.c].
+ * awk program that adapts HAProxy's saved server states (the output of `show servers state`) to a new configuration.
+ * Columns: 2 backend, 4 server, 5 address, 6 health (2 up, 0 down), 7 admin state (1 maintenance, 8 drain), 11-12 last check, 18 DNS name, 19
+ * port. Columns after 20 are dropped, as they would override the configuration (see HAProxy's server_state.c).
  */
 const RECONCILE = `BEGIN { print 1 }
 file != "state" && $1 == "backend" { pool = $2 }

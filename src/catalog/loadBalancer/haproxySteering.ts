@@ -1,18 +1,17 @@
 import { haproxyPaths } from './haproxyConfig.ts'
 import { haproxySetStateScript } from './scripts.ts'
 
-/** A restarted DTR replica gets clients again after this many healthy polls of HAProxy in a row, which take two seconds. */
+/** Number of consecutive healthy polls (two seconds in all) after which HAProxy sends clients to a restarted DTR replica again. */
 const HEALTHY_POLLS = 8
 
 /** Name of the transient systemd unit that keeps clients away from restarting DTR replicas. */
 const UNIT = 'runbook-steer'
 
 /**
- * Script that makes HAProxy avoid servers which another tool restarts one by one, in an unknown order.
+ * Script that keeps HAProxy's clients away from DTR replicas while DTR's installer restarts them in an unknown order.
+ * New connections go to FIRST-HOST, and later to replicas that have already restarted; if those are unhealthy, to any healthy one.
+ * All replicas are re-enabled when the script ends: after the last restart, on timeout, or when it is stopped.
  * Arguments: TIMEOUT-SECONDS FIRST-HOST BACKEND/SERVER…
- * New connections go to FIRST-HOST at the start, and later to the servers that have already restarted.
- * If none of those is healthy, they go to every healthy server.
- * All servers are re-enabled when all have restarted, on timeout, or when the script is stopped.
  */
 export const steeringLoopScript = `set -u
 seconds=$1 first=$2; shift 2
@@ -70,7 +69,7 @@ while [ "$(date +%s)" -lt "$end" ]; do
 done
 back "$@"`
 
-/** Runs the script on standard input as a background systemd unit, replacing an earlier one. Arguments are passed on to that script. */
+/** Starts the traffic-steering script, read from stdin, as a background systemd unit with these arguments. Stops any earlier instance. */
 export const startSteeringScript = `set -u
 [ -S ${haproxyPaths.socket} ] || { echo 'no HAProxy of ours runs here' >&2; exit 1; }
 systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null

@@ -16,7 +16,7 @@ import { balancerRulePages, checkBalancerSpec } from './rules.ts'
 import { balancerStatus } from './status.ts'
 import { balancerPrograms } from './programs.ts'
 
-/** The load balancer in front of UCP, DTR or the open registry: either managed by runbook, or external and driven by the playbook's commands. */
+/** The plugin for the load balancer in front of UCP, DTR or the registry. runbook either installs it or controls an external one. */
 export const loadBalancer: Product = {
   name: 'loadBalancer',
   wanted: topology => topology.loadBalancer !== undefined,

@@ -49,7 +49,7 @@ export const balancerModel: CommandModel = (line, host, simulation) => {
     const result = model.runScript?.(simulation, host, scriptName, args)
     if (result) return result
   }
-  // The simulator has no network connections, so these two scripts always succeed.
+  // The scripts that test or close network connections always succeed, because the simulator has no connections.
   if (scriptName === 'runbook-balancer-end-old' || scriptName === 'runbook-balancer-reaches') return exit(0)
   if (scriptName.startsWith('runbook-balancer-'))
     return simulateExternalCommand(simulation, scriptName, firstArg, secondArg)
@@ -91,7 +91,7 @@ function simulateExternalCommand(
 }
 
 function simulateInstall(packageLists: readonly string[], host: string): ReturnType<CommandModel> {
-  // The arguments are package lists for Debian, Red Hat and SUSE. In older plans, Debian's packages are the first half of them.
+  // Use Debian's package names, which fill the first half of the arguments. The rest are for Red Hat and, in newer plans, SUSE.
   const debianPackages = packageLists.slice(0, packageLists.length / 2).flatMap(list => list.split(' '))
   return {
     tookMs: 15_000,

@@ -6,7 +6,7 @@ import { nameFiles } from './nginxNames.ts'
 import { MIGRATED_POOL, stripIpv6Brackets } from './pools.ts'
 import type { BalancerProgram, LoadedConfig } from './program.ts'
 
-/** Prints the status page, then the lines of nginx.conf that name upstreams and their servers. */
+/** Script that prints NGINX's status page, then the upstreams and servers listed in nginx.conf. */
 const STATUS_SCRIPT = `curl -sS --max-time 5 http://127.0.0.1:${nginxPaths.statusPort}/ || exit
 [ ! -e ${nginxPaths.config} ] || sed -nE '/^ *(upstream|server|# resolve) /p' ${nginxPaths.config}`
 
@@ -22,7 +22,7 @@ export const nginxFact: Fact<LoadedConfig & { readonly upstreams?: Upstreams }> 
   probe: () => ({ argv: ['sh', '-c', STATUS_SCRIPT, 'runbook-nginx-status'] }),
   parse: exit => {
     if (exit.code === 7) return null
-    // HAProxy's status frontend for keepalived uses the same port.
+    // This response comes from HAProxy, which uses the same status port, so NGINX is not running.
     if (exit.code === 0 && exit.stdout.includes('Service ready.')) return null
     const description = /^(runbook [0-9a-f]{16})\s*(\n|$)/.exec(exit.stdout)?.[1]
     if (exit.code !== 0 || description === undefined) return undefined
@@ -30,7 +30,7 @@ export const nginxFact: Fact<LoadedConfig & { readonly upstreams?: Upstreams }> 
   },
 }
 
-/** Matches a server that is given by address, or by a DNS name in a `# resolve` comment. Skips the placeholder server. */
+/** Matches an upstream server in nginx.conf: a `server` line with an IP address, or a `# resolve` comment with a DNS name. */
 const SERVER_LINE = /^ *(?:server (\S+):\d+ max_fails|# resolve \S+ (\S+) )/gm
 
 function parseUpstreams(config: string): Upstreams {

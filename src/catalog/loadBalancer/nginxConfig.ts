@@ -52,7 +52,7 @@ export function isDnsName(address: string): boolean {
 }
 
 function renderUpstream({ name, bind, port, servers, isSticky }: Pool, down: readonly HostName[]): string {
-  // NGINX never marks the only server of a pool as failed. A DNS name adds a dummy server, so max_fails=0 keeps that behaviour.
+  // NGINX never marks a pool's only server as failed. A server with a DNS name gets a dummy sibling, so it needs max_fails=0 for that.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${down.includes(host) ? ' down' : ''}`
@@ -61,7 +61,7 @@ function renderUpstream({ name, bind, port, servers, isSticky }: Pool, down: rea
       ? `# resolve ${name} ${server.address} ${server.port} ${options(server.host)}`
       : `server ${formatEndpoint(server.address, server.port)} ${options(server.host)};`,
   )
-  // The include pattern may match no file yet. The placeholder server lets the configuration pass its test before names are resolved.
+  // Until DNS names are resolved, the included file is missing. A glob pattern and a dummy server keep the configuration valid meanwhile.
   if (servers.some(server => isDnsName(server.address)))
     lines.push(`include ${nginxPaths.names}/${name}[.]conf;`, 'server 127.0.0.1:1 down;')
   return `    upstream ${name} {

@@ -25,7 +25,7 @@ for pool in $(column 1); do
 done
 `
 
-/** Files needed by a configuration with DNS names. The systemd drop-in resolves the names again at each start. */
+/** Files that NGINX needs if its servers have DNS names: the resolver script, and a systemd drop-in that runs it at each start. */
 export const nameFiles = [
   { path: nginxPaths.resolveNames, text: resolveNamesScript, mode: '0755' },
   {

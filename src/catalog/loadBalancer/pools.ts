@@ -30,7 +30,7 @@ export interface Pool {
   /** Host name that clients use. Health checks send it as the Host header, since the products refuse unknown names. */
   readonly clientName: string
   readonly servers: readonly Server[]
-  /** The health check. Default: `/_ping` must answer 200 over TLS. */
+  /** The pool's HTTP health check. By default, the `_ping` endpoint must answer 200 over TLS. */
   readonly check?: HealthCheck
   /** True if all connections from one client address go to the same server. */
   readonly isSticky?: boolean
@@ -49,7 +49,7 @@ export function isMainPool({ name }: Pool): boolean {
   return name === 'registry' || name.endsWith('_https')
 }
 
-/** Returns all pools in a stable order: UCP, Kubernetes, DTR over HTTPS and HTTP, the open registry. TLS is passed through, never terminated. */
+/** Returns the load balancer's pools in a stable order: UCP, Kubernetes, DTR (HTTPS and HTTP), the open-source registry. */
 export function listPools(topology: Topology): readonly Pool[] {
   const { loadBalancer, ucp, dtr } = topology
   if (!loadBalancer) return []
@@ -72,7 +72,7 @@ export function listPools(topology: Topology): readonly Pool[] {
     )
     const http = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpPort, entry.httpsPort))
     pools.push(buildPool('dtr_https', 'dtr', frontend, frontend.port, https))
-    // Port 80 only redirects to HTTPS, so DTR goes without it if another pool already uses that port.
+    // Skip DTR's port 80 if another pool already uses it. DTR needs that port only to redirect to HTTPS.
     const isPort80Taken = pools.some(entry => entry.port === 80 && bindsOverlap(entry.bind, frontend.bind))
     if (!isPort80Taken) pools.push(buildPool('dtr_http', 'dtr', frontend, 80, http))
   }

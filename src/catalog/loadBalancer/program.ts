@@ -20,7 +20,7 @@ type Endpoints = {
 export type RuntimeState = LoadedConfig & {
   readonly servers: ServerStates
   readonly endpoints?: Endpoints
-  /** Number of restarts of the balancer process. Present only during a crash loop, when the other fields are empty. */
+  /** How often systemd has restarted the load balancer. Set only while it keeps crashing; the other fields are empty then. */
   readonly restarts?: number
 }
 
@@ -36,42 +36,42 @@ interface ConfigInput {
 
 export interface ConfigText {
   readonly text: string
-  /** Digest of this configuration. The running balancer reports it, which shows that the configuration is loaded. */
+  /** Checksum of this configuration. The running load balancer reports it back, which proves that it has loaded the configuration. */
   readonly description: string
   /** Additional files that the configuration needs. */
   readonly files?: readonly { readonly path: string; readonly text: string; readonly mode: string }[]
 }
 
-/** Reads and changes the states of servers without a reload. Servers are named `pool/host`. */
+/** A load balancer's API for reading and changing the states of its servers without a reload. A server's name is its pool, a slash and its host. */
 export interface RuntimeApi {
   readonly fact: Fact<RuntimeState>
   setState(state: 'ready' | 'drain', servers: readonly string[]): ExecOp
   /** Waits until the drained servers have no open sessions, for at most `seconds`. */
   waitUntilIdle(servers: readonly string[], seconds: number): ExecOp
-  /** Starts keeping new connections away from servers that are about to restart. At first, only the host `first` gets clients. */
+  /** Starts diverting new connections from servers that are about to restart. Until one has restarted, all clients go to the host `first`. */
   startSteering(servers: readonly string[], first: HostName, seconds: number): ExecOp
   stopSteering(servers: readonly string[]): ExecOp
 }
 
-/** A load balancer program that runbook installs and configures. Its key in `programs` is also the name of its systemd unit. */
+/** A load balancer program (HAProxy or NGINX) that runbook installs and configures. Its name is also that of its systemd unit. */
 export interface BalancerProgram {
   /** The program's name as its makers spell it, for messages. */
   readonly label: string
   readonly packages: {
     readonly debian: readonly string[]
-    /** The same packages as in `debian`, by their Red Hat names. */
+    /** Names of the load balancer's packages on Red Hat systems. */
     readonly redHat: readonly string[]
-    /** Additional packages for a shared address, with the same names on all distributions. */
+    /** Extra packages needed if the load balancers share an IP address. Their names are the same on all distributions. */
     readonly forSharedAddress: readonly string[]
   }
-  /** The live configuration file, and the candidate file that is tested before it replaces the live one. */
+  /** Paths of the load balancer's live configuration file, and of the candidate file that is tested before it replaces the live one. */
   readonly paths: { readonly config: string; readonly candidate: string }
   renderConfig(input: ConfigInput): ConfigText
   /** Command that tests a configuration, without the file name that follows as last argument. */
   readonly testCommand: readonly string[]
   /** Shell script that installs the tested candidate and reloads the service. */
   readonly activateScript: string
-  /** Reports the configuration that the running process has loaded. */
+  /** The query for the configuration that the running load balancer has loaded. */
   readonly fact: Fact<LoadedConfig>
   /** The API for draining servers at run time. Null for NGINX, which drains a server by a reload that marks it as down. */
   readonly runtime: RuntimeApi | null

@@ -26,11 +26,11 @@ export interface Restart {
 /** Load balancer operations to run before and after a server's restart. Stopped or unreachable balancers are skipped. */
 export interface BalancerOps {
   readonly takeOut: readonly Op[]
-  /** Operations that re-enable the restarted server, then drain the servers whose old settings are incompatible with it. */
+  /** Operations that put the restarted server back into the load balancer, and drain servers that still have incompatible old settings. */
   readonly putBack: readonly Op[]
   /** Checks that the server gets clients. */
   readonly inService: readonly Check[]
-  /** Checks that the load balancer has its interim configuration loaded. They may fail once the next server has restarted. */
+  /** Checks that the load balancer has loaded the interim configuration for this restart. They are valid only until the next restart. */
   readonly leaves: readonly Check[]
 }
 
@@ -68,7 +68,7 @@ function planRuntimeRestartOps(
   const { pool } = after
   const config = renderWithPool(topology, spec, after)
   const isMoving = JSON.stringify(before.pool.servers) !== JSON.stringify(pool.servers)
-  // Reload HAProxy only if this restart changes or adds a server. Other changes wait for the load balancer's own step.
+  // Reload HAProxy only if the restarted server is new or has changed. Other configuration changes are applied by a later step.
   const outdated = running.filter(balancerHost => {
     const state = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)
     return (
@@ -101,7 +101,7 @@ function planExternalRestartOps(spec: ExternalSpec, facts: Facts, restart: Resta
   const { host, before, after } = restart
   const { product } = after.pool
   const members = lookUpAnswer(externalMembersQuery(spec, product), facts) ?? {}
-  // An external load balancer without servers needs no draining. Later steps add the servers once all of them work.
+  // Nothing to drain if the external load balancer has no servers yet. Later steps add the servers once all of them work.
   if (Object.keys(members).length === 0) return NO_OPS
   const command = (verb: 'add' | 'remove', { servers }: Pool, hosts: readonly HostName[]): readonly Op[] =>
     servers

@@ -2,8 +2,8 @@ import { haproxyPaths } from './haproxyConfig.ts'
 import { RUNTIME, SAVE_STATE } from './haproxyStateFile.ts'
 
 /**
- * Script that prints HAProxy's version, description and servers. Exit 3: its runtime socket is missing.
- * systemd shows a crashing service as active between crashes, so the script also reports three or more recent restarts.
+ * Script that prints HAProxy's version, description and server states. Exits with 3 if HAProxy's socket is missing.
+ * It also prints the restart count if HAProxy keeps crashing, because systemd shows it as active between crashes.
  */
 export const haproxyStateScript = `systemctl show -p NRestarts -p ActiveEnterTimestampMonotonic haproxy 2>/dev/null | awk -F= '
   { unit[$1] = $2 }
@@ -21,7 +21,7 @@ exit 1`
 
 /**
  * Script that sets the state of HAProxy servers and saves it for restarts. Arguments: ready|drain|maint BACKEND/SERVER…
- * socat exits 0 even if HAProxy refuses a command, so any output counts as an error, and the servers are then retried one by one.
+ * If HAProxy prints anything, it has refused a command (socat still exits with 0), and the servers are retried one by one.
  */
 export const haproxySetStateScript = `set -u
 state=$1; shift
@@ -54,8 +54,8 @@ while :; do
 done`
 
 /**
- * Waits until no connection leads to the former servers. After SECONDS, kills the balancer's old processes, which a reload leaves running.
- * Kills nothing if the new process cannot be identified. Arguments: SERVICE SECONDS ADDRESS:PORT…
+ * Script that waits up to SECONDS for connections to the load balancer's former servers to close. It then kills the old processes that a
+ * reload left running, provided that it can identify the new one. Arguments: SERVICE SECONDS ADDRESS:PORT…
  */
 export const closeOldConnectionsScript = `set -u
 service=$1 left=$2; shift 2
@@ -86,7 +86,7 @@ while n=$(busy "$@"); [ "$n" -gt 0 ]; do
   sleep 1; left=$((left - 1))
 done`
 
-/** Fails unless every registry answers this host over TLS. Arguments: ADDRESS:PORT… */
+/** Script that fails unless this host can reach every given registry over TLS. Arguments: ADDRESS:PORT… */
 export const reachRegistriesScript = `set -u
 bad=0
 for at in "$@"; do

@@ -8,7 +8,7 @@ export interface SimulatedBalancer {
   kind: ProgramName
   /** The configuration that the running process has loaded. */
   config: string
-  /** Admin state (drain or maint) by `pool/server`. Servers without an entry are ready. */
+  /** The servers that an administrator has set to 'drain' or 'maint', keyed by pool and server name. All other servers are ready. */
   admin: { [server: string]: string }
   /** Simulated time of the last reload. */
   loadedMs: number

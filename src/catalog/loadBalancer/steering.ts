@@ -4,16 +4,16 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { RuntimeApi } from './program.ts'
 import { findRuntimeApi } from './programs.ts'
 
-/** Operations that start and stop diverting clients from restarting DTR replicas. Empty unless HAProxy has two replicas up. */
+/** Operations that start and stop diverting clients from restarting DTR replicas. Empty unless HAProxy sees at least two healthy replicas. */
 export interface Steering {
   readonly begin: readonly Op[]
   readonly end: readonly Op[]
 }
 
 /**
- * Steers clients away from DTR replicas while DTR's installer restarts them one by one. Servers that are not up are left alone.
- * @param first the replica that serves until another one has restarted; ideally the last to restart
- * @param withinSeconds timeout after which steering ends even if runbook has died
+ * Keeps clients away from DTR replicas while DTR's installer restarts them one by one. Replicas that are already down are ignored.
+ * @param first the replica that gets all clients at the start; ideally the last one to restart
+ * @param withinSeconds time after which all replicas get clients again, even if runbook has died
  */
 export function steerDtrTraffic(
   topology: Topology,
@@ -39,7 +39,7 @@ export function steerDtrTraffic(
   }
 }
 
-/** Returns `pool/host` for DTR's servers that are up. The HTTPS pool is first, since the steering script watches the first pool. */
+/** Returns the DTR servers that are up in HAProxy. The HTTPS pool comes first, because the traffic-steering script watches only the first pool. */
 function listUpDtrServers(runtime: RuntimeApi, facts: Facts, balancerHost: HostName): readonly string[] {
   const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
   return ['dtr_https', 'dtr_http'].flatMap(pool =>

@@ -7,7 +7,7 @@ import { balancerPrograms } from '../loadBalancer/programs.ts'
 import { renderBalancerConfig } from '../loadBalancer/renderConfig.ts'
 import { memberEndpoints } from './registries.ts'
 
-/** Returns the topology with DTR's load balancer pool pointing at `members`, or at DTR itself by default. */
+/** Returns a copy of the configuration in which the load balancer sends DTR's clients to `members`, or to DTR itself if omitted. */
 export function withDtrBackend(topology: Topology, members?: { readonly [name: string]: string }): Topology {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return topology
@@ -18,7 +18,7 @@ export function withDtrBackend(topology: Topology, members?: { readonly [name: s
   }
 }
 
-/** Returns where the load balancers send DTR's clients: 'both' if they disagree, undefined if unknown. */
+/** Returns the registry to which the load balancers send DTR's clients: 'both' if the load balancers disagree, undefined if unknown. */
 function findActiveBackend(
   topology: Topology,
   registryTopology: Topology,
@@ -61,7 +61,7 @@ export const activeBackendPages: readonly RulePage[] = [
   },
 ]
 
-/** Checks that clients currently use the registry that the migration copies from. */
+/** Reports an error unless clients currently use the migration's source registry. */
 export function checkActiveBackend(
   way: 'copy' | 'cutover' | 'back',
   topology: Topology,

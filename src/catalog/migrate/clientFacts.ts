@@ -1,10 +1,7 @@
 import type { Exit, Fact } from '../../plan/fact.ts'
 import { requireStringArg } from '../os/text.ts'
 
-/**
- * A client of the registry: one address and account, with its requests for manifests.
- * Every pull or push makes at least one.
- */
+/** A registry client (address and account) with its numbers of pulls and pushes, counted as requests for manifests. */
 export type RegistryClient = {
   readonly address: string
   readonly user: string
@@ -15,7 +12,7 @@ export type RegistryClient = {
 
 /** A swarm service, or a container of a Kubernetes object, with its image. */
 export type Workload = {
-  /** 'service', or the Kubernetes kind in lower case. */
+  /** The workload's type: 'service' for a swarm service, or a Kubernetes kind in lower case. */
   readonly kind: string
   readonly name: string
   readonly image: string
@@ -30,9 +27,8 @@ function parseRows({ code, stdout }: Exit): readonly (readonly string[])[] | und
 }
 
 /**
- * Counts each client's requests in the registry's log. Runs on the host, since the log may be large. Arguments:
- * CONTAINER SECONDS.
- * The log is `key=value` or JSON. One request has several lines, and only some of them name the account.
+ * Script that counts each client's requests in the registry's log, on the host because the log may be large. Arguments: CONTAINER SECONDS.
+ * Log lines (`key=value` or JSON) are grouped by request id, because only some lines of a request name the account.
  */
 const registryLogScript = `docker inspect "$1" >/dev/null || exit
 { docker logs --since "$2s" "$1" 2>&1 && echo runbook-log-complete; } | awk '
@@ -74,7 +70,7 @@ export const registryClientsFact: Fact<readonly RegistryClient[]> = {
     })),
 }
 
-/** Reads client addresses from HAProxy's TCP log, where the client is two fields before the frontend. Argument: SECONDS. */
+/** Script that counts connections to DTR by client address in HAProxy's log of the last $1 seconds. */
 const balancerLogScript = `{ journalctl --quiet --no-pager --output cat --identifier haproxy --since "-$1s" && echo runbook-log-complete; } | awk '
 $0 == "runbook-log-complete" { complete = 1 }
 $3 == "dtr_https_in" { sub(/:[0-9]+$/, "", $1); count[$1]++ }

@@ -24,7 +24,7 @@ export interface ClientReport {
   /** Connections by client address, from the balancers. */
   readonly connections: { readonly [address: string]: number }
   readonly workloads: readonly Workload[]
-  /** Sources that could not be read, with the reason. */
+  /** The logs and workload lists that could not be read, each with the reason. */
   readonly unread: readonly string[]
 }
 
@@ -90,7 +90,7 @@ export function buildClientReport(
   }
 }
 
-/** Returns the part of an image reference after DTR's name, or undefined if the image is of another registry. */
+/** Removes DTR's host name from an image reference. Returns undefined if the image belongs to another registry. */
 function stripDtrName({ dtr }: DtrTopology, image: string): string | undefined {
   const { host, port } = new URL(dtr.externalUrl)
   const start = [`${host}/`, ...(port === '' ? [`${host}:443/`] : [])].find(text => image.startsWith(text))
@@ -108,7 +108,7 @@ export interface ClientTarget {
   readonly ca?: { readonly content: string } | { readonly source: string }
 }
 
-/** Builds playbook steps that move each workload to the target. `manual` lists the workloads that get no step. */
+/** Builds playbook steps that switch each workload to its image in the new registry. `manual` lists those that must be switched by hand. */
 export function buildClientSteps(
   dtrTopology: DtrTopology,
   { workloads }: ClientReport,
@@ -154,7 +154,7 @@ export function buildClientSteps(
 const joinCommands = (...commands: readonly (readonly string[])[]): string =>
   commands.map(words => words.map(word => quote(word)).join(' ')).join(' && ')
 
-/** Pulls first, because the swarm accepts an image that it cannot pull and then stops working tasks. */
+/** Builds the command that switches a swarm service to a new image. It pulls first, since swarm would stop tasks even for an unpullable image. */
 function buildServiceCommand({ name, image: oldImage }: Workload, image: string): object {
   const update = 'docker service update --quiet --no-resolve-image --with-registry-auth --image'.split(' ')
   return {

@@ -2,7 +2,7 @@
 export interface DtrOnlyFeature {
   /** The feature's name in messages, such as 'teams'. */
   readonly what: string
-  /** API path below /api/v0/repositories/NAMESPACE/NAME/. */
+  /** The feature's path in DTR's API, relative to the URL of a repository. */
   readonly path: string
   /** Returns an entry's display name, or undefined to skip the entry. */
   readonly nameOf: (entry: Entry) => string | undefined
@@ -37,7 +37,7 @@ export const dtrOnlyFeatures: readonly DtrOnlyFeature[] = [
   },
 ]
 
-/** Shows only the server of a webhook, because the rest of its URL is often a secret. */
+/** Returns only the host of a webhook URL, because the rest of the URL is often a secret. */
 export function formatWebhookHost(url: string): string {
   return URL.canParse(url) ? new URL(url).host : '?'
 }
@@ -46,7 +46,7 @@ function formatScalar(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '?'
 }
 
-/** Lists the entry names in an API response: an array, or an object that contains an array. Otherwise undefined. */
+/** Returns the names of the entries in a DTR API response, or undefined if the response neither is nor contains an array. */
 export function listEntryNames(feature: DtrOnlyFeature, body: unknown): readonly string[] | undefined {
   if (body === null) return []
   if (typeof body !== 'object') return undefined

@@ -2,10 +2,7 @@ import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { DtrTopology } from '../dtr/queries.ts'
 import { requireStringArg } from '../os/text.ts'
 
-/**
- * Marker file written to DTR's hosts when clients move to the new registry.
- * It stops a later copy from overwriting newer images there.
- */
+/** File on DTR's hosts that records that clients have moved to the new registry. It stops a later copy from overwriting that registry's images. */
 export const CUTOVER_MARKER_PATH = '/etc/runbook-dtr-moved'
 
 /** Records whether clients last moved to the new registry or back to DTR, and the new registry's URL. */
@@ -35,10 +32,7 @@ export const cutoverMarkerFact: Fact<CutoverMarker> = {
 export const cutoverMarkerQuery = (host: string): TypedQuery<CutoverMarker> =>
   factQuery(cutoverMarkerFact, host)
 
-/**
- * Detects whether DTR or the new registry answers: only DTR's /_ping contains "Healthy". Asks three times, in
- * case a balancer serves both.
- */
+/** Script that prints whether DTR or another registry answers at URL $1: only DTR's _ping says "Healthy". Tries three times, in case both do. */
 const answeredByScript = `for try in 1 2 3; do
   ping=$(curl -sk --max-time 4 -w ' %{http_code}' "$1/_ping")
   case $? in 126|127) exit 127 ;; esac

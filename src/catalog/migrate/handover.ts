@@ -29,21 +29,18 @@ import { buildDtrEndpoint, TEST_IMAGE_REPOSITORY } from './registries.ts'
 /** Time that the operator has to point DNS or the load balancer at the other registry. */
 const DNS_CHANGE_TIMEOUT_SECONDS = 3600
 
-/** A migration after which DTR stays read-only, because some clients may still reach it. */
+/** A migration from DTR to another registry. DTR stays read-only afterwards, because some clients may still reach it. */
 export interface Handover {
   readonly way: 'copy' | 'cutover' | 'back'
   readonly target: ImageRegistry
   readonly selection: Selection
-  /**
-   * Addresses of the servers that take over DTR's host name, by server name.
-   * Absent if clients switch to the new registry's own name.
-   */
+  /** The new registry's servers (name to address), if they take over DTR's host name. Undefined if clients switch to a new name. */
   readonly servers?: { readonly [name: string]: string }
   /** When migrating back to DTR, copying ends once the new registry has received no new image for this long. */
   readonly quietSeconds: number
 }
 
-/** True if runbook manages the load balancer and switches it itself. Otherwise the operator has to switch it. */
+/** True if runbook can switch the load balancer to the new registry. Otherwise the operator has to redirect the clients. */
 export function switchesBalancer({ loadBalancer }: Topology, { servers }: Handover): boolean {
   return servers !== undefined && loadBalancer?.dtr !== undefined && loadBalancer.kind !== 'external'
 }
@@ -74,7 +71,7 @@ export function buildHandoverSteps(
   const replica = chooseContactReplica(dtrTopology, context.facts)
   const also = lookUpAnswer(serviceImagesQuery(dtrTopology), context.facts) ?? []
   const transfer = { copy: buildDtrEndpoint(dtrTopology, replica), into: target, also, ...selection }
-  // If an earlier cutover left its marker file, clients may have pushed to the new registry. Copy nothing then.
+  // Skip the copy if clients were already switched to the new registry, since it could overwrite what they have pushed there.
   const hasMarker = listCutoverMarkers(dtrTopology, context.facts).length > 0
   const first = hasMarker ? [] : [buildCopyImagesStep(replica.host, transfer, context.after)]
   const trusted = servers ? buildTrustRegistrySteps(context, dtrTopology, target.ca) : []
@@ -155,7 +152,7 @@ export function buildReturnSteps(
   return [opened, first, ...before, ...markerSteps, ...switched, rest, ...cleared]
 }
 
-/** Lists the new registry's images that swarm services reference by digest, under either registry's host name. */
+/** Lists the images that swarm services reference by digest and that must therefore be copied back to DTR. */
 function listReturningImages(
   dtrTopology: DtrTopology,
   { target, servers }: Handover,
@@ -251,7 +248,7 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
   }
 }
 
-/** Returns the target URL and flags of a cutover. Migrating back must use the same ones. */
+/** Formats the target URL and flags of a migration as on the command line. Migrating back requires the same ones. */
 function formatTargetWithFlags({ target, selection: { map }, servers }: Handover): string {
   return [target.url, ...(map ? [`--map ${map.join(',')}`] : []), ...(servers ? ['--keep-name'] : [])].join(
     ' ',

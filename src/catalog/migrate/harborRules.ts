@@ -20,7 +20,7 @@ function buildSelectors(repositories: readonly string[], exceptTags: readonly st
   }
 }
 
-/** Reduces a rule to the parts that runbook sets, since Harbor adds ids and defaults. */
+/** Reduces a Harbor rule to the fields that runbook sets, so that rules can be compared despite the ids and defaults that Harbor adds. */
 function summarizeRule(rule: Json | undefined): {
   readonly action: Json
   readonly repositories: readonly string[]

@@ -7,7 +7,7 @@ export const ACCESS_LEVELS = ['read-only', 'read-write', 'admin'] as const
 export interface Grant {
   readonly user: string
   readonly level: (typeof ACCESS_LEVELS)[number]
-  /** The origin of the access right, such as 'team dev/backend'. */
+  /** How the user got this access right in DTR, for example through a team. */
   readonly through: string
 }
 
@@ -34,18 +34,18 @@ export interface DtrRepository {
   /** 0 for no limit. */
   readonly tagLimit: number
   readonly grants: readonly Grant[]
-  /** Each enabled pruning policy deletes the tags that match all its rules. */
+  /** The repository's enabled pruning policies, each as a list of rules. A policy deletes the tags that match all its rules. */
   readonly pruning: readonly (readonly PolicyRule[])[]
   readonly mirrors: readonly DtrMirror[]
-  /** The target repositories of promotion policies. */
+  /** The repositories to which DTR's promotion policies copy this repository's images. */
   readonly promotions: readonly string[]
 }
 
 export interface DtrSettings {
   readonly repositories: readonly DtrRepository[]
-  /** `scope` is a repository, a namespace, or '' for all. */
+  /** DTR's webhooks. `scope` is the repository or namespace that a webhook watches, or '' for all. */
   readonly webhooks: readonly { readonly event: string; readonly scope: string; readonly url: string }[]
-  /** Lists that could not be read from DTR, each with the reason. */
+  /** The settings that could not be read from DTR, each with the reason. */
   readonly unread: readonly string[]
 }
 
@@ -85,7 +85,7 @@ export type HarborProjects = { readonly [name: string]: ProjectSettings }
 /** DTR's settings in Harbor's terms. */
 export interface Conversion {
   readonly projects: HarborProjects
-  /** The reasons for each membership, by 'project/user'. */
+  /** Explains why each user becomes a member of a Harbor project, keyed by project and user name. */
   readonly reasons: ReadonlyMap<string, string>
   /** DTR settings that have no equivalent in Harbor, each described in one sentence. */
   readonly notMigrated: readonly string[]

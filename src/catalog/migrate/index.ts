@@ -33,10 +33,7 @@ const migrationKinds: readonly KindPage[] = [
   },
 ]
 
-/**
- * Simulates the migration's scripts.
- * DTR's host name reaches the new registry if a balancer was switched or `shared.dtrNameMoved` is set.
- */
+/** Simulates the scripts of a registry migration. Tests set `shared.dtrNameMoved` to simulate pointing DTR's DNS name at the new registry. */
 const migrationModel: CommandModel = ({ argv }, host, simulation) => {
   switch (argv[3]) {
     case 'runbook-migrate-note':

@@ -1,6 +1,6 @@
 import type { ImageCopy } from '../../plan/step.ts'
 
-/** Selects the repositories of a copy and names them in the target registry. */
+/** The options that decide which repositories are copied, and how they are named in the target registry. */
 export type Selection = Pick<ImageCopy, 'except' | 'only' | 'map' | 'reverse'>
 
 /** The names of one repository in the source and in the target registry. */
@@ -16,7 +16,7 @@ export function isRepositoryName(name: string): boolean {
   return name.split('/').every(part => NAME_PART.test(part))
 }
 
-/** True for a rule 'OLD=NEW' whose sides are repository names with the same number of `*`. */
+/** True for a valid renaming rule 'OLD=NEW': both sides are repository names with the same number of wildcards. */
 export function isMapRule(rule: string): boolean {
   const [from = [], to = [], ...rest] = rule.split('=').map(side => side.split('*'))
   return (
@@ -26,13 +26,13 @@ export function isMapRule(rule: string): boolean {
   )
 }
 
-/** Returns the text that each `*` of the pattern stands for, or undefined if the name does not match. */
+/** Returns the text matched by each wildcard of the pattern, or undefined if the name does not match. */
 function matchPattern(pattern: string, name: string): readonly string[] | undefined {
   const parts = pattern.split('*').map(part => part.replaceAll(/[^\w/-]/g, '\\$&'))
   return new RegExp(`^${parts.join('(.*)')}$`).exec(name)?.slice(1)
 }
 
-/** Renames a repository by the first rule that matches. Returns undefined if there are rules and none matches. */
+/** Renames a repository by the first matching `--map` rule. Without rules the name is kept; if no rule matches, returns undefined. */
 export function renameRepository(
   name: string,
   { map, reverse }: Pick<Selection, 'map' | 'reverse'>,
@@ -61,7 +61,7 @@ export function isTagExcepted(
   return matchesAny(except, `${reverse ? target : source}:${tag}`)
 }
 
-/** Selects and renames repositories. `problems` lists invalid names, and repositories that would be merged. */
+/** Pairs each repository to copy with its name in the target registry. `problems` lists invalid names and name collisions. */
 export function pairRepositories(
   sources: readonly string[],
   selection: Selection,
@@ -83,7 +83,7 @@ export function pairRepositories(
   return { pairs: [...pairs.values()], problems }
 }
 
-/** Returns the repositories listed in `only` if none has a wildcard. The source registry's catalog is then not needed. */
+/** Returns the repositories to copy if the user named them all without wildcards, which saves listing the source registry's catalog. */
 export function listExactNames({ only, map, reverse }: Selection): readonly string[] | undefined {
   if (only === undefined || only.some(name => name.includes('*'))) return undefined
   return reverse && map ? only.flatMap(name => renameRepository(name, { map }) ?? []) : only

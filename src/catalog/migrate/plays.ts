@@ -32,9 +32,9 @@ const FINAL_COPY_TIMEOUT_SECONDS = 3600
 
 /** The options of a migration. The plan is based on DTR's playbook, extended by the hosts of the new registry. */
 export interface Migration extends Pick<Selection, 'except' | 'only'> {
-  /** 'copy' only copies images; it does not redirect clients or change hosts. */
+  /** Whether to only copy images ('copy'), to also switch clients to the new registry ('cutover'), or to return to DTR ('back'). */
   readonly way: 'copy' | 'cutover' | 'back'
-  /** The open registry's playbook, with file paths relative to DTR's playbook. */
+  /** The playbook of the new registry. Its file paths are made relative to DTR's playbook. */
   readonly registryTopology: Topology
   readonly spec: RegistrySpec
   /** Untagged images to copy too, such as 'team/app@sha256:…'. */
@@ -106,7 +106,7 @@ export function buildDtrReadOnlyStep(
   }
 }
 
-/** Installs the new registry's CA on all engines before that registry starts answering under DTR's name. */
+/** Builds steps that make all Docker hosts trust the new registry's CA, before that registry takes over DTR's host name. */
 export function buildTrustRegistrySteps(
   context: Context,
   { topology, dtr }: DtrTopology,
@@ -200,7 +200,7 @@ export function buildCopyImagesStep(
     host,
     needs,
     run: [{ ...transfer, timeoutSeconds: isLast ? FINAL_COPY_TIMEOUT_SECONDS : FIRST_COPY_TIMEOUT_SECONDS }],
-    // An empty goal makes the step always run. Only the copy itself can detect missing images.
+    // This step has no "already done" checks and always runs, because only the copy itself can tell whether images are missing.
     goal: [],
     opaque: true,
     withinSeconds: 0,

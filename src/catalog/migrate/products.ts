@@ -28,7 +28,7 @@ import { buildRegistryEndpoint } from './registries.ts'
  */
 export function productsForOpenRegistryCutover(migration: Migration): readonly Product[] {
   const { way, registryTopology, spec } = migration
-  // This kind of cutover writes no marker file, but must still respect the marker file of an earlier cutover.
+  // This migration does not record its cutover on DTR's hosts, but like a plain copy it must respect the record of an earlier cutover.
   const asCopy = {
     way: 'copy',
     target: buildRegistryEndpoint(registryTopology, spec),
@@ -69,14 +69,14 @@ export function productsForHandover(handover: Handover): readonly Product[] {
   })
 }
 
-/** Returns product definitions that plan no steps and only query DTR. With `search`, they query DTR's clients instead. */
+/** Returns product plugins that plan no steps and only query DTR's state or, with `search`, find out who uses DTR. */
 export function productsForQueryingDtr(search?: ClientSearch): readonly Product[] {
   return replaceProductsByDtrMigration({
     asks: dtrTopology => (search ? listClientQueries(dtrTopology, search) : listDtrQueries(dtrTopology)),
   })
 }
 
-/** Disables all products except DTR, whose steps are replaced by the migration's steps. */
+/** Disables all product plugins except DTR's, whose steps are replaced by the migration's steps. */
 function replaceProductsByDtrMigration(parts: {
   readonly asks: (dtrTopology: DtrTopology) => readonly FactRef[]
   readonly play?: StepPlanner

@@ -7,8 +7,8 @@ import { chooseTestAccount } from '../registry/facts.ts'
 export const TEST_IMAGE_REPOSITORY = 'runbook/check'
 
 /**
- * Describes DTR for an image copy. Uses the replicas' addresses, since the public name may lead elsewhere.
- * @param donor the replica that provides the CA certificate if the playbook has none
+ * Returns how to connect to DTR for copying images. Uses the replicas' addresses, since DTR's host name may point at the new registry.
+ * @param caReplica the replica that provides the CA certificate if the playbook has none
  */
 export function buildDtrEndpoint({ topology, ucp, dtr }: DtrTopology, donor: ReplicaSpec): ImageRegistry {
   const { adminUsername: username, adminPassword: password } = ucp
@@ -20,12 +20,12 @@ export function buildDtrEndpoint({ topology, ucp, dtr }: DtrTopology, donor: Rep
       pick: 'pem',
     },
     login: { username, password },
-    // The standard catalog is for administrators only and omits empty repositories, so use DTR's API.
+    // List repositories through DTR's own API, because the standard catalog API is for administrators only and omits empty ones.
     repositories: '/api/v0/repositories',
   }
 }
 
-/** Describes the open registry for an image copy. Any user will do, since all users have full access. */
+/** Returns how to connect to the open-source registry for copying images. Any user will do, since all users have full access. */
 export function buildRegistryEndpoint(topology: Topology, spec: RegistrySpec): ImageRegistry {
   const login = chooseTestAccount(spec)
   return {

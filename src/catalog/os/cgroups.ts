@@ -33,7 +33,7 @@ export const cgroupPage: RulePage = {
 const createFinding = createFindingFactory([cgroupPage])
 
 function listHostsWithOldEngine({ docker }: Topology): readonly HostName[] {
-  // A partial version such as '20' may mean 20.10, which supports cgroup v2.
+  // Docker Engine supports cgroup v2 from 20.10 on. Compare with '20', because a playbook may abbreviate 20.10 to that.
   return isVersionAtLeast(docker.version, '20') ? [] : docker.hosts
 }
 

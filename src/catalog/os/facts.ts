@@ -14,7 +14,7 @@ if command -v curl >/dev/null; then echo curl=yes; else echo curl=no; fi
 ( . /etc/os-release; echo "distribution=$ID"; echo "release=$VERSION_ID" ) 2>/dev/null
 echo end=1`
 
-/** A machine's stable properties, such as hostname and memory. Changing values are in the facts `os.clock` and `os.disk`. */
+/** Reads a machine's stable properties, such as hostname and memory. Its time and free disk space have separate queries. */
 export const machineFact: Fact<{
   readonly hostname: string
   readonly distribution: string
@@ -87,7 +87,7 @@ const FILE = 'LC_ALL=C stat -c "%F|%a" "$1" && if [ -f "$1" ]; then sha256sum < 
 export const fileFact: Fact<{
   readonly kind: 'file' | 'directory' | 'other'
   readonly mode: string
-  /** Empty unless the path is a regular file. */
+  /** The file's checksum; empty if the path is not a regular file. */
   readonly sha256: string
 }> = {
   name: 'os.file',
@@ -172,14 +172,14 @@ export const packageFact: Fact<{ readonly version: string }> = {
   probe: args => ({ argv: ['sh', '-c', PACKAGE, 'runbook-os-package', requireStringArg(args, 'name')] }),
   parse(exit) {
     if (/no packages found matching|is not installed/.test(exit.stderr + exit.stdout)) return null
-    // dpkg's status code holds the wanted action, the current state and an error flag. State 'i' means installed [dpkg-query(1)].
+    // The package is installed if the second letter of dpkg's status code is 'i' (see man dpkg-query).
     const [, status, version] = /^([uihrp][ncHUFWti])[ R]?\|(.*)$/m.exec(exit.stdout) ?? []
     if (exit.code !== 0 || !status) return undefined
     return status.endsWith('i') && version ? { version } : null
   },
 }
 
-/** Tells whether a TCP port is in use. Reads /proc/net/tcp, so that the host needs neither ss nor netstat. */
+/** Tells whether a TCP port is in use. Reads the kernel's socket table, so that the host needs neither ss nor netstat. */
 export const listeningFact: Fact<{ readonly listening: boolean }> = {
   name: 'os.listening',
   about: 'Whether something listens on the TCP port args {port}: {listening}.',

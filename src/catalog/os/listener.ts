@@ -12,8 +12,8 @@ export type Listener = {
 }
 
 /**
- * Prints the process that listens on port $1, or exits with 3 if the port is free. Reads /proc, because hosts may lack
- * ss and lsof. If several processes share the socket, prints the highest PID: the service rather than systemd.
+ * Script that prints the process that listens on port $1, or exits with 3 if the port is free. Needs neither ss nor lsof.
+ * If systemd and a service share the socket, the highest PID is printed, which is the service's.
  */
 export const listenerScript = `[ -r /proc/net/tcp ] || exit 1
 socket=$(awk -v port="$1" '$4 == "0A" && $2 ~ sprintf(":%04X$", port) { print "socket:[" $10 "]"; exit }' /proc/net/tcp /proc/net/tcp6 2>/dev/null)

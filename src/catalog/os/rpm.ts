@@ -15,7 +15,7 @@ rpm_tool() {
 }
 rpm_refresh() { if [ "$tool" = zypper ]; then rpm_tool refresh; else rpm_tool clean expire-cache; fi; }`
 
-/** Adds the shell function `rpm_install NAME[=VERSION]…`, which removes no package and retries once with a fresh index. */
+/** Defines the shell function `rpm_install NAME[=VERSION]…`. It never removes a package, and retries once after refreshing the index. */
 export const RPM_INSTALL = `${RPM_TOOL}
 rpm_install() {
   if [ "$tool" = zypper ]; then set -- --oldpackage --no-force-resolution --no-recommends "$@"

@@ -55,7 +55,7 @@ export function serviceRunningCheck(host: HostName, name: string): Check {
   return { fact: 'os.service', host, args: { name }, is: { active: true, enabled: true } }
 }
 
-/** Builds a step that starts and enables a systemd unit. `also` adds further checks to the step's goal. */
+/** Builds a step that starts and enables a systemd unit. `options.also` lists extra checks that must pass for the step to succeed. */
 export function startServiceStep(
   place: StepPlacement,
   options: {

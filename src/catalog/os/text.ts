@@ -38,7 +38,7 @@ export function parseCaResponse(exit: Exit): { readonly pem: string } | null | u
   return exit.code === 0 && isCertificate ? { pem: `${pem}\n` } : undefined
 }
 
-/** An API's answer, or only the HTTP status code if the request was refused. */
+/** The result of an API request: the answer on success, or only the HTTP status code if the request was refused. */
 export type OrRefused<Answer> =
   | (Answer & { readonly code?: never })
   | ({ readonly code: number } & { readonly [name in keyof Answer]?: never })

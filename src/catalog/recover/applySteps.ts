@@ -8,19 +8,19 @@ import type { RecipePart } from './products.ts'
 import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './remainingTopology.ts'
 import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 
-/** Diagnostics that must not block a recovery: pending upgrades, changed settings, members missing from the playbook. */
+/** Codes of the errors that a recovery ignores, such as pending upgrades, changed settings, or members missing from the playbook. */
 const IGNORED_FINDING_CODES = [
   ...['RB0822', 'RB0823', 'RB0824', 'RB0830', 'RB0831', 'RB0832', 'RB0833', 'RB0841', 'RB0846', 'RB0849'],
   ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
   // A locked, failed or reconnecting node must not block a registry repair.
   ...['RB0810', 'RB0811', 'RB0812'],
-  // Each recovery procedure checks the managers' quorum itself.
+  // Ignore a lost swarm quorum here, because each recovery procedure checks the quorum itself.
   'RB0809',
-  // Stopped Docker Engines: each recovery procedure checks for them itself, and some must leave them stopped.
+  // Ignore stopped Docker Engines here, because each recovery procedure checks for them itself, and some must leave them stopped.
   ...['RB1101', 'RB1102'],
-  // Storage and settings: safe to ignore, because the step that writes to the storage still refuses unknown hosts.
+  // Ignore errors about storage and settings. The step that writes to the storage still refuses one that unknown hosts use.
   ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
-  // During a recovery, do not report a lost registry host as a former member.
+  // Ignore the warning that a registry host has left the playbook, since a lost host would trigger it.
   'RB1054',
 ]
 
@@ -50,7 +50,7 @@ export function reuseApplySteps(
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
     const isWanted = (topology: Topology): boolean => product.wanted(topology)
-    // Docker's step planner 'present' starts an outdated engine without upgrading it, which is what a recovery needs.
+    // A recovery must not upgrade Docker, so prefer the planner 'present', which starts whatever version is installed.
     const play = product.plays['present'] ?? product.plays.converge
     return [
       {

@@ -44,7 +44,7 @@ export const balancerLoss: Recipe = defineRecipe({
     ),
 })
 
-/** True if a back end is missing or drained, unless an unfinished registry change drained it on purpose. */
+/** True if a load balancer lacks or has drained one of its servers. False during an unfinished registry rollout, which drains on purpose. */
 function hasMissingBackends(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
   if (isRolloutUnfinished(topology, facts)) return false

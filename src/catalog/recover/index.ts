@@ -58,7 +58,7 @@ export function listRecipesForTopology({ swarm, ucp, registry }: Topology): read
   })
 }
 
-/** Returns the recipes that match the hosts' state, except those included in another matching recipe. */
+/** Returns the recovery procedures that suit the hosts' state. Omits a procedure that is part of another suitable one. */
 export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[] {
   const hasNoCluster =
     getSwarmHealth(context) === 'absent' && (assessDtr(context)?.diagnosis.verdict ?? 'none') === 'none'

@@ -12,7 +12,7 @@ import { refuseRecipe, refuseOtherClusterKind } from './verdicts.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 
-/** Returns the locked managers, except those missing from the node list: they may belong to another swarm (RB0840). */
+/** Returns the managers that Docker's autolock has locked. Skips those that the swarm does not list, as they may belong to another (RB0840). */
 function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
@@ -25,7 +25,7 @@ function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonl
   )
 }
 
-/** Unlocks all managers in parallel, because the first one would otherwise wait for a quorum. */
+/** Plans unlocking all swarm managers in parallel. One at a time, the first would wait for a quorum that the locked ones cannot form. */
 function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const unlockKeyOf = (host: HostName) => findUnlockKey(topology, facts, host) ?? UNLOCK_KEY_PROMPT

@@ -36,7 +36,7 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
-    // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
+    // With no facts yet, this is a trial plan that only shows which secrets are needed, so assume that the first replica has survived.
     const survivor =
       facts.size === 0
         ? dtrTopology.dtr.replicas[0]

@@ -45,7 +45,7 @@ export function isOpenRegistryInstalled(context: RecoveryContext): boolean {
   return members !== undefined && members.uninstalled.length < members.all.length
 }
 
-/** Each registry host leaves a marker file in the shared storage. These queries read them, to tell a lost host from a new one. */
+/** Returns queries for the marker files that registry hosts leave in the shared storage. A lost host has such a file; a new host has none. */
 function listStorageMarkerQueries(topology: Topology) {
   const target = findDirectStorage(topology.storage)
   return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
@@ -61,7 +61,7 @@ export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts
   })
   const isUninstalled = (host: HostName): boolean => {
     const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
-    // A host removed with `--prune` still has the registry package, but no marker file in the storage any more.
+    // A stopped registry without a marker file in the storage also counts as not installed, because `--prune` leaves a host that way.
     return (
       (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
       !hostsWithMarker.includes(host)
@@ -96,7 +96,7 @@ function repairUnhealthyMembers(
       const { topology, facts } = context
       const members = groupHostsByState({ topology, facts, lost })
       const steps = part.play(context)
-      // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
+      // With no facts yet, this is a trial plan that only shows which secrets are needed, so keep every step.
       if (part.of !== 'registry' || !members || facts.size === 0) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [

@@ -21,7 +21,7 @@ import { defineRecipe } from './products.ts'
 import { isEngineDown, refuseRecipe, assessDtr } from './verdicts.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
-/** Time limit if too few of the playbook's replicas exist for a quorum. The wait succeeds only if the others never joined. */
+/** How long to wait for DTR if too few of the playbook's replicas exist for a quorum. DTR then recovers only if the others never joined. */
 const MINORITY_TIMEOUT_SECONDS = 120
 
 /** Starts the Docker Engines and waits for the managers. Nothing is installed or joined. */
@@ -30,7 +30,7 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
     const topology = withoutLostHosts(fullTopology, lost)
     const stoppedEngines = findEnginesToStart(topology, facts)
     const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
-    // runbook reads a stopped engine's disk only if a step refers to it, so keep the start step until that disk has been read.
+    // Keep the step that starts a stopped Docker Engine until its data folder has been read, since runbook only queries what a step refers to.
     const isNeeded = (host: HostName): boolean =>
       stoppedEngines.some(engine => engine.host === host) ||
       (isOff(host) && !facts.has(factKey(stoppedEngineQuery(host))))
@@ -79,7 +79,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const [first] = planned
     if (!first) return starts
     const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
-    // Listing DTR's members needs a login, which fails if the UCP manager that verifies logins stays down.
+    // Find out which UCP managers will be running, because listing DTR's replicas needs a login, which one of them must verify.
     const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       getSwarmField(facts, host, 'manager') === true ||
@@ -107,13 +107,13 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-/** True if the host has answered, and neither its engine nor its disk has the state of a swarm manager. */
+/** True if the host is known not to be a swarm manager: Docker reports no swarm, or its data folder has no manager state. */
 function isKnownNonManager(host: HostName, facts: Facts): boolean {
   const disk = lookUpAnswer(stoppedEngineQuery(host), facts)
   return getSwarmField(facts, host, 'state') === 'inactive' || (disk?.readable === true && !disk.manager)
 }
 
-/** True if a majority of the managers is not lost. Without a leader, rebuilt and former managers count as lost. */
+/** True if enough swarm managers remain for a majority. While there is no leader, rebuilt and former managers count as missing votes. */
 function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
   const managers = getClusterSpec(topology)?.managers ?? []
   const remaining = managers.filter(host => !lost.includes(host))

@@ -37,7 +37,7 @@ export function defineRecipe({ parts, ...recipe }: RecipeDefinition): Recipe {
   }
 }
 
-/** Replaces each product's normal steps by its recovery steps. The last product also reports whether the recovery applies. */
+/** Returns the product plugins with their normal steps replaced by recovery steps. The last one also checks that this recovery is suitable. */
 function buildRecoveryProducts(
   parts: readonly RecipePart[],
   applies: Recipe['applies'],

@@ -39,7 +39,7 @@ import {
   findSurvivingManagers,
 } from './verdicts.ts'
 
-/** Returns the only reachable manager if old managers are still listed, as after an interrupted quorum recovery. */
+/** Returns the swarm's only reachable manager if the others are still listed as down. An interrupted quorum recovery leaves this state. */
 function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): HostName | undefined {
   const spec = getClusterSpec(topology)
   if (!spec) return undefined
@@ -54,8 +54,8 @@ function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): Host
 }
 
 /**
- * Chooses the manager to rebuild the swarm from: one with a leader, else one with running UCP databases, else the
- * first. Without a leader, no query reveals which manager has the newest Raft log.
+ * Chooses the manager to rebuild the swarm from. Prefers one that sees a leader, then one whose UCP databases run, then the first.
+ * The manager with the newest Raft log would be best, but cannot be identified without a leader.
  */
 function chooseSurvivingManager(context: RecoveryContext): HostName | undefined {
   const survivingManagers = findSurvivingManagers(context)
@@ -73,7 +73,7 @@ function pickSurvivorToRebuildFrom(
   lost: readonly HostName[],
 ): SurvivingManager | undefined {
   const remainingTopology = withoutLostHosts(topology, lost)
-  // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
+  // With no facts yet, this is a trial plan that only shows which secrets are needed, so assume that the first manager has survived.
   const host =
     facts.size === 0
       ? getClusterSpec(remainingTopology)?.managers[0]
@@ -99,7 +99,7 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
     const spec = survivor && getClusterSpec(survivor.topology)
     if (!survivor || !spec) return []
     const { host } = survivor
-    // Reset running managers before starting stopped ones, so that the old cluster can never regain a quorum.
+    // Rejoin the running managers before starting the stopped ones, so that the old swarm can never regain a quorum.
     const isInSwarm = (candidate: HostName): boolean =>
       ['active', 'pending'].includes(getSwarmField(facts, candidate, 'state') ?? '')
     const others = spec.managers

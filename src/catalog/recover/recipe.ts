@@ -13,7 +13,7 @@ export interface RecoveryContext {
 
 export type ClusterSection = 'ucp' | 'swarm'
 
-/** Recipe names, as used on the command line, in drills and in reports. */
+/** Names of the recovery procedures (recipes), as used on the command line, in drills and in reports. */
 export type RecipeName =
   | 'power-cut'
   | 'lb-loss'
@@ -45,7 +45,7 @@ export interface Recipe {
   /** The recovery options to show to the operator, from the first thing to try to the last resort. */
   readonly ladder: readonly string[]
   readonly source: string
-  /** Set if the recovery restores a backup. It is then never suggested, because a total loss looks just like a new cluster. */
+  /** True if this procedure restores a backup. runbook never suggests such a procedure, because a total loss looks just like a new cluster. */
   readonly restores?: true
   /** Set if `runbook apply` cannot repair this loss. */
   readonly beyondApply?: true

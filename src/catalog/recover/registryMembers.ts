@@ -18,7 +18,7 @@ import {
 const SOURCE =
   'docker/docs ee/dtr/admin/disaster-recovery/repair-a-single-replica.md; the article "Unhealthy DTR replica" of Docker’s knowledge base'
 
-/** Lists the failed DTR replicas for removal (`absent`), so that the plan removes them and then joins them again. */
+/** Marks the failed DTR replicas as `absent`, so that the plan removes them from DTR and then joins them again. */
 function markFailedReplicasForRemoval(topology: Topology, facts: Facts): Topology {
   const assessment = assessDtr({ topology, facts, lost: [] })
   const replicaIds = topology.dtr?.replicas.map(({ id }) => id) ?? []

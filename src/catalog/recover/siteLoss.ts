@@ -23,7 +23,7 @@ function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
   return verdict === 'lost' || verdict === 'unwell' || verdict === 'unknown'
 }
 
-/** Removes the lost hosts, but keeps lost workers in the swarm, because workers reconnect by themselves. */
+/** Marks the lost hosts for removal from the cluster. Lost workers stay in the swarm, because they reconnect by themselves. */
 function removeLostHostsKeepingWorkers(topology: Topology, lostHosts: readonly HostName[]): Topology {
   const remainingTopology = withoutLostHosts(topology, lostHosts)
   const lostManagerHosts = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
@@ -36,7 +36,7 @@ function removeLostHostsKeepingWorkers(topology: Topology, lostHosts: readonly H
 function planManagerRecovery(lost: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost }
-    // Before any host is queried, runbook builds a trial plan to learn which secrets it needs. That plan must have every step.
+    // With no facts yet, this is a trial plan that only shows which secrets are needed, so assume the worst case: a lost quorum.
     if (context.facts.size === 0 || needsNewManagerCluster(recovery))
       return planNewManagerCluster(lost)(context)
     const topology = removeLostHostsKeepingWorkers(context.topology, lost)

@@ -30,7 +30,7 @@ import {
   assessDtr,
 } from './verdicts.ts'
 
-/** Returns the hosts that the swarm no longer lists, except lost, locked or failed ones, and those whose join never completed. */
+/** Returns the playbook's hosts that the swarm no longer lists. Skips hosts that are lost, locked, failed or stuck in a join. */
 function findRemovedNodes({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
   const spec = getClusterSpec(topology)
   const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []

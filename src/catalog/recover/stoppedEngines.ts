@@ -24,7 +24,7 @@ export interface FoundReplica {
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
 export function findEnginesToStart(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
   const spec = getClusterSpec(topology)
-  // A manager that left the playbook stays off, because it could form a second quorum with another old manager.
+  // Do not start a manager that is no longer in the playbook, because it could form a second quorum with another old manager.
   const stoppedHosts = findStoppedSwarmHosts(topology, facts).filter(
     engine =>
       topology.docker.hosts.includes(engine.host) ||

@@ -16,7 +16,7 @@ import type { Recipe } from './recipe.ts'
 import { defineRecipe } from './products.ts'
 import { formatHostList, refuseRecipe } from './verdicts.ts'
 
-/** Returns the DTR hosts that cannot access the image storage. New hosts do not count, since they lack the storage client. */
+/** Returns the DTR hosts that cannot access the image storage. Skips hosts without a replica yet, which may just lack the storage client. */
 function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
   return storageStatus(topology, facts).flatMap(({ state, host }) =>
     state === 'degraded' && host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts) !== null

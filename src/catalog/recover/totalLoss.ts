@@ -85,7 +85,7 @@ export const openRegistryTotalLoss: Recipe = defineRecipe({
     const remainingTopology = withoutLostHosts(topology, lost)
     if (!remainingTopology.registry) return refuseRecipe(name, "the playbook has no 'registry'", ['registry'])
     const imagesQuery = storedImagesQuery(remainingTopology)
-    // The content of an object store cannot be checked from here, so this recovery is always allowed for object stores.
+    // Allow this recovery if the storage has no images, or if it is an object store, whose content runbook cannot check.
     if (imagesQuery === undefined || lookUpAnswer(imagesQuery, facts) === null) return []
     const reason = `${imagesQuery.host} sees images in the storage, or could not look`
     return refuseRecipe(name, reason, ['storage'])

@@ -22,7 +22,7 @@ export function assessDtr({ topology, facts }: RecoveryContext) {
   return { membership, diagnosis: diagnoseRegistry(membership) }
 }
 
-/** Refuses to join DTR replicas while an interrupted upgrade has left mixed versions. Only `runbook apply` can finish it. */
+/** Refuses to add DTR replicas while an interrupted upgrade has left mixed versions. `runbook apply` must finish the upgrade first. */
 export function checkJoinDuringUpgrade(context: RecoveryContext): readonly Finding[] {
   const { membership } = assessDtr(context) ?? {}
   if (membership?.hasMixedVersions !== true || membership.database !== 'listed') return []

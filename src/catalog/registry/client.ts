@@ -14,7 +14,7 @@ import {
 import { digestOf, testImage } from './image.ts'
 import { runningQuery } from './running.ts'
 
-/** The layer that `runbook status` pushes as a test. Its upload is always completed, since registry 2.8 never purges cancelled ones. */
+/** Content of the test layer that `runbook status` pushes. The upload is never cancelled, since registry 2.8 would keep its leftovers forever. */
 const TEST_LAYER = 'runbook status'
 
 /**
@@ -122,7 +122,7 @@ function chooseClientHost(spec: RegistrySpec, facts: Facts): HostName | undefine
   return installed.find(host => lookUpAnswer(registryMemberQuery(spec, host), facts)?.serves) ?? installed[0]
 }
 
-/** Returns the registry URLs that clients use: the load balancers' shared IP, else each load balancer, else the host itself. */
+/** Returns the URLs at which clients reach the registry: the load balancers' shared IP, else each load balancer, else the registry host. */
 function listClientUrls(
   { loadBalancer, hosts }: Topology,
   spec: RegistrySpec,

@@ -4,10 +4,7 @@ import type { Product } from '../product.ts'
 import { listStorageMarkerQueries, reportHostsBlockingGarbageCollection } from './formerMembers.ts'
 import { planGarbageCollection } from './plays/collect.ts'
 
-/**
- * The product definitions for `runbook collect` (garbage collection).
- * They include the load balancer, so that hosts drained by an interrupted run are re-enabled.
- */
+/** The product plugins for garbage collection (`runbook collect`). The load balancer's stays active to re-enable hosts left drained earlier. */
 export const collectProducts: readonly Product[] = products.map(product => {
   const withoutFindings = { ...product, findings: () => [] }
   if (product.name === 'registry')

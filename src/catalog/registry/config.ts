@@ -7,8 +7,8 @@ import { loadedCopyPath, registryPaths } from './paths.ts'
 type Secret = { readonly secret: string }
 
 /**
- * Renders the registry's config.yml. The layer cache is off, since one host's cache would serve layers deleted through another.
- * For a container the file includes the secrets, since `docker inspect` would expose environment variables.
+ * Renders the registry's config.yml. The layer cache is off, since it would serve layers that were deleted through another host.
+ * If the registry runs in a container, secrets go into this file, since `docker inspect` would expose environment variables.
  */
 export function renderRegistryConfig(
   { name, storage }: Pick<Topology, 'name' | 'storage'>,
@@ -74,9 +74,8 @@ function mergeAdjacentStrings(parts: readonly Value[]): Value {
 }
 
 /**
- * Renders the registry's TLS and upload URL settings.
- * Relative URLs are preferred, since they work behind any name, port or proxy.
- * A fixed host is set only if the registry has no TLS and the playbook sets `externalUrl`.
+ * Renders the registry's TLS settings and the form of its upload URLs. These are relative, which works behind any name, port or proxy.
+ * Only a registry without TLS whose playbook sets `externalUrl` gets absolute URLs.
  */
 function renderTlsAndUrlYaml({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
   if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'
@@ -95,7 +94,7 @@ function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): bo
 
 const WINDOWS_LAYERS = ['https://mcr.microsoft.com/', 'https://go.microsoft.com/']
 
-/** Renders settings that allow foreign layers and, before version 3, schema 1 manifests. DTR accepts both; the registry by default does not. */
+/** Renders settings that make the registry accept what DTR accepts: foreign layers and, before version 3, schema 1 manifests. */
 function renderManifestSettings({ foreignLayers = WINDOWS_LAYERS, version }: RegistrySpec): string {
   const escapeRegExp = (text: string): string => text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
   const patterns = foreignLayers.map(urlPrefix => JSON.stringify(`^${escapeRegExp(urlPrefix)}`))
@@ -119,8 +118,8 @@ ${rootCertBundle === undefined ? '' : `    rootcertbundle: ${loadedCopyPath(regi
 }
 
 /**
- * The secrets of the configuration, as an EnvironmentFile. Each is quoted twice: systemd removes the outer quotes, and the registry parses
- * the rest as YAML, where an unquoted `#abc` is a comment and `null` is no value.
+ * Renders the registry's secrets as a systemd EnvironmentFile. Each value is quoted twice: once for systemd, and once for the registry's YAML
+ * parser, which would misread values such as `#abc` or `null`.
  */
 export function renderSecretsEnvFile({ storage }: Pick<Topology, 'storage'>, spec: RegistrySpec): Value {
   const { secret, mirrorOf } = spec
@@ -192,7 +191,7 @@ function buildDriver(storage: StorageSpec, { image }: RegistrySpec): Driver {
   }
 }
 
-/** Renders the driver's parameters without secrets. Values are written as JSON, which is valid YAML. */
+/** Renders the storage driver's parameters for config.yml, without secrets. Values are written as JSON, which is valid YAML. */
 function renderStorageDriverYaml({ name, parameters }: Driver): string {
   const lines = Object.entries(parameters).flatMap(([key, value]) =>
     value === undefined || typeof value === 'object' ? [] : [`    ${key}: ${JSON.stringify(value)}`],

@@ -67,7 +67,7 @@ export function listContainerRuleFindings({ storage }: Topology, spec: RegistryS
   return findings
 }
 
-/** Queries Docker Engine on the registry hosts that the playbook's `docker` section does not cover. */
+/** If the registry runs in containers, queries Docker Engine on those registry hosts where runbook does not manage Docker. */
 export function listUnmanagedEngineQueries(topology: Topology): readonly FactRef[] {
   const { registry, docker } = topology
   if (registry?.image === undefined) return []

@@ -28,7 +28,7 @@ export const formerMemberPages: readonly RulePage[] = [
   },
 ]
 
-/** Each registry host leaves a marker file in the shared storage. Returns the query that lists them, if hosts can read the storage. */
+/** Returns the query that lists the marker files which registry hosts leave in the shared storage. Empty if hosts cannot read the storage. */
 export function listStorageMarkerQueries(topology: Topology) {
   const target = findDirectStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []
@@ -52,7 +52,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
 }
 
 function reportUnreadMarkers(topology: Topology, facts: Facts): readonly Finding[] {
-  // In S3, only the markers of the current hosts are read, so a successful read would not show former hosts either.
+  // An unreadable S3 bucket is no error here: runbook reads only the current hosts' marker files from S3, and never finds former hosts.
   if (topology.storage.kind === 's3') return []
   return listStorageMarkerQueries(topology).flatMap(query => {
     const listing = lookUpAnswer(query, facts)

@@ -26,7 +26,7 @@ import { registryRulePages, checkRegistrySpec } from './rules.ts'
 import { runningQuery, runningFact } from './running.ts'
 import { registryHealth, buildRegistryStatusRows } from './status.ts'
 
-/** The open registry (CNCF Distribution): identical members that share one storage. */
+/** The plugin for the open-source registry (CNCF Distribution), which runs on identical hosts that share one storage. */
 export const registry: Product = {
   name: 'registry',
   wanted: topology => topology.registry !== undefined,

@@ -13,8 +13,8 @@ import { getUrlScheme, buildTestLoginCurlConfig } from './facts.ts'
 import { REGISTRY_UNIT } from './paths.ts'
 
 /**
- * Shell code that probes the upstream URL and sets `auth` to basic, bearer, none or unreachable. Uses the proxy settings of the registry's
- * unit. The certificate is not verified, since a container trusts other CAs than its host.
+ * Shell code that finds out how a mirror's upstream registry authenticates, and sets `auth` to basic, bearer, none or unreachable.
+ * It uses the mirror's proxy settings, and skips TLS verification, since the mirror's container may trust other CAs than the host.
  */
 const DETECT_UPSTREAM_AUTH = `set -uf
 command -v curl >/dev/null || exit 127
@@ -29,7 +29,7 @@ auth=\${auth:-none}`
 const PRINT_UPSTREAM_AUTH = `${DETECT_UPSTREAM_AUTH}
 echo "$auth"`
 
-/** Fails if the mirror cannot use its upstream. Arguments: URL, and 'yes' if the mirror supports basic authentication. */
+/** Script that fails if the registry mirror cannot use its upstream registry. Arguments: URL, and 'yes' if the mirror supports basic auth. */
 const REQUIRE_UPSTREAM = `${DETECT_UPSTREAM_AUTH}
 case $auth,$2 in
   unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this member was left as it is" >&2; exit 3 ;;

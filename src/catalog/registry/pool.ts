@@ -8,8 +8,8 @@ export interface Endpoint {
 }
 
 /**
- * Returns the balancer pool of the registry's members. The health check accepts 401, since a healthy member may require a login.
- * @param endpoints overrides for members that still use an old port or scheme
+ * Returns the load balancer's pool of registry hosts. Its health check accepts 401, since a healthy registry may require a login.
+ * @param endpoints overrides for hosts that still use an old port or URL scheme
  */
 export function registryPools(
   { registry, loadBalancer, hosts }: Topology,

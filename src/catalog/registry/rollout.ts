@@ -13,7 +13,7 @@ import { runningQuery, parseStorageLocation } from './running.ts'
 import { buildRestartFinishedCheck, buildRegistryHostChecks } from './desiredState.ts'
 
 /**
- * Member states, in the order in which members are updated, so that no working member is stopped while another one is out of service.
+ * The states of registry hosts, in restart order. Broken hosts come before working ones, so that as many as possible keep serving.
  * - done: up to date and in service.
  * - out: serves no clients, because it is new, stopped, drained or half restarted.
  * - serving: in service, but needs a restart.
@@ -24,9 +24,9 @@ const STATES_IN_RESTART_ORDER = ['done', 'out', 'serving', 'unknown'] as const
 export interface MemberState {
   readonly host: HostName
   readonly state: (typeof STATES_IN_RESTART_ORDER)[number]
-  /** The port and scheme still in use, if they differ from the playbook's. */
+  /** The port and URL scheme that this registry host still uses, if they differ from the playbook's. */
   readonly oldEndpoint?: Endpoint
-  /** The storage location still in use, if it differs from the playbook's. */
+  /** The storage location that this registry host still uses, if it differs from the playbook's. */
   readonly oldStorage?: string
   readonly hasOldSecret: boolean
 }
@@ -94,10 +94,9 @@ export function isRolloutUnfinished(topology: Topology, facts: Facts): boolean {
 }
 
 /**
- * Plans the load balancer operations around the restart of one registry host.
- * Hosts that restart later keep their old port until then.
- * As soon as an updated host serves clients, hosts with incompatible settings and outdated stopped hosts are drained.
- * @param order the result of `listMembersInRolloutOrder`; empty if all hosts have the same settings
+ * Plans the load balancer operations around the restart of one registry host. Hosts that have yet to restart keep their old port.
+ * Once an updated host is in service, outdated hosts are drained if they are stopped or incompatible with it.
+ * @param order all registry hosts in restart order; empty if they all have the same settings
  */
 export function balancerOpsFor(
   topology: Topology,

@@ -16,7 +16,7 @@ export type RunningSettings = {
 
 const LOCATION_KEYS = 'bucket|container|rootdirectory'
 
-/** Prints the running registry's port, TLS and storage settings, and whether its secret matches a line on standard input. Exit 3: not running. */
+/** Script that prints the running registry's port, TLS and storage settings, and whether it uses the secret on stdin. Exit 3: not running. */
 export const runningScript = `config=${loadedCopyPath(registryPaths.config)}
 [ ! -d ${registryPaths.running} ] || [ -x ${registryPaths.running} ] || exit 1
 [ -e "$config" ] || exit 3
@@ -46,7 +46,7 @@ export const runningFact: Fact<RunningSettings> = {
   },
 }
 
-/** Returns each line that may hold the registry's secret: the environment variable (new and old quoting), or the config.yml entry. */
+/** Returns the lines by which the registry's secret may appear on a host: as an environment variable (in two quoting styles) or in config.yml. */
 function listAcceptedSecretLines(secret: RegistrySpec['secret']): Value {
   const quoted = { json: secret }
   const quotedTwice = { json: quoted }
@@ -59,10 +59,7 @@ function listAcceptedSecretLines(secret: RegistrySpec['secret']): Value {
   }
 }
 
-/**
- * Extracts the storage location from a configuration, such as 'bucket "images", rootdirectory "a"'. Omits the endpoint, since one store may
- * have several names.
- */
+/** Extracts the folder or bucket of the images from a registry configuration. Ignores the endpoint, since one store may have several URLs. */
 export function parseStorageLocation(config: string): string {
   const locationLine = new RegExp(`^ {4}(${LOCATION_KEYS}): "(.*?)/*"$`, 'gm')
   return [...config.matchAll(locationLine)].map(([, key = '', value = '']) => `${key} "${value}"`).join(', ')

@@ -6,7 +6,7 @@ import { loadedCopyPath, managedFiles, registryPaths, REGISTRY_UNIT } from './pa
 
 const folder = dirname(registryPaths.config)
 
-/** Builds an operation that runs a shell script with `runbook-registry-NAME` as its `$0`. */
+/** Builds an operation that runs a shell script on a registry host. `name` labels the script, as part of its `$0`. */
 export function registryScriptOp(
   script: string,
   name: string,
@@ -44,8 +44,8 @@ code=$?
 exit "$code"`
 
 /**
- * Pulls IMAGE unless it is present with registry VERSION. Records the image ID and version, so that later queries start no container.
- * Arguments: IMAGE VERSION HASHES. With HASHES 'yes', also checks that the host can compute bcrypt hashes.
+ * Script that pulls the registry's IMAGE unless it is present in VERSION, and saves its ID and version in a file for later queries.
+ * Arguments: IMAGE VERSION, and 'yes' to also check that the host can compute bcrypt hashes.
  */
 export const pullScript = `set -u
 image=$1 version=$2
@@ -74,8 +74,8 @@ read -r id version <${registryPaths.image} || exit 1
 echo "$version"`
 
 /**
- * Prints the registry's version, whether it has loaded its current files, whether it is read-only, and the HTTP status of /v2/ (0 without an
- * answer). Arguments: PORT SCHEME. Exit 3: no registry is installed.
+ * Script that prints the registry's version, its HTTP status (0 without an answer), whether its files are loaded and whether it is read-only.
+ * Arguments: PORT SCHEME. Exits with 3 if no registry is installed.
  */
 export const memberScript = `set -u
 run=${registryPaths.running}
@@ -100,7 +100,7 @@ command -v curl >/dev/null || exit 1
 code=$(curl -sS -k -o /dev/null --max-time 10 -w '%{http_code}' "$2://127.0.0.1:$1/v2/" 2>/dev/null) || code=0
 echo "code=$code"`
 
-/** Makes FOLDER writable for the registry's user UID. Fails instead of changing the owner of existing images. */
+/** Script that makes the storage folder $1 writable for the registry's user id $2. Fails rather than change the owner of existing images. */
 export const folderScript = `set -u
 folder=$1 uid=$2
 [ -d "$folder" ] || install -d -m 0755 "$folder" || exit
@@ -126,8 +126,8 @@ dd if=/dev/zero of="$file" bs=4096 count=16 conv=fsync status=none' sh "$1"`
 export const beginRestartScript = `mkdir -p ${folder} && : >${registryPaths.unfinished}`
 
 /**
- * Fails if the registry has crashed since its restart; otherwise clears the restart marker. Uses systemd's NRestarts (235 and later), since a
- * crashing unit looks active at times.
+ * Script that records a successful restart of the registry, or fails if the registry has crashed since.
+ * It reads systemd's restart counter (systemd 235 and later), because a crashing service looks active between crashes.
  */
 export const finishRestartScript = `restarts=$(systemctl show --property=NRestarts ${REGISTRY_UNIT}.service | sed -n 's/^NRestarts=//p')
 if [ "\${restarts:-0}" != 0 ]; then
@@ -182,7 +182,7 @@ for my $name (@names) {
 close($out) && rename("$file.new", $file) or die "$file: $!\\n";
 ' "$@"`
 
-/** Prints 'yes' if runbook set up this host's registry for the playbook NAME, otherwise 'no'. */
+/** Script that prints 'yes' if this host's registry was set up by the playbook named $1, otherwise 'no'. */
 export const belongsScript = `[ -e ${registryPaths.unit} ] || { echo no; exit; }
 read -r first <${registryPaths.unit} || exit
 case $first in "# Written by runbook for $1. "*) echo yes ;; *) echo no ;; esac`
@@ -194,7 +194,7 @@ call() { printf '%s\\n' "$login" | curl -sS -k --max-time 60 --config - "$@"; }`
 
 /**
  * Returns shell code that exchanges the registry login for a bearer token. `realm` and `service` are shell expressions.
- * If the registry names another token server than the playbook, the password is not sent and `onMismatch` runs instead.
+ * To protect the password, it runs `onMismatch` instead if the registry points to a token server other than `realm`.
  */
 const tokenAuthPrelude = (
   realm: string,
@@ -226,8 +226,8 @@ done
 echo whole`
 
 /**
- * Fetches a manifest and its config blob and verifies their digests. Prints `whole`, `absent`, `broken` or `down`.
- * Arguments: PORT SCHEME MANIFEST-DIGEST CONFIG-DIGEST; standard input: curl configuration with the login.
+ * Script that pulls the test image and verifies its digests. Prints `whole` (intact), `absent`, `broken` or `down`.
+ * Arguments: PORT SCHEME MANIFEST-DIGEST CONFIG-DIGEST. Stdin: curl configuration with the login.
  */
 export const readScript = buildReadScript(BASIC_AUTH_PRELUDE)
 
@@ -268,8 +268,8 @@ if [ "$code" = 0 ]; then grep 'eligible for deletion$' "$said"; else tail -n 20 
 exit "$code"`
 
 /**
- * Runs garbage collection as the registry's user UID. Untagged manifests are kept, since the collector of 2.x would also delete those that a
- * multi-platform image references.
+ * Script that runs the registry's garbage collection as the user id $1. It keeps untagged manifests, because registry 2.x would also delete
+ * those that belong to a multi-platform image.
  */
 export const collectScript =
   buildCollectScript(`systemd-run --quiet --wait --pipe --uid="$1" --gid="$1" --property=EnvironmentFile=${registryPaths.secrets} \\
@@ -279,8 +279,8 @@ export const collectScript =
 export const collectInContainerScript = buildCollectScript('"$@"')
 
 /**
- * Disables the registry and deletes its files, unless it belongs to a playbook other than NAME. The unit file is deleted last, so that an
- * interrupted run is recognized as unfinished.
+ * Script that disables the registry and deletes its files, but only if it was set up by the playbook named $1.
+ * The unit file is deleted last, so that an interrupted removal is recognized as unfinished.
  */
 export const removeScript = `[ -e ${registryPaths.unit} ] || exit 0
 read -r first <${registryPaths.unit}

@@ -29,7 +29,7 @@ export type RegistrySettings = {
     readonly realm: string
     readonly service: string
     readonly issuer: string
-    /** True if tokens are verified with a certificate bundle; `keys` is the same for a JWKS file. */
+    /** True if login tokens are verified with a certificate bundle. `keys` is true if they are verified with a JWKS file. */
     readonly certificates: boolean
     readonly keys: boolean
   }
@@ -56,7 +56,7 @@ printf '\\n%s\\n' "$config"`
 
 let yaml: Pick<typeof Yaml, 'parse'> | undefined
 
-/** Loads the YAML parser, and must be awaited before `registry.settings` is queried. Loaded lazily, since only `adopt` needs the parser here. */
+/** Lazily loads the YAML parser for the registry's config.yml. Must be awaited before the registry's settings are queried. */
 export async function loadSettingsReader(): Promise<void> {
   yaml ??= (await import('yaml')).default
 }
@@ -113,7 +113,7 @@ export const settingsFact: Fact<RegistrySettings> = {
   },
 }
 
-/** Keys under `storage` in config.yml that do not name a driver. */
+/** Keys in the `storage` section of the registry's config.yml that are options, not names of storage drivers. */
 const NOT_DRIVERS = ['cache', 'delete', 'maintenance', 'redirect', 'tag']
 
 function parseConfigYaml(text: string): Json | undefined {

@@ -61,7 +61,7 @@ export function simulateHttpStatus(simulation: Simulation, host: string, port: n
   return config.includes('\nauth:\n') ? 401 : 200
 }
 
-/** Answer of Distribution 2.8.2 to a push into a full file system. */
+/** The error response of registry 2.8.2 to a push when its disk is full. */
 export const NO_SPACE =
   '{"errors":[{"code":"UNKNOWN","message":"unknown error","detail":{"DriverName":"filesystem","Enclosed":{"Op":"write","Path":"/srv/docker-registry/docker/registry/v2/repositories/runbook/check/_uploads/0/startedat","Err":28}}}]}'
 

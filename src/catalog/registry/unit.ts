@@ -17,8 +17,8 @@ function listStartupFiles({ certificates, users, tokenServer, image }: RegistryS
 }
 
 /**
- * Renders the registry's systemd unit. At each start it copies the configuration to /run, so a comparison shows a pending restart.
- * The unit does not start while the shared storage is unmounted, since the other hosts would not see what is pushed.
+ * Renders the registry's systemd unit. The unit copies the configuration at each start, so that a pending restart can be detected.
+ * It refuses to start while the shared storage is unmounted, since the other hosts would not see the images pushed to it.
  */
 export function renderUnit(topology: Topology, spec: RegistrySpec, host: HostName): string {
   const { name, storage } = topology

@@ -1,4 +1,4 @@
-/** The regions that the S3 driver of Debian's registry 2.8.2 accepts. With any other region it panics, unless it is given an endpoint. */
+/** The AWS regions that Debian's registry 2.8.2 knows. With any other region it crashes, unless an S3 endpoint is configured. */
 const BUILT_IN = new Set(
   `af-south-1 ap-east-1 ap-northeast-1 ap-northeast-2 ap-northeast-3 ap-south-1 ap-southeast-1 ap-southeast-2 ap-southeast-3 ca-central-1
   cn-north-1 cn-northwest-1 eu-central-1 eu-north-1 eu-south-1 eu-west-1 eu-west-2 eu-west-3 me-central-1 me-south-1 sa-east-1 us-east-1

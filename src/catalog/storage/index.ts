@@ -9,7 +9,7 @@ import { storageStatus } from './status.ts'
 import { findDirectStorage, replicaHosts } from './target.ts'
 import { emptyProduct } from '../idle.ts'
 
-/** The storage that all replicas of the registry share. */
+/** The plugin that checks the image storage which all registry hosts share. */
 export const storage: Product = {
   ...emptyProduct,
   name: 'storage',

@@ -3,8 +3,8 @@ import type { Topology } from '../../playbook/topology.ts'
 import { replicaHosts } from './target.ts'
 
 /**
- * True if the load balancer must keep each client on one registry host, because NFS caching can hide a layer that
- * another host has just stored. Also true for storage at a plain path, whose mount options are unknown.
+ * True if the load balancer must keep each client on one registry host, because NFS caching can hide a layer just stored by another.
+ * Storage at a plain path is treated like such an NFS mount, since its mount options are unknown.
  */
 export function needsStickyClients(topology: Topology): boolean {
   const { storage } = topology

@@ -182,7 +182,7 @@ function checkNfsStorage(
   return findings
 }
 
-/** Suggests a valid NFS URL, converting the `server:/path` form if possible. */
+/** Returns advice for an invalid NFS URL: the corrected URL if the text is in mount's notation, otherwise an example. */
 export function suggestNfsUrl(url: string): string {
   const [, server, exportPath] = /^([A-Za-z0-9.-]+):(\/(?!\/)\S+)$/.exec(url) ?? []
   return server === undefined ? 'as in nfs://198.51.100.40/export/dtr' : `write nfs://${server}${exportPath}`

@@ -16,8 +16,8 @@ others
 echo end`
 
 /**
- * Shell code that writes the host's marker file, unless another cluster uses the storage. Planning also checks for
- * other clusters, but cannot do so on a host that has no NFS client yet.
+ * Shell code that writes this host's marker file into the registry's storage, unless another cluster uses that storage.
+ * The check for other clusters is repeated here, because during planning the host may have had no NFS client yet.
  */
 const WRITE_MARKER = `${LIST_OTHER_CLUSTERS}
   if [ "$shared" != yes ] && [ -n "$(others)" ]; then
@@ -61,11 +61,10 @@ umount "$dir"
 ' "$0" "$@"`
 
 /**
- * Lists or writes marker files in an S3 bucket, with curl 7.87 or later. Access key and secret key arrive on stdin, one
- * per line, to keep them out of the process list. Arguments: MODE (read or write) URL REGION INSECURE CLUSTER, then
- * the hosts whose markers to read, or HOST TEXT to write. Reading also prints `other CLUSTER` for the markers of other
- * clusters, or `unlisted` if the store does not list the bucket. The query is written in its canonical form, because
- * older releases of curl sign it as it is given (github.com/curl/curl/issues/9717).
+ * Script that lists or writes the hosts' marker files in an S3 bucket. Needs curl 7.87 or later.
+ * Arguments: read|write URL REGION INSECURE CLUSTER, then HOST… to read, or HOST TEXT to write. Stdin: access key, then secret key.
+ * Reading also prints `other CLUSTER` for each other cluster in the bucket, or `unlisted` if the bucket cannot be listed.
+ * The URL's query string is in canonical form, because older curl releases sign it unchanged (curl issue 9717).
  */
 export const s3Script = `set -u
 LC_ALL=C; export LC_ALL

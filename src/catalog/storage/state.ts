@@ -1,6 +1,6 @@
 import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 
-/** A simulated NFS export, shared folder or S3 bucket. `down` refuses all access. An S3 bucket may require `key` and `secret`. */
+/** A simulated NFS export, shared folder or S3 bucket. `down` makes it unreachable. `key` and `secret` are a bucket's required credentials. */
 export interface SimulatedStore {
   files: { [name: string]: string }
   down?: boolean

@@ -11,7 +11,7 @@ export function storageStatus(topology: Topology, facts: Facts): readonly Status
     return [{ item: 'storage', state: 'ok', detail: 'local: each replica its own disk' }]
   const target = findDirectStorage(storage)
   const hosts = replicaHosts(topology)
-  // Show no rows if hosts cannot access the storage directly. Each replica's health check covers the storage then.
+  // Show no storage status if only the registry can access the storage. The replicas' health checks cover it then.
   if (!target) return []
   return hosts.map(host => {
     const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)

@@ -10,7 +10,7 @@ export type DirectStorage =
   | { readonly kind: 'nfs'; readonly server: string; readonly export: string; readonly options: string }
   | {
       readonly kind: 's3'
-      /** Scheme, host, bucket and root directory, without a trailing slash. */
+      /** The URL of the images in S3, including bucket and root directory, without a trailing slash. */
       readonly url: string
       readonly region: string
       readonly insecure: boolean
@@ -47,7 +47,7 @@ export function s3EndpointUrl(storage: Extract<StorageSpec, { kind: 's3' }>): st
   return given.includes('://') ? given : `${storage.secure ? 'https' : 'http'}://${given}`
 }
 
-/** Returns the hosts that must share the storage, in playbook order. */
+/** Returns the hosts of DTR or of the open-source registry, in playbook order. */
 export function replicaHosts(topology: Topology): readonly HostName[] {
   return topology.dtr?.replicas.map(replica => replica.host) ?? topology.registry?.hosts ?? []
 }

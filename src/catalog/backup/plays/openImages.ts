@@ -43,7 +43,7 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   return imagesQuery && hasRestorableImages ? [imagesQuery] : []
 }
 
-/** True if a registry host is serving and its storage may hold images. Such images would be newer than the backup. */
+/** True if the registry is running and its storage may contain images, which a restore must not overwrite. */
 function isRegistryServing(topology: Topology, facts: Facts, { set }: RestoreSource): boolean {
   const { registry } = topology
   const imagesQuery = storedImagesQuery(topology, set.set)
@@ -126,7 +126,7 @@ function buildImageRestoreStep(
   if (images?.kind !== 'copy' || imageFolder === undefined || !imagesQuery || !registry) return undefined
   if (lookUpAnswer(imagesQuery, facts) === 'some') return undefined
   const { host } = imagesQuery
-  // Fresh hosts have not mounted the shared storage yet, so its images may turn out to be intact and need no restore.
+  // New hosts have not mounted the shared storage yet, so runbook cannot tell whether its images have survived.
   const mayHaveSurvived =
     topology.storage.kind !== 'local' &&
     registry.hosts.every(member => lookUpAnswer(registryMemberQuery(registry, member), facts) === null)

@@ -88,7 +88,7 @@ export function buildRestoreSwarmStep(
       scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
       buildFetchArchiveOp(source, 'swarm'),
       scriptOp(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address], 900),
-      // Record the backup on the restored manager, so that `apply` refuses to install an empty DTR in the meantime.
+      // Record on the restored manager that a backup exists, so that `apply` refuses to install an empty DTR before DTR is restored.
       {
         write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
         content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
@@ -214,7 +214,7 @@ export function buildRestoreDtrStep(
   }
 }
 
-/** Returns a check that DTR's metadata is restored on this host but its image snapshot is not restored yet. */
+/** Builds a check that passes if a restore on this host has yet to restore DTR's images from their snapshot. */
 export function buildSnapshotPendingCheck(host: HostName, source: RestoreSource): Check {
   return buildArchiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
 }

@@ -24,8 +24,8 @@ export const undeliveredPage: RulePage = {
 }
 
 /**
- * Script that tests whether the network delivers TCP connections to the shared (virtual) IP address. Arguments: IP PORT.
- * It prints 'delivered', 'dropped', or 'untold' if the other load balancers are unreachable too. Exit 3: keepalived is not set up.
+ * Script that tests whether this host can connect to the load balancers' shared IP address. Arguments: IP PORT.
+ * Prints 'delivered', 'dropped', or 'untold' (inconclusive: a peer is unreachable too). Exits with 3 if keepalived is not set up.
  */
 export const deliveryScript = `grep -qs "^# Written by runbook for .*: $1\\. " ${keepalivedPaths.config} || exit 3
 command -v socat >/dev/null || exit 127
@@ -76,8 +76,8 @@ export function listCutOffBalancers(spec: SharedAddressSpec, facts: Facts): read
 }
 
 /**
- * Cloud providers whose networks do not support moving an IP address by VRRP, matched by firmware vendor.
- * Azure is matched by its asset tag instead, to exclude Hyper-V.
+ * Firmware vendor patterns of the clouds whose networks cannot move an IP address by VRRP.
+ * Azure is recognized by its asset tag instead, because its vendor name would also match Hyper-V.
  */
 const CLOUDS_WITHOUT_VRRP: readonly (readonly [RegExp, string])[] = [
   [/^Amazon EC2/, 'AWS'],

@@ -70,7 +70,7 @@ export const holdsAddressFact: Fact<{ readonly holds: boolean }> = {
   },
 }
 
-/** Settings read from keepalived.conf. `ours` is true if runbook wrote the file, and `holds` if the host has the address now. */
+/** The state of keepalived on a host. `ours`: runbook wrote its configuration. `holds`: the host has the shared IP address now. */
 type KeepalivedState = {
   readonly ours: boolean
   readonly ip: string
@@ -79,7 +79,7 @@ type KeepalivedState = {
   readonly holds: boolean
 }
 
-/** Reads keepalived.conf. Marked `volatile` to keep it out of the plan's checksum, since it is also queried just for `--prune`. */
+/** Reads keepalived.conf. The answer is left out of the plan's checksum (`volatile`), because `--prune` alone can cause this query. */
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
   about:

@@ -1,7 +1,7 @@
 import type { HostName } from '../../../plan/step.ts'
 import type { AddressSpec } from '../../../playbook/topology.ts'
 
-/** keepalived's file paths. The check script is in /usr/libexec/keepalived, where Red Hat's SELinux policy lets it run unconfined. */
+/** keepalived's file paths. The check script is in keepalived's libexec folder, where Red Hat's SELinux policy lets it run unconfined. */
 export const keepalivedPaths = {
   config: '/etc/keepalived/keepalived.conf',
   candidate: '/etc/keepalived/keepalived.conf.runbook',

@@ -27,7 +27,7 @@ export const sharedAddressModel: CommandModel = (line, host, simulation) => {
   if (scriptName === 'runbook-address-delivery') {
     if (!isSetUp) return exit(3)
     const holders = listAddressHolders(simulation, sharedIp)
-    // `dropsSharedAddress` simulates a cloud network that does not deliver the shared address to other hosts.
+    // Tests set `dropsSharedAddress` to simulate a cloud network, in which only the holder of the shared IP address can reach it.
     const isDelivered = simulation.shared['dropsSharedAddress'] ? holders.includes(host) : holders.length > 0
     return exit(0, isDelivered ? 'delivered\n' : 'dropped\n')
   }
@@ -68,7 +68,7 @@ function simulateKeepalivedActivation(simulation: Simulation, host: string): Exi
   return exit(0)
 }
 
-/** Imitates `ip -o address show` of iproute2 6.1. A host without an IP address of the same family gets one in the shared address's network. */
+/** Imitates `ip -o address show` of iproute2 6.1. If the host has no address of the shared IP's family, one is made up in the same subnet. */
 function simulateIpAddressShow(simulation: Simulation, host: string, sharedIp: string): Exit {
   const { address } = getOsState(simulation, host)
   const isIpv6 = sharedIp.includes(':')

@@ -69,7 +69,7 @@ export function mapBalancersToNetworkAddresses(
   return attachments
 }
 
-/** The order in which balancers are updated, chosen so that two never hold the address at once. */
+/** The order in which load balancers are updated, chosen so that no two of them hold the shared IP address at once. */
 interface UpdateOrder {
   readonly hosts: readonly HostName[]
   /** The host that holds the shared IP address, or that will get it first. */
@@ -81,11 +81,11 @@ interface UpdateOrder {
 }
 
 /**
- * Orders the balancers for a keepalived update:
+ * Orders the load balancers for a keepalived update:
  * 1. Standbys, so that a failed change affects no client.
- * 2. The holder of the shared address.
- * 3. New hosts, which would claim the address if their peers did not know them yet.
- * If the address or router ID changes, the holder goes first and the others are stopped.
+ * 2. The host that holds the shared IP address.
+ * 3. New hosts, which would claim that address if the others did not know them yet.
+ * If the address or the VRRP router ID changes, the holder goes first, and keepalived is stopped on the others.
  */
 function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): UpdateOrder {
   const configOf = (host: HostName) => lookUpAnswer(keepalivedQuery(host), facts)

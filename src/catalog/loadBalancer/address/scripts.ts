@@ -1,9 +1,9 @@
 import { keepalivedPaths } from './keepalivedConfig.ts'
 
-/** Lists the host's IP addresses. Callers also pass the shared IP address, which only the simulator reads. */
+/** Script that lists the host's IP addresses. It ignores its argument, the shared IP address, which only simulated hosts need. */
 export const listAddressesScript = 'exec ip -o address show'
 
-/** Resolves a DNS name. Arguments: NAME IP. The shared address IP is used only by simulated hosts. */
+/** Script that resolves the DNS name $1. It ignores $2, the shared IP address, which only simulated hosts need. */
 export const resolveNameScript = 'exec getent ahosts "$1"'
 
 /** Prints keepalived's configuration and the host's IP addresses. Exit 3: there is no configuration. */
@@ -35,8 +35,8 @@ const VRRP_LISTENER_FUNCTION = `hear() {
 }`
 
 /**
- * Shell function `used IP INTERFACE`, which prints 'yes' if another machine has the address and 'no' if none has. It triggers a neighbour
- * lookup, which also finds machines that ignore ping. A stale neighbour entry can delay the answer by ten seconds.
+ * Defines the shell function `used IP INTERFACE`, which prints 'yes' if another machine has that IP address, and 'no' if none has.
+ * It uses an ARP or NDP lookup, which also finds machines that ignore ping. A stale cache entry can delay the answer by ten seconds.
  */
 const ADDRESS_IN_USE_FUNCTION = `used() {
   bash -c 'echo >"/dev/udp/$0/9"' "$1" 2>/dev/null
@@ -53,8 +53,8 @@ const ADDRESS_IN_USE_FUNCTION = `used() {
 }`
 
 /**
- * Prints the machine's vendor, whether IP is in use, and the virtual routers on the network. Prints only 'ours' if runbook has already set up
- * keepalived for IP. Arguments: IP INTERFACE (may be empty).
+ * Script that looks for obstacles to a shared IP address. Arguments: IP INTERFACE (may be empty). It prints the hardware vendor, whether IP is
+ * in use, and other VRRP routers; or just 'ours' if runbook has already set up keepalived for IP.
  */
 export const surveyNetworkScript = `set -u
 ip=$1 dev=$2
@@ -69,8 +69,8 @@ echo "used $(used "$ip" "$dev")"
 hear "$dev" 3 "$ip"`
 
 /**
- * Tests a keepalived configuration file; releases before 2.0 cannot and are skipped. keepalived 2.2 kills its own test with SIGTERM if
- * `script_user` is not root, so a copy with root is tested.
+ * Script that validates a keepalived configuration file. Does nothing before keepalived 2.0, which has no such test.
+ * It tests a copy with `script_user root`, because with any other user keepalived 2.2 kills its own test.
  */
 export const testKeepalivedScript = `keepalived --help 2>&1 | grep -q -e --config-test || exit 0
 trap 'rm -f "$1.test"' EXIT

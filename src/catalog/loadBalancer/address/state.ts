@@ -3,10 +3,10 @@ import { getOsState } from '../../os/bareHost.ts'
 import { hasBrokenHealthChecks, getSimulatedBalancer } from '../state.ts'
 
 interface SimulatedKeepalived {
-  /** The shared address in the loaded configuration. */
+  /** The shared IP address in the configuration that keepalived has loaded. */
   ip: string
   priority: number
-  /** Time at which this host acquired the address. */
+  /** Simulated time at which this host acquired the shared IP address. */
   heldMs?: number
 }
 
@@ -25,13 +25,13 @@ function canHoldAddress(simulation: Simulation, host: string, ip: string): boole
   )
 }
 
-/** Returns the hosts that hold an address: the winner of the VRRP election, plus every host that is cut off from its peers. */
+/** Returns the simulated hosts that hold a shared IP address: the winner of the VRRP election, and every host cut off from its peers. */
 export function listAddressHolders(simulation: Simulation, ip: string): readonly string[] {
   const candidates = Object.keys(simulation.hosts)
     .sort()
     .filter(host => canHoldAddress(simulation, host, ip))
   const isPartitioned = (host: string): boolean => simulation.hosts[host]?.state['cutOff'] === true
-  // A balancer that reaches its servers wins. On a tie, the current holder keeps the address.
+  // The VRRP election prefers a load balancer that reaches its servers, and then the current holder of the shared IP address.
   const electionScore = (host: string): number => {
     const keepalived = getKeepalived(simulation, host)
     return (

@@ -26,7 +26,7 @@ function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName
   const { debian, redHat, forSharedAddress } = balancerPrograms[spec.kind].packages
   const extras = spec.address ? forSharedAddress : []
   const rpms = [...redHat, ...extras]
-  // Only packages with the same name on all distributions can be checked.
+  // Verify only the packages that have the same name on Debian and Red Hat, since the host's distribution is not known here.
   const wanted = [...debian.filter(name => redHat.includes(name)), ...extras]
   return {
     ...stepDefaults,
@@ -44,8 +44,8 @@ function installBalancerStep(context: Context, spec: ManagedSpec, host: HostName
 }
 
 /**
- * Returns operations that write, test and load a configuration.
- * @param replacedService a balancer service that holds the ports and must stop first
+ * Returns operations that write, test and load a load balancer's configuration.
+ * @param replacedService the previous load balancer program, which must stop first to free the ports
  */
 export function activateConfigOps(
   rendering: RenderedConfig,
@@ -70,7 +70,7 @@ export function activateConfigOps(
   return on === undefined ? ops : ops.map(op => ({ ...op, on }))
 }
 
-/** Builds the step that loads the configuration, re-enables drained servers and, if the program reports server health, waits until all are up. */
+/** Builds the step that loads the load balancer's configuration and re-enables drained servers. With HAProxy, it waits until all are up. */
 function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostName): Step {
   const rendering = renderBalancerConfig(context.topology, spec)
   const allPools = listPools(context.topology)

@@ -21,7 +21,7 @@ echo end`
 
 export type FirewallArgs = {
   readonly address: string
-  /** The ports that must be open, such as `443/tcp` or `vrrp`, keyed by source address. The key `any` stands for all clients. */
+  /** The ports that the firewall must leave open, keyed by the address that connects to them. The key `any` stands for all clients. */
   readonly from: { readonly [source: string]: readonly string[] }
 }
 
@@ -57,7 +57,7 @@ function findDroppedPorts(output: string, { address, from }: FirewallArgs): read
   const filters = [{ by: detectIptablesFrontend(output), drops: parseIptablesDropTest(output) }]
   for (const { name, drops } of lines.filter(line => line.startsWith('{')).map(parseNftTable))
     filters.push({ by: name === 'firewalld' ? 'firewalld' : 'nftables', drops })
-  // Find the network interface that has the playbook's address. There is none if the address is behind NAT or is a DNS name.
+  // Find the network interface that has the host's address from the playbook. There is none for a NAT address or a DNS name.
   const [, ownInterface] =
     lines
       .map(line => line.split(/[\s/@]+/))

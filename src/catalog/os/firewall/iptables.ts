@@ -51,7 +51,7 @@ function testOption(option: string, value: string, packet: Packet): Match {
   const values = value.split(',')
   switch (option) {
     case '-m':
-      // Loading one of these iptables modules does not by itself restrict the rule. Other modules, such as `socket`, may.
+      // These iptables modules (`-m NAME`) match every packet unless further options follow. For other modules the result is unknown.
       return /^(tcp|udp|multiport|comment|state|conntrack|addrtype)$/.test(value) ? true : undefined
     case '--comment':
       return true

@@ -60,7 +60,7 @@ export function parseNftTable(json: string): Table {
     if (flags.includes('dormant') || !['inet', packet.isIpv6 ? 'ip6' : 'ip'].includes(family)) return false
     const readChain = (chain: string) =>
       rulesByChain.get(chain)?.flatMap(rule => evaluateRule(rule, { packet, sets }))
-    // A packet has to pass every base chain: one chain's accept does not overrule another's drop.
+    // Any input chain can drop the packet, even if another chain has accepted it.
     return inputChains.some(chain => isAlwaysDropped(readChain, chain.name, chain.policy ?? 'accept'))
   }
   return { name, drops }

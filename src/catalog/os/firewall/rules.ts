@@ -41,7 +41,7 @@ export function negateIf(isNegated: boolean, match: Match): Match {
   return match === undefined ? undefined : match !== isNegated
 }
 
-/** Tests an address against `a.b.c.d` or `a.b.c.d/n`. IPv6 addresses are not compared. */
+/** Tests whether an address is in a network, given as an IPv4 address or CIDR range. Returns undefined (unknown) for IPv6. */
 export function matchNetwork(address: string | undefined, network: string): Match {
   const ip = parseIpv4(address ?? '')
   const range = parseCidr(network.includes('/') ? network : `${network}/32`)
@@ -49,7 +49,7 @@ export function matchNetwork(address: string | undefined, network: string): Matc
   return ip === undefined || range === undefined ? undefined : rangeContains(range, ip)
 }
 
-/** Tests the packet's interface against a name, or a prefix that ends with `*` or `+`. */
+/** Tests the packet's network interface against a firewall rule's pattern. A trailing asterisk or plus sign is a wildcard. */
 export function matchInterface({ interface: name }: Packet, pattern: string): Match {
   if (name === undefined) return pattern === 'lo' ? false : undefined
   return /[*+]$/.test(pattern) ? name.startsWith(pattern.slice(0, -1)) : name === pattern

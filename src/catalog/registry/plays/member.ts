@@ -48,7 +48,7 @@ export interface MemberTurn {
   readonly order: readonly MemberState[]
 }
 
-/** Time allowed for the balancer's health checks to mark a re-enabled member as up. */
+/** Time allowed for the load balancer's health checks to mark a re-enabled registry host as up. */
 export const BACK_IN_SERVICE_SECONDS = 30
 
 /** Builds the step that updates and restarts one registry host. The host gets clients again only after a test push and pull. */

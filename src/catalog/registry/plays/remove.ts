@@ -49,7 +49,7 @@ function buildRemoveStep({ topology, after }: Context, host: HostName): Step {
     host,
     needs: after,
     run: [registryScriptOp(removeScript, 'remove', [topology.name], { timeoutSeconds: 150 })],
-    // systemd deletes the copy of the configuration in /run when the registry stops, so its absence proves the stop.
+    // The registry has stopped once its runtime copy of the configuration is gone, because systemd deletes that copy on stop.
     goal: [registryPaths.unit, loadedCopyPath(registryPaths.config)].map(path => ({
       fact: 'os.file',
       host,

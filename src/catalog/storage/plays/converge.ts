@@ -10,8 +10,8 @@ import { findDirectStorage, replicaHosts, type DirectStorage, writeMarkerCommand
 const section = 'Shared storage'
 
 /**
- * Tests that all registry hosts share one storage: each host writes a marker file, then each must see all markers.
- * Plans nothing if hosts cannot access the storage directly. The final test push covers that case.
+ * Plans the test that all registry hosts share one storage: each host writes a marker file, then must see the files of all others.
+ * Storage that only the registry can access gets no steps here; a test push checks it later.
  */
 export const convergeStorage: StepPlanner = context => {
   const { topology } = context
