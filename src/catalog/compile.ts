@@ -56,7 +56,6 @@ export function withoutVolatileOrSecretFacts(products: readonly Product[], facts
   return new Map([...facts].filter(([key]) => !unstableNames.has(key.slice(0, key.indexOf('@')))))
 }
 
-/** Returns the steps of each product in the playbook, in dependency order. */
 export function buildProductSteps(
   topology: Topology,
   products: readonly Product[],
@@ -88,7 +87,6 @@ export function listRequiredFacts(
   return uniqueQueries([...planningQueries, ...listPlanQueries(plan), ...healthChecks])
 }
 
-/** Runs every product's playbook rules and, if facts are given, its host checks. */
 export function collectFindings(
   topology: Topology,
   products: readonly Product[],

@@ -3,7 +3,7 @@ import type { Command, Step } from '../plan/step.ts'
 import { describeGoal, listPlaybookStepCommands } from '../steps/describe.ts'
 import { listFactCommands } from '../steps/language/factCommands.ts'
 import { products } from './index.ts'
-import { unlabelExternalCommand } from './loadBalancer/facts.ts'
+import { unwrapExternalBalancerCommand } from './loadBalancer/facts.ts'
 
 const pagesByKind = new Map(products.flatMap(product => product.kinds).map(page => [page.kind, page]))
 
@@ -38,5 +38,5 @@ function listUserCommandsInBuiltInStep({ kind, run }: Step): readonly Command[] 
   const commands = run.flatMap(op => ('exec' in op ? [op.exec] : []))
   return SNAPSHOT_KINDS.includes(kind)
     ? commands.slice(0, 1)
-    : commands.flatMap(command => unlabelExternalCommand(command) ?? [])
+    : commands.flatMap(command => unwrapExternalBalancerCommand(command) ?? [])
 }

@@ -62,7 +62,6 @@ export function findUpgradePath(
   }
 }
 
-/** The playbook fields that determine a product's installer image. */
 interface ImageSpec {
   readonly version: string
   readonly repository: string
@@ -85,7 +84,6 @@ export function specAtVersion<Spec extends ImageSpec>(
   return { ...settings, version, repository, image: `${repository}/${product}:${version}` }
 }
 
-/** Returns the minor version, such as '2.7' for '2.7.6'. */
 export function minorVersionOf(version: string): string {
   return parseVersionNumbers(version).slice(0, 2).join('.')
 }

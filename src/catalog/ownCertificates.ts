@@ -28,7 +28,10 @@ export function checkCertificates(
   nowMs: number,
 ): readonly Finding[] {
   const findings = listSuppliedCertificates(topology, readers).flatMap(supplied => {
-    const [chain, authorities] = [parseCertificates(supplied.cert), parseCertificates(supplied.ca)]
+    const [chain, authorities] = [
+      parseCertificatesOrError(supplied.cert),
+      parseCertificatesOrError(supplied.ca),
+    ]
     if (typeof chain === 'string') return [createDamagedFileFinding([...supplied.path, 'cert'], chain)]
     if (typeof authorities === 'string')
       return [createDamagedFileFinding([...supplied.path, 'ca'], authorities)]
@@ -84,7 +87,7 @@ function hostnameOf(url: string): string {
 }
 
 /** Parses all certificates in a PEM text. Returns an error message if a certificate is damaged. */
-function parseCertificates(pem: string): readonly X509Certificate[] | string {
+function parseCertificatesOrError(pem: string): readonly X509Certificate[] | string {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []
   const certificates: X509Certificate[] = []
   for (const [i, block] of blocks.entries()) {

@@ -9,7 +9,6 @@ interface AddedPorts {
   readonly managers: PortPurposes
 }
 
-/** TCP ports that UCP uses on every node. */
 const nodePorts: PortPurposes = {
   179: 'BGP of the pod network',
   6444: 'Kubernetes API reverse proxy',

@@ -37,7 +37,6 @@ export interface ProductHealth {
   /** All running versions, oldest first. */
   readonly versions: readonly string[]
   readonly wanted: string
-  /** Operations that are allowed in the current state, if the product defines them. */
   readonly allows?: readonly string[]
   /** Repair advice for the operator; absent if no action is needed. */
   readonly recipe?: string
@@ -77,7 +76,6 @@ export interface Product {
   readonly followers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 
-/** The steps that bring one product to the state described in the playbook. */
 export interface ProductSteps {
   readonly name: string
   readonly steps: readonly Step[]

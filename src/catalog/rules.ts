@@ -70,7 +70,6 @@ const productPages = [
   backupRulePages,
 ]
 
-/** Help pages of all rules that need no host, deduplicated and sorted by code. */
 export const rulePages: readonly RulePage[] = [
   ...new Map([...productPages.flat(), ...acceptPages].map(page => [page.code, page])).values(),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))

@@ -6,7 +6,7 @@ import { keepalivedPaths } from '../loadBalancer/address/keepalivedConfig.ts'
 import { haproxyPaths } from '../loadBalancer/haproxyConfig.ts'
 import { stripIpv6Brackets } from '../loadBalancer/pools.ts'
 import { fileTextFact } from '../os/facts.ts'
-import type { AddRemark } from './remarks.ts'
+import type { AddPlaybookComment } from './remarks.ts'
 
 type BalancerSection = NonNullable<Playbook['loadBalancer']>
 
@@ -25,7 +25,7 @@ export function listBalancerConfigQueries(hosts: readonly HostName[]): readonly 
 export function draftBalancerSection(
   hosts: readonly HostName[],
   facts: Facts,
-  todo: AddRemark,
+  todo: AddPlaybookComment,
 ): BalancerSection | undefined {
   const texts = hosts.map(host => lookUpAnswer(queryHaproxyConfig(host), facts)?.text ?? '')
   const foreign = hosts.filter((_, i) => !texts[i]?.startsWith(GENERATED_CONFIG_HEADER))

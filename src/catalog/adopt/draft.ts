@@ -11,7 +11,7 @@ import {
   findControllerPort,
   type FoundReplica,
   queryPodRange,
-  listReplicas,
+  listDtrReplicasOnHosts,
   queryDtrSettings,
 } from './questions.ts'
 import { draftStorageSection } from './storage.ts'
@@ -19,7 +19,7 @@ import { ucpNodeQuery, certificateNamesFact } from '../ucp/facts.ts'
 import { storedLicenseQuery } from '../ucp/cluster.ts'
 import type { MemberNode } from '../docker/swarmFacts.ts'
 import { engineFact } from '../docker/facts.ts'
-import { type AddRemark, collectRemarks } from './remarks.ts'
+import { type AddPlaybookComment, createPlaybookCommentCollector } from './remarks.ts'
 
 /** Everything discovered about a cluster, and how its hosts were reached. */
 export interface DiscoveredCluster {
@@ -42,7 +42,7 @@ export interface DiscoveredCluster {
 /** Drafts a playbook for the discovered cluster. Every guessed or missing value gets a remark. */
 export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const { nodes, facts, unreachable, admin } = cluster
-  const { remarks, todo, note } = collectRemarks()
+  const { remarks, todo, note } = createPlaybookCommentCollector()
   note(['name'], cluster.nameFrom)
   const isWindows = (node: MemberNode): boolean => node.os.toLowerCase() === 'windows'
   const linuxNodes = nodes.filter(node => !isWindows(node))
@@ -59,7 +59,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
       )
   }
   const managers = linuxNodes.filter(node => node.role === 'manager').map(node => node.hostname)
-  const replicas = listReplicas(names, facts)
+  const replicas = listDtrReplicasOnHosts(names, facts)
   const replicaHosts = new Set(replicas.map(replica => replica.host))
   const workers = names.filter(name => !managers.includes(name) && !replicaHosts.has(name))
   const ucpSection = draftUcpSection(cluster, managers, workers, names, todo, note)
@@ -110,7 +110,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   return { playbook, remarks, head: cluster.head }
 }
 
-function chooseEngineVersion(names: readonly HostName[], facts: Facts, todo: AddRemark): string {
+function chooseEngineVersion(names: readonly HostName[], facts: Facts, todo: AddPlaybookComment): string {
   const installedVersions = names.flatMap(host => {
     const version = lookUpAnswer(factQuery(engineFact, host), facts)?.version
     return version === undefined ? [] : [version.replace(/[-+~].*$/, '')]
@@ -140,8 +140,8 @@ function draftUcpSection(
   managers: readonly HostName[],
   workers: readonly HostName[],
   names: readonly HostName[],
-  todo: AddRemark,
-  note: AddRemark,
+  todo: AddPlaybookComment,
+  note: AddPlaybookComment,
 ): UcpSection | undefined {
   const { facts, nodes, admin } = cluster
   const ucpNodes = names.flatMap(host => lookUpAnswer(ucpNodeQuery(host), facts) ?? [])
@@ -217,8 +217,8 @@ function draftUcpSection(
 function draftDtrSection(
   cluster: DiscoveredCluster,
   replicas: readonly FoundReplica[],
-  todo: AddRemark,
-  note: AddRemark,
+  todo: AddPlaybookComment,
+  note: AddPlaybookComment,
 ): DtrSection | undefined {
   const versions = [...new Set(replicas.map(replica => replica.version).filter(text => text !== ''))].sort(
     compareVersions,

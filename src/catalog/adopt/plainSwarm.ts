@@ -21,7 +21,6 @@ export function listQueriesForSwarmWithoutUcp(hosts: readonly HostName[], facts:
   ]
 }
 
-/** Builds the `swarm` section from the nodes and from the settings that differ from the defaults. */
 export function draftSwarmSection(
   managers: readonly HostName[],
   workers: readonly HostName[],

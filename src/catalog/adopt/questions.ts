@@ -46,7 +46,7 @@ export interface FoundReplica {
   readonly repository: string
 }
 
-export function listReplicas(hosts: readonly HostName[], facts: Facts): readonly FoundReplica[] {
+export function listDtrReplicasOnHosts(hosts: readonly HostName[], facts: Facts): readonly FoundReplica[] {
   const noPorts = { httpPort: null, httpsPort: null, repository: '' }
   return hosts.flatMap(host => {
     const portsById = lookUpAnswer(factQuery(portsFact, host), facts)
@@ -74,7 +74,7 @@ export function listProductQueries(
     ...(port === undefined || admin === undefined
       ? []
       : managers.slice(0, 1).map(host => queryPodRange(host, port, admin))),
-    ...listReplicas(hosts, facts).flatMap(replica =>
+    ...listDtrReplicasOnHosts(hosts, facts).flatMap(replica =>
       admin === undefined || replica.httpsPort === null
         ? []
         : [queryDtrSettings(replica.host, replica.httpsPort, admin)],

@@ -5,25 +5,25 @@ import type { Playbook, RegistrySection, SshDefaults } from '../../playbook/sche
 import { machineQuery } from '../os/facts.ts'
 import { getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
 import { registryPaths } from '../registry/paths.ts'
-import { dtrSettingsQuery, type RegistrySettings } from '../registry/settings.ts'
+import { registrySettingsQuery, type RegistrySettings } from '../registry/settings.ts'
 import { mountFact } from '../../steps/kinds/mount.ts'
 import { draftBalancerSection, readPoolServers } from './balancer.ts'
 import { draftStorageSection } from './storage.ts'
-import { type AddRemark, collectRemarks } from './remarks.ts'
+import { type AddPlaybookComment, createPlaybookCommentCollector } from './remarks.ts'
 
 export function listRegistryQueries(host: HostName): readonly FactRef[] {
-  return [machineQuery(host), dtrSettingsQuery(host)]
+  return [machineQuery(host), registrySettingsQuery(host)]
 }
 
 /** True if the host runs the open-source registry; undefined if the registry's configuration could not be read. */
 export function hasOpenRegistry(host: HostName, facts: Facts): boolean | undefined {
-  const settings = lookUpAnswer(dtrSettingsQuery(host), facts)
+  const settings = lookUpAnswer(registrySettingsQuery(host), facts)
   return settings === undefined ? undefined : settings !== null
 }
 
 /** Returns the query for the file system that is mounted at the registry's image folder. */
 export function listFolderQueries(host: HostName, facts: Facts): readonly FactRef[] {
-  const path = stringOrEmpty(lookUpAnswer(dtrSettingsQuery(host), facts)?.storage['rootdirectory'])
+  const path = stringOrEmpty(lookUpAnswer(registrySettingsQuery(host), facts)?.storage['rootdirectory'])
   return path.startsWith('/') ? [factQuery(mountFact, host, { path })] : []
 }
 
@@ -40,19 +40,19 @@ export interface DiscoveredRegistry {
 /** Drafts a playbook for a running registry. Registry hosts do not know each other, so the host list comes from the load balancer. */
 export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
   const { facts, address, balancers } = discovered
-  const settings = lookUpAnswer(dtrSettingsQuery(address), facts)
+  const settings = lookUpAnswer(registrySettingsQuery(address), facts)
   if (!settings) throw new Error(`no registry was found on ${address}`)
-  const { remarks, todo, note } = collectRemarks()
-  note(['name'], discovered.nameFrom)
+  const { remarks, todo: addTodo, note: addNote } = createPlaybookCommentCollector()
+  addNote(['name'], discovered.nameFrom)
   const balancerHosts = Object.keys(balancers)
-  const loadBalancer = draftBalancerSection(balancerHosts, facts, todo)
+  const loadBalancer = draftBalancerSection(balancerHosts, facts, addTodo)
   const servers = Object.entries(readPoolServers(balancerHosts, 'registry', facts))
   const ownHostname = lookUpAnswer(machineQuery(address), facts)?.hostname ?? address
   const members = servers.some(([, hostAddress]) => hostAddress === address)
     ? servers
     : [[ownHostname, address] as const, ...servers]
   if (servers.length === 0)
-    todo(
+    addTodo(
       ['registry', 'hosts'],
       'only this registry host was found: add the others, or run init with --balancer NAME=ADDRESS to read them from the load balancer',
     )
@@ -63,8 +63,8 @@ export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
     name: discovered.name,
     ssh: discovered.ssh,
     hosts: Object.fromEntries(allHosts.map(([host, hostAddress]) => [host, { address: hostAddress }])),
-    registry: draftRegistrySection(settings, memberNames, todo, note),
-    storage: draftRegistryStorage(settings, findFstabEntry(address, facts), todo, note),
+    registry: draftRegistrySection(settings, memberNames, addTodo, addNote),
+    storage: draftRegistryStorage(settings, findFstabEntry(address, facts), addTodo, addNote),
     ...(loadBalancer && { loadBalancer }),
   }
   return { playbook, remarks, head: discovered.head }
@@ -73,31 +73,31 @@ export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
 function draftRegistrySection(
   settings: RegistrySettings,
   hosts: readonly HostName[],
-  todo: AddRemark,
-  note: AddRemark,
+  addTodo: AddPlaybookComment,
+  addNote: AddPlaybookComment,
 ): RegistrySection {
   const { port, uid, users, tls, mirrorOf, image, tokenServer } = settings
-  todo(
+  addTodo(
     ['registry', 'secret'],
     "runbook does not read the registry's secret: set this variable to the hosts' current REGISTRY_HTTP_SECRET or http.secret, or to a new value, which apply gives to all hosts",
   )
   const hasUsers = users !== null && users.length > 0
   if (hasUsers)
-    todo(
+    addTodo(
       ['registry', 'users'],
       "set these variables to the users' current passwords; apply changes every password that differs",
     )
   if (tls)
-    todo(
+    addTodo(
       ['registry', 'certificates'],
       `copy the TLS certificate, its key and its CA certificate to these paths (on the registry hosts: ${registryPaths.certificate}, ${registryPaths.key})`,
     )
   if (tokenServer)
-    todo(
+    addTodo(
       ['registry', 'tokenServer'],
       `copy the certificates or keys that verify the tokens to these paths (on the registry hosts: ${registryPaths.tokenCertificates}, ${registryPaths.tokenKeys}), and name a user who may push to 'runbook/check'`,
     )
-  note(
+  addNote(
     ['registry'],
     "apply replaces all other settings in the registry's configuration file: `runbook plan` shows the difference",
   )
@@ -106,7 +106,7 @@ function draftRegistrySection(
     version: settings.version.split('.').slice(0, 2).join('.'),
     secret: 'env:REGISTRY_SECRET',
     ...(port !== 5000 && { port }),
-    ...adoptExternalUrl(settings, todo),
+    ...adoptExternalUrl(settings, addTodo),
     ...(settings.redirect !== undefined && { redirect: settings.redirect }),
     ...(hasUsers && { users: Object.fromEntries(users.map(name => [name, passwordReferenceFor(name)])) }),
     ...(tls && {
@@ -141,7 +141,7 @@ function draftRegistrySection(
 /** Turns the registry's `http.host` setting into `externalUrl`. Adds a to-do for a URL that a playbook cannot express. */
 function adoptExternalUrl(
   { externalUrl, prefix }: RegistrySettings,
-  addTodo: AddRemark,
+  addTodo: AddPlaybookComment,
 ): Pick<RegistrySection, 'externalUrl'> {
   if (prefix !== undefined)
     addTodo(
@@ -172,10 +172,10 @@ function findFstabEntry(host: HostName, facts: Facts): { readonly [name: string]
 function draftRegistryStorage(
   { driver, storage }: RegistrySettings,
   mount: { readonly [name: string]: Json },
-  todo: AddRemark,
-  note: AddRemark,
+  addTodo: AddPlaybookComment,
+  addNote: AddPlaybookComment,
 ): NonNullable<Playbook['storage']> {
-  if (driver !== 'filesystem') return draftStorageSection({ ...storage, kind: driver }, todo, note)
+  if (driver !== 'filesystem') return draftStorageSection({ ...storage, kind: driver }, addTodo, addNote)
   const folder = stringOrEmpty(storage['rootdirectory'])
   const options = stringOrEmpty(mount['options'])
   const [, server, path] = /^(.+?):(\/.*)$/.exec(stringOrEmpty(mount['source'])) ?? []

@@ -1,7 +1,7 @@
 import type { Json } from '../../plan/step.ts'
 import type { Playbook } from '../../playbook/schema.gen.ts'
 import { stringOrEmpty } from '../os/text.ts'
-import type { AddRemark } from './remarks.ts'
+import type { AddPlaybookComment } from './remarks.ts'
 
 type StorageSection = NonNullable<Playbook['storage']>
 
@@ -11,8 +11,8 @@ const MISSING_KEYS_REMARK =
 /** Builds the `storage` section from a registry's storage settings, which are undefined if unreadable. */
 export function draftStorageSection(
   storage: { readonly [name: string]: Json } | undefined,
-  todo: AddRemark,
-  note: AddRemark,
+  todo: AddPlaybookComment,
+  note: AddPlaybookComment,
 ): StorageSection {
   const text = (name: string): string => stringOrEmpty(storage?.[name])
   switch (text('kind')) {

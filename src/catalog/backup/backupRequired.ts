@@ -23,7 +23,7 @@ export const backupRequiredPages: readonly RulePage[] = [
     code: 'RB0539',
     severity: 'error',
     title: 'The managers are not healthy enough for a backup',
-    why: 'A backup is made through a manager that sees a leader, and it stops the engine of a manager for a moment. It would fail, or cost the swarm its quorum.',
+    why: 'A backup needs a healthy swarm manager, and briefly stops Docker on one manager. With unhealthy managers, the backup would fail or make the swarm lose its quorum.',
     fix: 'Repair the managers as `runbook status FILE` advises, then make a new backup.',
   },
   ...lossPages,
@@ -60,13 +60,13 @@ function formatFreshness(freshness: BackupFreshness, maxAgeSeconds: number, host
     case 'stale':
       return `the newest verified backup is ${freshness.set}, ${hours(freshness.ageSeconds)} (backup.maxAgeHours: ${maxAgeSeconds / 3600})`
     case 'outdated':
-      return `backup ${freshness.set} is of ${freshness.of}, which no longer runs`
+      return `backup ${freshness.set} was made with ${freshness.madeWith}, which no longer runs`
     case 'unverified':
       return `backup ${freshness.set} is not complete and verified`
     case 'none':
-      return `the ${hostRole}s know of no backup`
+      return `the ${hostRole}s have no record of a backup`
     case 'unknown':
-      return `no ${hostRole} could say which backups there are`
+      return `the backup records could not be read on any ${hostRole}`
   }
 }
 
@@ -105,7 +105,6 @@ export function findReliedOnBackup(
   return wasDowngraded ? freshness.set : undefined
 }
 
-/** Reports irreversible steps that would run without a fresh backup. */
 export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts): readonly Finding[] {
   const stepsToRun = forecastPlan(plan, facts).filter(forecast => forecast.will !== 'hold')
   const steps = plan.steps.filter(

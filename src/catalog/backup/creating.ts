@@ -22,7 +22,7 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
 
 /** Adapts the product plugins (Docker, UCP, DTR…) for `runbook backup create`: they install nothing, but still check their quorums. */
-export function productsForBackup(set: string, args: CreateBackupArgs): readonly Product[] {
+export function productsForBackup(backupName: string, args: CreateBackupArgs): readonly Product[] {
   return products.map(product => {
     const { name } = product
     const wanted = (topology: Topology): boolean => product.wanted(topology)
@@ -42,12 +42,12 @@ export function productsForBackup(set: string, args: CreateBackupArgs): readonly
       findings: (topology, facts) => [
         ...checkRegistryBackup(topology, facts),
         ...checkSwarmExists(topology, facts),
-        ...checkManagersCanBeBackedUp(topology, facts, set),
-        ...checkDtrReplicaCanBeBackedUp(topology, facts, set),
+        ...checkManagersCanBeBackedUp(topology, facts, backupName),
+        ...checkDtrReplicaCanBeBackedUp(topology, facts, backupName),
       ],
       plays: {
         converge: ({ topology, facts, after }) => {
-          const backup = createBackupContext(topology, facts, set)
+          const backup = createBackupContext(topology, facts, backupName)
           return backup ? buildBackupSteps(backup, args, after) : []
         },
       },
@@ -94,10 +94,14 @@ function checkManagersCanBeBackedUp(topology: Topology, facts: Facts, set: strin
   return [{ code: 'RB0539', severity: 'error', path: ['backup'], message, help }]
 }
 
-function checkDtrReplicaCanBeBackedUp(topology: Topology, facts: Facts, set: string): readonly Finding[] {
-  const backup = createBackupContext(topology, facts, set)
-  if (!backup?.registry) return []
-  const { replica } = backup.registry
+function checkDtrReplicaCanBeBackedUp(
+  topology: Topology,
+  facts: Facts,
+  backupName: string,
+): readonly Finding[] {
+  const backup = createBackupContext(topology, facts, backupName)
+  if (!backup?.dtrSource) return []
+  const { replica } = backup.dtrSource
   const metadataUploaded = buildArchiveUploadedCheck(replica.host, backup.folder, archiveFileName('dtr'))
   if (checkHolds(metadataUploaded, facts)) return []
   const isStopped = getReplicaRunState(replica, facts) === 'stopped'

@@ -14,7 +14,7 @@ export type BackupFreshness =
   /** The newest verified backup is older than `backup.maxAgeHours`. */
   | { readonly is: 'stale'; readonly set: string; readonly ageSeconds: number }
   /** The backup was made with a version, manager or replica that no longer runs, so this playbook cannot restore it. */
-  | { readonly is: 'outdated'; readonly set: string; readonly of: string }
+  | { readonly is: 'outdated'; readonly set: string; readonly madeWith: string }
   /** Backups exist, but none is complete and verified. */
   | { readonly is: 'unverified'; readonly set: string }
   | { readonly is: 'none' }
@@ -111,7 +111,7 @@ export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshn
   )
   if (usable === undefined) return { is: 'unverified', set: newest.set }
   const outdated = findOutdatedVersion(topology, facts, usable) ?? findDepartedMember(topology, facts, usable)
-  if (outdated !== undefined) return { is: 'outdated', set: usable.set, of: outdated }
+  if (outdated !== undefined) return { is: 'outdated', set: usable.set, madeWith: outdated }
   const { ageSeconds, set } = usable
   const maxAgeSeconds = topology.backup?.maxAgeSeconds ?? DEFAULT_MAX_AGE_SECONDS
   return { is: ageSeconds <= maxAgeSeconds ? 'fresh' : 'stale', set, ageSeconds }

@@ -25,7 +25,7 @@ export interface Loss {
   /** What is missing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
   readonly part: 'cluster' | 'registry'
-  readonly isRestorableFrom: (set: BackupSet) => boolean
+  readonly isRestorableFrom: (backupSet: BackupSet) => boolean
 }
 
 interface PlanWithFacts {
@@ -73,7 +73,7 @@ function findSwarmLoss(
     code: 'RB1120',
     symptom: 'no manager belongs to a swarm',
     part: 'cluster',
-    isRestorableFrom: set => set.parts.includes('swarm'),
+    isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
   }
 }
 
@@ -90,7 +90,8 @@ function findUcpLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
     code: 'RB1120',
     symptom: 'no manager has UCP',
     part: 'cluster',
-    isRestorableFrom: set => set.parts.includes('ucp') && swarmIds.includes(set.swarm.clusterId),
+    isRestorableFrom: backupSet =>
+      backupSet.parts.includes('ucp') && swarmIds.includes(backupSet.swarm.clusterId),
   }
 }
 
@@ -111,7 +112,8 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
     symptom: 'no host has a replica of DTR',
     part: 'registry',
     // Only a backup of this same swarm can restore DTR into it.
-    isRestorableFrom: set => set.parts.includes('dtr') && swarmIds.includes(set.swarm.clusterId),
+    isRestorableFrom: backupSet =>
+      backupSet.parts.includes('dtr') && swarmIds.includes(backupSet.swarm.clusterId),
   }
 }
 

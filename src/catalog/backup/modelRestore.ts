@@ -20,7 +20,6 @@ function readJsonFromTar(simulation: Simulation, host: string, path: string, ent
   return name === undefined ? undefined : (JSON.parse(files?.[name] ?? 'null') as unknown)
 }
 
-/** Simulates restoring a swarm from its backup: the host becomes the only manager. */
 export function simulateSwarmRestore(
   folder: string,
   address: string,

@@ -50,7 +50,7 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
   }
 }
 
-export function listReachableMembers({ spec }: RegistryBackup, facts: Facts): readonly HostName[] {
+export function listReachableRegistryHosts({ spec }: RegistryBackup, facts: Facts): readonly HostName[] {
   const areHostsUnread = facts.size === 0
   return spec.hosts.filter(
     host => areHostsUnread || lookUpAnswer(registryMemberQuery(spec, host), facts) !== undefined,

@@ -5,7 +5,7 @@ export const backupPages: readonly RulePage[] = [
     code: 'RB0520',
     title: 'A backup without images',
     severity: 'error',
-    why: 'A backup does not include the images of DTR, or images that are stored in a bucket. Set `backup.images` in the playbook to say how they are backed up. Otherwise the backup would look complete without them.',
+    why: 'By default, a backup includes neither the images in DTR nor images stored in a bucket. The playbook must say in `backup.images` how they are backed up, so that a backup without images is not mistaken for a complete one.',
     fix: 'Write backup.images: `copy: true` includes them, `snapshot` runs your own commands, and `elsewhere` says how else they are kept safe.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/create-a-backup.md',

@@ -7,7 +7,7 @@ import { type DtrTopology, asDtrTopology, chooseContactReplica, dtrSettingsQuery
 import type { StorageSettings } from '../dtr/settings.ts'
 import { type ClusterSpec, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { pickPrimaryManager } from '../ucp/cluster.ts'
-import { type RegistryBackup, planRegistryBackup, listReachableMembers } from './openRegistry.ts'
+import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 import type { BackupSet, PartName } from './set.ts'
 import { getUcpVersion } from '../ucp/facts.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
@@ -22,8 +22,8 @@ export interface BackupContext {
   readonly ucp?: UcpSpec
   /** The hosts that keep a record of the finished backup: the swarm managers, or else the registry hosts. */
   readonly managers: readonly HostName[]
-  readonly registry?: DtrTopology & { readonly replica: ReplicaSpec; readonly version: string }
-  readonly open?: RegistryBackup
+  readonly dtrSource?: DtrTopology & { readonly replica: ReplicaSpec; readonly version: string }
+  readonly openRegistry?: RegistryBackup
   /** The host on which the configuration and UCP are backed up: a swarm manager, or else a registry host. */
   readonly manager: HostName
   /** The manager whose Docker engine is stopped for the swarm backup; absent without a swarm. */
@@ -40,17 +40,23 @@ export function createBackupContext(
 ): BackupContext | undefined {
   const { ucp, backup: spec } = topology
   if (!spec) return undefined
-  const cluster = findJoinedCluster(topology, facts)
-  const open = planRegistryBackup(topology, facts)
+  const cluster = getClusterSpecWithJoinedManagersOnly(topology, facts)
+  const openRegistry = planRegistryBackup(topology, facts)
   const common = { topology, facts, spec, folder: `${spec.spool}/${name}` }
   if (!cluster) {
-    if (!open) return undefined
-    const set = describeRegistryOnlyBackup(name, topology, open)
-    return { ...common, open, managers: listReachableMembers(open, facts), manager: open.host, set }
+    if (!openRegistry) return undefined
+    const set = buildRegistryOnlyBackupSet(name, topology, openRegistry)
+    return {
+      ...common,
+      openRegistry,
+      managers: listReachableRegistryHosts(openRegistry, facts),
+      manager: openRegistry.host,
+      set,
+    }
   }
   const manager = pickPrimaryManager(cluster, facts)
   const swarmHost = spec.swarmHost ?? pickNonLeaderManager(cluster, manager, facts)
-  const registry = pickDtrReplicaForBackup(topology, facts)
+  const dtrSource = pickDtrReplicaForBackup(topology, facts)
   const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
   const clusterId = getSwarmField(facts, manager, 'clusterId')
@@ -59,30 +65,34 @@ export function createBackupContext(
     'papers',
     'swarm',
     ...(ucp ? (['ucp'] as const) : []),
-    ...(registry ? (['dtr'] as const) : []),
-    ...((registry ?? open) && images?.kind === 'copy' ? (['images'] as const) : []),
+    ...(dtrSource ? (['dtr'] as const) : []),
+    ...((dtrSource ?? openRegistry) && images?.kind === 'copy' ? (['images'] as const) : []),
   ]
-  const storage = registry && readDtrStorage(topology, facts)
+  const storage = dtrSource && readDtrStorage(topology, facts)
   const set: BackupSet = {
     format: 'runbook.backup/1',
     set: name,
     cluster: topology.name,
     parts,
-    versions: { engine: engine ?? '', ucp: ucpVersion ?? '', dtr: registry?.version ?? '' },
+    versions: { engine: engine ?? '', ucp: ucpVersion ?? '', dtr: dtrSource?.version ?? '' },
     swarm: { host: swarmHost, address: topology.hosts[swarmHost]?.address ?? '', clusterId: clusterId ?? '' },
     ucp: { encrypted: ucp !== undefined && spec.passphrase !== undefined },
-    ...(registry && {
+    ...(dtrSource && {
       dtr: {
-        host: registry.replica.host,
-        replicaId: registry.replica.id,
-        externalUrl: registry.dtr.externalUrl,
+        host: dtrSource.replica.host,
+        replicaId: dtrSource.replica.id,
+        externalUrl: dtrSource.dtr.externalUrl,
         ...(storage && { storage }),
       },
     }),
-    ...(open && { registry: open.description }),
-    ...((registry ?? open) && images && { images }),
+    ...(openRegistry && { registry: openRegistry.description }),
+    ...((dtrSource ?? openRegistry) && images && { images }),
   }
-  const products = { ...(ucp && { ucp }), ...(registry && { registry }), ...(open && { open }) }
+  const products = {
+    ...(ucp && { ucp }),
+    ...(dtrSource && { dtrSource }),
+    ...(openRegistry && { openRegistry }),
+  }
   return { ...common, ...products, managers: cluster.managers, manager, swarmHost, set }
 }
 
@@ -92,7 +102,7 @@ function readDtrStorage(topology: Topology, facts: Facts): StorageSettings | und
   return query && lookUpAnswer(query, facts)?.storage
 }
 
-function describeRegistryOnlyBackup(name: string, topology: Topology, registry: RegistryBackup): BackupSet {
+function buildRegistryOnlyBackupSet(name: string, topology: Topology, registry: RegistryBackup): BackupSet {
   return {
     format: 'runbook.backup/1',
     set: name,
@@ -106,8 +116,8 @@ function describeRegistryOnlyBackup(name: string, topology: Topology, registry: 
   }
 }
 
-/** Returns the swarm's settings without the managers that are no members or have not been promoted yet. */
-function findJoinedCluster(topology: Topology, facts: Facts): ClusterSpec | undefined {
+/** Returns the swarm's settings without the managers that have not joined or been promoted yet. */
+function getClusterSpecWithJoinedManagersOnly(topology: Topology, facts: Facts): ClusterSpec | undefined {
   const cluster = getClusterSpec(topology)
   const listed = cluster ? listSwarmNodes(cluster, facts).map(({ hostname }) => hostname) : []
   const managers = (cluster?.managers ?? []).filter(
@@ -131,7 +141,7 @@ function pickNonLeaderManager({ managers }: ClusterSpec, manager: HostName, fact
 }
 
 /** Picks the DTR replica to back up, and reads its running version and port, which may differ from the playbook's. */
-function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContext['registry'] {
+function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContext['dtrSource'] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return undefined
   const { replicaHost } = topology.backup ?? {}

@@ -12,17 +12,23 @@ import { describeStorage } from '../dtr/storageFindings.ts'
 import type { BackupSet } from './set.ts'
 
 /** Reports an error if the backup contains no images and the playbook's storage is not the one in which DTR kept them. */
-export function checkRestoreStorage(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
+export function checkRestoreStorage(
+  topology: Topology,
+  backupSet: BackupSet,
+  facts: Facts,
+): readonly Finding[] {
   const dtrTopology = asDtrTopology(topology)
-  const archived = set.dtr?.storage
-  if (!dtrTopology || !archived || set.images?.kind === 'copy') return []
-  const survives = readDtrMembership(dtrTopology, facts).installed.some(({ containers }) => containers > 0)
-  if (survives || isSameStorageLocation(topology.storage, archived)) return []
+  const backedUpStorage = backupSet.dtr?.storage
+  if (!dtrTopology || !backedUpStorage || backupSet.images?.kind === 'copy') return []
+  const isDtrStillInstalled = readDtrMembership(dtrTopology, facts).installed.some(
+    ({ containers }) => containers > 0,
+  )
+  if (isDtrStillInstalled || isSameStorageLocation(topology.storage, backedUpStorage)) return []
   const finding = createDtrFinding(
     STORAGE_DIFFERS,
     ['storage'],
-    `the images of backup set ${set.set} were in ${describeStorage(archived)}, the playbook says ${describeStorage(buildStorageLocationSettings(topology.storage))}`,
-    `set that storage in the playbook; or, if the images are in the new storage, accept ${STORAGE_DIFFERS} and say how they got there`,
+    `the images of backup set ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`,
+    `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`,
   )
   return applyAcceptances(topology, dtrFindingPages, [finding])
 }

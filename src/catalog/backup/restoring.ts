@@ -75,10 +75,9 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
 
 function isClusterFindingResolvedByRestore({ code, host }: Finding, source: RestoreSource, facts: Facts) {
   // RB0829 (the Kubernetes pod range differs from the playbook) does not matter, because a restore takes that range from the backup.
-  return (
-    code === 'RB0829' ||
-    (code === 'RB0840' && host !== undefined && isWaitingForOldManager(host, source, facts))
-  )
+  const isPodRangeMismatch = code === 'RB0829'
+  const isHostInOtherSwarm = code === 'RB0840' && host !== undefined
+  return isPodRangeMismatch || (isHostInOtherSwarm && isWaitingForOldManager(host, source, facts))
 }
 
 /** True for DTR errors that the restore will fix. For example, DTR refuses logins and seems to lack a quorum until UCP is restored. */
@@ -88,7 +87,7 @@ function isDtrFindingResolvedByRestore({ code }: Finding, { set }: RestoreSource
 }
 
 /** True if restoring the snapshot would delete newer images: DTR runs, and this is not a resumed restore. */
-function mustKeepCurrentImages(topology: Topology, facts: Facts, source: RestoreSource): boolean {
+function mustSkipImageSnapshotRestore(topology: Topology, facts: Facts, source: RestoreSource): boolean {
   const dtrTopology = asDtrTopology(topology)
   const { dtr, images } = source.set
   if (!dtrTopology || !dtr || images?.kind !== 'snapshot') return false
@@ -100,7 +99,7 @@ function mustKeepCurrentImages(topology: Topology, facts: Facts, source: Restore
 
 function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { images, set } = source.set
-  if (images?.kind !== 'snapshot' || !mustKeepCurrentImages(topology, facts, source)) return []
+  if (images?.kind !== 'snapshot' || !mustSkipImageSnapshotRestore(topology, facts, source)) return []
   const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
   const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, set).join(' ')}`
   return [createFinding('RB0535', ['dtr'], message, help)]
@@ -171,7 +170,7 @@ const replaceDtrInstall: StepReplacer = (context, source, step) => {
   const mounted = buildAttachNfsExportSteps(context, restored)
   const needs = [(mounted.at(-1) ?? restored).id]
   const images =
-    replica && !mustKeepCurrentImages(context.topology, context.facts, source)
+    replica && !mustSkipImageSnapshotRestore(context.topology, context.facts, source)
       ? buildRestoreImageSteps(context.topology, source, replica, needs)
       : []
   return [restored, ...mounted, ...images]

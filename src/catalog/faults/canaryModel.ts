@@ -12,7 +12,6 @@ import { CURL_CANNOT_CONNECT } from '../os/text.ts'
 /** With less free disk space than this, the simulated registry rejects pushes. */
 const FULL_BELOW_MB = 100
 
-/** Simulates the requests of a drill's test client to DTR behind its load balancer. */
 export function simulateDtrCanary(
   simulation: Simulation,
   host: string,

@@ -19,7 +19,6 @@ import { getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { simulateDtrCanary } from './canaryModel.ts'
 import { simulateRegistryCanary } from './openCanaryModel.ts'
 
-/** A fault that a drill has injected into a simulated host. */
 interface SimulatedFault {
   kind: string
   state: 'on' | 'undone'
@@ -37,7 +36,7 @@ interface SimulatedFault {
 /** Simulates the commands of a failure drill. The timers that undo faults run on simulated time, even while runbook is disconnected. */
 export const drillModel: CommandModel = (line, host, simulation) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
-  fireExpiredTimers(simulation)
+  undoFaultsWithExpiredTimers(simulation)
   if (program !== 'sh' || flag !== '-c') return undefined
   if (scriptName === 'runbook-drill-canary')
     return simulateDtrCanary(simulation, host, args, line.stdin ?? '')
@@ -54,7 +53,7 @@ function getHostFaults(simulation: Simulation, host: string): { [id: string]: Si
   return (simulation.hosts[host]?.state['drill'] ?? {}) as unknown as { [id: string]: SimulatedFault }
 }
 
-function fireExpiredTimers(simulation: Simulation): void {
+function undoFaultsWithExpiredTimers(simulation: Simulation): void {
   for (const host of Object.keys(simulation.hosts))
     for (const fault of Object.values(getHostFaults(simulation, host)))
       if (fault.state === 'on' && fault.undoMs <= simulation.clockMs)
@@ -182,9 +181,9 @@ function injectFault(
       os.skewMs += Number(args[0]) * 1000
       return [Number(args[0]) * 1000]
     case 'lose-data':
-      return wipeEngineData(simulation, host)
+      return wipeEngineDataAndReturnUndoState(simulation, host)
     case 'lose-images':
-      return removeStoredImages(simulation, host, args[0] ?? '')
+      return removeImagesAndReturnUndoState(simulation, host, args[0] ?? '')
     case 'expire-certificate': {
       const ucp = getSimulatedUcp(simulation)
       if (!ucp) return 'there is no cert.pem and key.pem here'
@@ -197,7 +196,7 @@ function injectFault(
   }
 }
 
-function wipeEngineData(simulation: Simulation, host: string): MutableJson {
+function wipeEngineDataAndReturnUndoState(simulation: Simulation, host: string): MutableJson {
   if (!isEngineUp(simulation, host)) return 'the engine does not say where it keeps its data'
   const oldEngineState = ensureEngineState(simulation, host)
   const swarmNode = findNodeOfHost(simulation, host)?.node
@@ -215,7 +214,7 @@ function wipeEngineData(simulation: Simulation, host: string): MutableJson {
   return [oldEngineState as unknown as MutableJson, ucp]
 }
 
-function removeStoredImages(simulation: Simulation, host: string, folder: string): MutableJson {
+function removeImagesAndReturnUndoState(simulation: Simulation, host: string, folder: string): MutableJson {
   const storeName = resolveFolderStore(simulation, host, folder)
   const { files, ...store } = getStore(simulation, storeName)
   const isImageFile = ([path, content]: readonly [string, string]): boolean =>

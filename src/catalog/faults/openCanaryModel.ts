@@ -8,7 +8,6 @@ import { setStore, getStore } from '../storage/state.ts'
 import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
 import { CURL_CANNOT_CONNECT } from '../os/text.ts'
 
-/** Simulates the requests of a drill's test client to the open-source registry behind its load balancer. */
 export function simulateRegistryCanary(
   simulation: Simulation,
   host: string,

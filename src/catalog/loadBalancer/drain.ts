@@ -95,10 +95,10 @@ export function takeOutOfBalancers(
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isPresumedPoolMember(topology, spec, facts, balancerHost, host, products)
+      return isHostInPoolAccordingToPlaybook(topology, spec, facts, balancerHost, host, products)
         ? activateConfigOps(renderBalancerConfig(topology, spec, [host]), balancerHost)
         : []
-    const servers = listServersOfHost(runtime, facts, balancerHost, host, products)
+    const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
     if (servers.length === 0) return []
     return [
       { ...runtime.setState('drain', servers), on: balancerHost },
@@ -123,10 +123,10 @@ export function putBackIntoBalancers(
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isPresumedPoolMember(topology, spec, facts, balancerHost, host, products)
+      return isHostInPoolAccordingToPlaybook(topology, spec, facts, balancerHost, host, products)
         ? activateConfigOps(renderBalancerConfig(topology, spec), balancerHost)
         : []
-    const servers = listServersOfHost(runtime, facts, balancerHost, host, products)
+    const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
     if (servers.length === 0) return []
     // Do not wait for servers that were already down before the drain.
     const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
@@ -172,7 +172,7 @@ export function buildInServiceChecks(
   const { runtime } = balancerPrograms[spec.kind]
   if (!runtime) return []
   return spec.hosts.flatMap((balancerHost): readonly Check[] => {
-    const pools = listServersOfHost(runtime, facts, balancerHost, host, products)
+    const pools = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
       .map(getPoolName)
       .filter(pool => !isBalancerCutOffFromPool(runtime, spec.hosts, facts, balancerHost, pool))
     return buildHostUpChecks(runtime, balancerHost, pools, host)
@@ -193,7 +193,7 @@ export function isBalancerCutOffFromPool(
 }
 
 /** Returns the host's entries in the pools of a running load balancer. They are sorted, so that the plan is reproducible. */
-function listServersOfHost(
+function listPoolEntriesOfHost(
   runtime: RuntimeApi,
   facts: Facts,
   balancerHost: HostName,
@@ -209,7 +209,7 @@ function listServersOfHost(
 }
 
 /** NGINX does not report its servers, so guess from the playbook whether it sends clients to this host. */
-function isPresumedPoolMember(
+function isHostInPoolAccordingToPlaybook(
   topology: Topology,
   spec: ManagedSpec,
   facts: Facts,

@@ -12,7 +12,7 @@ const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
   scope: 'cluster',
   probe: args => {
     const { argv, product } = args as { readonly argv: readonly string[]; readonly product: string }
-    return { argv: labelExternalCommand('list', product, '', argv) }
+    return { argv: wrapCommandWithBalancerLabels('list', product, '', argv) }
   },
   parse: exit => {
     if (exit.code !== 0) return undefined
@@ -34,7 +34,7 @@ export function haproxyQuery(host: HostName) {
 }
 
 /** Returns the server states that each load balancer reports. Empty for NGINX and external balancers, which have no runtime API. */
-export function readRuntimeStates(
+export function readBalancerServerStates(
   spec: ManagedSpec | ExternalSpec | undefined,
   facts: Facts,
 ): readonly (RuntimeState | null | undefined)[] {
@@ -48,7 +48,7 @@ export function balancerQuery(kind: ProgramName, host: HostName): TypedQuery<Loa
   return factQuery(balancerPrograms[kind].fact, host)
 }
 
-export function otherProgramsQuery(
+export function otherBalancerProgramQueries(
   { kind }: ManagedSpec,
   host: HostName,
 ): readonly TypedQuery<LoadedConfig>[] {
@@ -56,7 +56,7 @@ export function otherProgramsQuery(
 }
 
 /** Returns the load balancer program (HAProxy or NGINX) that still runs on the host although the playbook has switched to the other. */
-export function findReplacedProgram(
+export function findOtherBalancerProgram(
   { kind }: ManagedSpec,
   facts: Facts,
   host: HostName,
@@ -86,7 +86,7 @@ export function serversInStateCheck(
 }
 
 /** Wraps a command from the playbook with a label that identifies it in plans and simulations. The command runs unchanged. */
-function labelExternalCommand(
+function wrapCommandWithBalancerLabels(
   verb: 'add' | 'remove' | 'list',
   product: string,
   member: string,
@@ -97,7 +97,7 @@ function labelExternalCommand(
 }
 
 /** Extracts the user's own add or remove command from the wrapper that runbook put around it. Undefined for any other command. */
-export function unlabelExternalCommand({ argv }: Command): Command | undefined {
+export function unwrapExternalBalancerCommand({ argv }: Command): Command | undefined {
   const [, , , label, _product, _member, ...command] = argv
   return label === 'runbook-balancer-add' || label === 'runbook-balancer-remove'
     ? { argv: command }
@@ -122,7 +122,10 @@ export function buildExternalCommandOp(
   server: Pick<Server, 'host' | 'address' | 'port'>,
 ): Op {
   const command = fillPlaceholders(spec[verb], { product, ...server })
-  return { exec: { argv: labelExternalCommand(verb, product, server.host, command) }, timeoutSeconds: 120 }
+  return {
+    exec: { argv: wrapCommandWithBalancerLabels(verb, product, server.host, command) },
+    timeoutSeconds: 120,
+  }
 }
 
 export function externalMembersQuery({ host, list }: ExternalSpec, product: string) {

@@ -41,7 +41,6 @@ export const haproxyModel: ProgramModel = {
 /** A `server` line of haproxy.cfg. */
 interface ConfiguredServer {
   readonly host: string
-  /** Port used for the health check. */
   readonly port: number
   /** Address and port to which clients are sent. */
   readonly endpoint: string
@@ -74,9 +73,9 @@ export function simulateServerStatus(
   server: CheckedServer,
 ): 'UP' | 'DOWN' | 'DRAIN' | 'MAINT' {
   const balancerState = getSimulatedBalancer(simulation, balancer)
-  const admin = balancerState?.admin[`${pool}/${server.host}`]
-  if (admin === 'drain') return 'DRAIN'
-  if (admin === 'maint') return 'MAINT'
+  const adminState = balancerState?.admin[`${pool}/${server.host}`]
+  if (adminState === 'drain') return 'DRAIN'
+  if (adminState === 'maint') return 'MAINT'
   // HAProxy treats every server as up until the first health checks have run.
   if (balancerState && simulation.clockMs - balancerState.loadedMs < CHECKED_AFTER_MS) return 'UP'
   return passesHealthCheck(simulation, pool, server) ? 'UP' : 'DOWN'

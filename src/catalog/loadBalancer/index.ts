@@ -4,7 +4,12 @@ import type { Product } from '../product.ts'
 import { deliveryFact } from './address/delivery.ts'
 import { keepalivedQuery, sharedAddressFacts } from './address/facts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from './address/plan.ts'
-import { otherProgramsQuery, balancerFacts, buildMemberListedCheck, serversInStateCheck } from './facts.ts'
+import {
+  otherBalancerProgramQueries,
+  balancerFacts,
+  buildMemberListedCheck,
+  serversInStateCheck,
+} from './facts.ts'
 import { checkBalancerState, balancerFindingPages } from './findings.ts'
 import { balancerStepKinds } from './kinds.ts'
 import { balancerModel } from './model.ts'
@@ -26,7 +31,7 @@ export const loadBalancer: Product = {
     if (!spec || spec.kind === 'external') return []
     const pruneQuestions = topology.prune ? spec.hosts.map(keepalivedQuery) : []
     return [
-      ...spec.hosts.flatMap(host => otherProgramsQuery(spec, host)),
+      ...spec.hosts.flatMap(host => otherBalancerProgramQueries(spec, host)),
       ...listPortListenerQueries(topology, spec),
       ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : pruneQuestions),
     ]

@@ -29,7 +29,7 @@ export const balancerModel: CommandModel = (line, host, simulation) => {
   const [firstArg = '', secondArg = ''] = args
   const lastArg = line.argv.at(-1) ?? ''
   if (scriptName === 'runbook-install' && programNames.some(name => firstArg.startsWith(name)))
-    return simulateInstall(args, host)
+    return simulateBalancerPackageInstall(args, host)
   const tested = programNames.find(name =>
     balancerPrograms[name].testCommand.slice(0, 2).every((arg, i) => arg === line.argv[i]),
   )
@@ -90,7 +90,10 @@ function simulateExternalCommand(
   return exit(0)
 }
 
-function simulateInstall(packageLists: readonly string[], host: string): ReturnType<CommandModel> {
+function simulateBalancerPackageInstall(
+  packageLists: readonly string[],
+  host: string,
+): ReturnType<CommandModel> {
   // Use Debian's package names, which fill the first half of the arguments. The rest are for Red Hat and, in newer plans, SUSE.
   const debianPackages = packageLists.slice(0, packageLists.length / 2).flatMap(list => list.split(' '))
   return {

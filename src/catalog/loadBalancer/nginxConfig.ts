@@ -16,9 +16,9 @@ export const nginxPaths = {
 export function renderNginxConfig(
   cluster: string,
   pools: readonly Pool[],
-  down: readonly HostName[] = [],
+  drainedHosts: readonly HostName[] = [],
 ): { readonly text: string; readonly description: string } {
-  const body = pools.map(pool => renderUpstream(pool, down)).join('\n')
+  const body = pools.map(pool => renderUpstream(pool, drainedHosts)).join('\n')
   const configDigest = digest({ version: 1, cluster, body, head: renderPreamble('') })
   const description = `runbook ${configDigest.slice(0, 16)}`
   const text = `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${renderPreamble(description)}\nstream {\n${body}}\n`
@@ -51,11 +51,14 @@ export function isDnsName(address: string): boolean {
   return !address.includes(':') && /[a-z]/i.test(address)
 }
 
-function renderUpstream({ name, bind, port, servers, isSticky }: Pool, down: readonly HostName[]): string {
+function renderUpstream(
+  { name, bind, port, servers, isSticky }: Pool,
+  drainedHosts: readonly HostName[],
+): string {
   // NGINX never marks a pool's only server as failed. A server with a DNS name gets a dummy sibling, so it needs max_fails=0 for that.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
   const options = (host: HostName) =>
-    `max_fails=${maxFails} fail_timeout=30s${down.includes(host) ? ' down' : ''}`
+    `max_fails=${maxFails} fail_timeout=30s${drainedHosts.includes(host) ? ' down' : ''}`
   const lines = servers.map(server =>
     isDnsName(server.address)
       ? `# resolve ${name} ${server.address} ${server.port} ${options(server.host)}`

@@ -4,7 +4,7 @@ import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listenerQuery, describeListener } from '../os/listener.ts'
 import { isWildcardBind } from './bindAddress.ts'
-import { balancerQuery, findReplacedProgram } from './facts.ts'
+import { balancerQuery, findOtherBalancerProgram } from './facts.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
 import { renderBalancerConfig } from './renderConfig.ts'
@@ -49,7 +49,7 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
     if (running?.description === description) return []
     const managedPrograms: readonly (string | undefined)[] = [
       running ? spec.kind : undefined,
-      findReplacedProgram(spec, facts, host),
+      findOtherBalancerProgram(spec, facts, host),
     ]
     const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listBalancerPorts(topology, spec).flatMap(

@@ -8,7 +8,6 @@ export type ServerState = 'up' | 'down' | 'drain' | 'maint' | 'none'
 /** Identifies the configuration that a running balancer has loaded. */
 export type LoadedConfig = { readonly description: string }
 
-/** Server states by pool and host. */
 export type ServerStates = { readonly [pool: string]: { readonly [host: HostName]: ServerState } }
 
 /** Address and port of each server, by pool and host. Servers whose name has never resolved are missing. */
@@ -38,7 +37,6 @@ export interface ConfigText {
   readonly text: string
   /** Checksum of this configuration. The running load balancer reports it back, which proves that it has loaded the configuration. */
   readonly description: string
-  /** Additional files that the configuration needs. */
   readonly files?: readonly { readonly path: string; readonly text: string; readonly mode: string }[]
 }
 

@@ -46,7 +46,6 @@ export function sha256Hex(text: string): string {
   return createHash('sha256').update(text).digest('hex')
 }
 
-/** Returns checks that the load balancer's configuration file is up to date, and that the running process has loaded it. */
 export function configLoadedChecks(
   host: HostName,
   spec: ManagedSpec,

@@ -92,7 +92,6 @@ export const balancerRulePages: readonly RulePage[] = [...ownPages, ...externalU
 
 const createFinding = createFindingFactory(ownPages)
 
-/** Checks the balancer's settings in the playbook, without contacting hosts. */
 export function checkBalancerSpec(topology: Topology): readonly Finding[] {
   const { loadBalancer: balancer } = topology
   const findings = [
@@ -116,7 +115,7 @@ function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): r
   ] as const
   return products.flatMap(({ product, code, key, noun, count = 0 }) => {
     if (count <= 1 || loadBalancer?.[product] !== undefined) return []
-    const message = `${count} ${noun}, and no balancer in front of them`
+    const message = `the playbook has ${count} ${noun}, but no load balancer in front of them`
     return [createFinding(code, [product, key], message, `add 'loadBalancer' with a '${product}' name`)]
   })
 }
@@ -138,7 +137,7 @@ function checkSharedPorts(balancer: LoadBalancerSpec): readonly Finding[] {
         : bindsOverlap(a.bind, b.bind)
     if (!isSameAddress) return []
     const message = `${PRODUCT_LABELS[first]} and ${PRODUCT_LABELS[second]} would share port ${b.port} on one address`
-    const help = "give one of them another 'port', or each its own 'bind' address"
+    const help = "in 'loadBalancer', give them different values for 'port' or for 'bind'"
     return [createFinding('RB0601', ['loadBalancer', second], message, help)]
   })
 }
@@ -151,8 +150,8 @@ function checkUnusedFrontends(topology: Topology, balancer: LoadBalancerSpec): r
       createFinding(
         'RB0616',
         ['loadBalancer', product],
-        `the balancer has a name for '${product}', which this playbook does not install`,
-        `delete it, or add '${product}'`,
+        `the load balancer is configured for '${product}', which this playbook does not install`,
+        `delete 'loadBalancer.${product}' from the playbook, or add a '${product}' section`,
       ),
     )
 }
@@ -164,11 +163,11 @@ function checkCommandPlaceholders(balancer: LoadBalancerSpec & { kind: 'external
     const text = argv.join(' ')
     const path = ['loadBalancer', verb]
     if (verb !== 'list' && !/\{(?:host|address)\}/.test(text)) {
-      const message = `'${verb}' does not say which member: it has neither {host} nor {address}`
+      const message = `the load balancer's '${verb}' command names no server: it has neither {host} nor {address}`
       return [createFinding('RB0614', path, message, 'add {host} or {address} to the command')]
     }
     if (servesSeveral && !text.includes('{product}')) {
-      const message = `'${verb}' does not say for which product, and the balancer serves both`
+      const message = `the load balancer serves several products, but its '${verb}' command names none`
       return [createFinding('RB0614', path, message, 'add {product} to the command')]
     }
     return []

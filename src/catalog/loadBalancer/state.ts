@@ -6,15 +6,12 @@ import type { ProgramName } from './programs.ts'
 /** Simulated state of a balancer, stored in `simulation.hosts[h].state.loadBalancer`. */
 export interface SimulatedBalancer {
   kind: ProgramName
-  /** The configuration that the running process has loaded. */
   config: string
   /** The servers that an administrator has set to 'drain' or 'maint', keyed by pool and server name. All other servers are ready. */
   admin: { [server: string]: string }
-  /** Simulated time of the last reload. */
   loadedMs: number
 }
 
-/** The behaviour of one balancer program on a simulated host. */
 export interface ProgramModel {
   /** Simulates the scripts of the program's runtime API. Returns undefined for any other script. */
   runScript?(

@@ -8,7 +8,6 @@ import { balancerQuery, externalMembersQuery } from './facts.ts'
 import { isMainPool, listPools } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
 
-/** Returns one status row per pool and balancer. */
 export function balancerStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const spec = topology.loadBalancer
   if (!spec) return []

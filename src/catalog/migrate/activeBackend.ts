@@ -7,14 +7,20 @@ import { balancerPrograms } from '../loadBalancer/programs.ts'
 import { renderBalancerConfig } from '../loadBalancer/renderConfig.ts'
 import { memberEndpoints } from './registries.ts'
 
-/** Returns a copy of the configuration in which the load balancer sends DTR's clients to `members`, or to DTR itself if omitted. */
-export function withDtrBackend(topology: Topology, members?: { readonly [name: string]: string }): Topology {
+/** Returns a copy of the configuration in which the load balancer sends DTR's clients to the given servers, or to DTR itself if omitted. */
+export function withDtrBackend(
+  topology: Topology,
+  replacementServers?: { readonly [name: string]: string },
+): Topology {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return topology
-  const { servedBy: _, ...front } = loadBalancer.dtr
+  const { servedBy: _, ...dtrFrontend } = loadBalancer.dtr
   return {
     ...topology,
-    loadBalancer: { ...loadBalancer, dtr: { ...front, ...(members && { servedBy: members }) } },
+    loadBalancer: {
+      ...loadBalancer,
+      dtr: { ...dtrFrontend, ...(replacementServers && { servedBy: replacementServers }) },
+    },
   }
 }
 

@@ -84,14 +84,14 @@ export function buildClientReport(
     requests: [...requests].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row),
     connections,
     workloads: [...(services ?? []), ...(objects ?? [])].filter(
-      ({ image }) => stripDtrName(dtrTopology, image) !== undefined,
+      ({ image }) => stripDtrHostFromImage(dtrTopology, image) !== undefined,
     ),
     unread,
   }
 }
 
 /** Removes DTR's host name from an image reference. Returns undefined if the image belongs to another registry. */
-function stripDtrName({ dtr }: DtrTopology, image: string): string | undefined {
+function stripDtrHostFromImage({ dtr }: DtrTopology, image: string): string | undefined {
   const { host, port } = new URL(dtr.externalUrl)
   const start = [`${host}/`, ...(port === '' ? [`${host}:443/`] : [])].find(text => image.startsWith(text))
   return start === undefined ? undefined : image.slice(start.length)
@@ -129,8 +129,9 @@ export function buildClientSteps(
   for (const workload of workloads) {
     // The pattern is strict, so that an image name cannot inject a `${{ … }}` expression into the generated playbook.
     const [, repository = '', tag, digest = ''] =
-      /^([\w./-]+)(?::([\w.-]+))?(@\w+:[0-9a-f]+)?$/.exec(stripDtrName(dtrTopology, workload.image) ?? '') ??
-      []
+      /^([\w./-]+)(?::([\w.-]+))?(@\w+:[0-9a-f]+)?$/.exec(
+        stripDtrHostFromImage(dtrTopology, workload.image) ?? '',
+      ) ?? []
     const [names] = pairRepositories([repository], selection).pairs
     const name = describeWorkload(workload)
     if (names === undefined || isTagExcepted(names, tag ?? 'latest', selection))
@@ -144,7 +145,9 @@ export function buildClientSteps(
         name: `Move ${name}`,
         hosts: [isService ? (dtrTopology.ucp.managers[0] ?? '') : kubectlHost],
         risk: 'interrupts',
-        command: isService ? buildServiceCommand(workload, image) : buildKubernetesCommand(workload, image),
+        command: isService
+          ? buildServiceImageUpdateCommand(workload, image)
+          : buildKubernetesCommand(workload, image),
       })
     }
   }
@@ -155,7 +158,7 @@ const joinCommands = (...commands: readonly (readonly string[])[]): string =>
   commands.map(words => words.map(word => quote(word)).join(' ')).join(' && ')
 
 /** Builds the command that switches a swarm service to a new image. It pulls first, since swarm would stop tasks even for an unpullable image. */
-function buildServiceCommand({ name, image: oldImage }: Workload, image: string): object {
+function buildServiceImageUpdateCommand({ name, image: oldImage }: Workload, image: string): object {
   const update = 'docker service update --quiet --no-resolve-image --with-registry-auth --image'.split(' ')
   return {
     shell: joinCommands(['docker', 'pull', image], [...update, image, name]),

@@ -41,17 +41,20 @@ export interface Handover {
 }
 
 /** True if runbook can switch the load balancer to the new registry. Otherwise the operator has to redirect the clients. */
-export function switchesBalancer({ loadBalancer }: Topology, { servers }: Handover): boolean {
-  return servers !== undefined && loadBalancer?.dtr !== undefined && loadBalancer.kind !== 'external'
+export function switchesBalancer(
+  { loadBalancer }: Topology,
+  { servers: takeoverServers }: Handover,
+): boolean {
+  return takeoverServers !== undefined && loadBalancer?.dtr !== undefined && loadBalancer.kind !== 'external'
 }
 
 export function listHandoverQueries(
   dtrTopology: DtrTopology,
-  { way, servers, target }: Handover,
+  { way, servers: takeoverServers, target }: Handover,
 ): readonly FactRef[] {
   return [
     ...dtrTopology.dtr.replicas.map(({ host }) => cutoverMarkerQuery(host)),
-    ...(way !== 'copy' && servers
+    ...(way !== 'copy' && takeoverServers
       ? dtrTopology.topology.docker.hosts.map(host => answeredByQuery(dtrTopology, host))
       : []),
     ...(way === 'back' ? [serviceImagesQuery(dtrTopology, target.url)] : []),
@@ -67,14 +70,14 @@ export function buildHandoverSteps(
   dtrTopology: DtrTopology,
   handover: Handover,
 ): readonly Step[] {
-  const { target, selection, servers } = handover
+  const { target, selection, servers: takeoverServers } = handover
   const replica = chooseContactReplica(dtrTopology, context.facts)
   const also = lookUpAnswer(serviceImagesQuery(dtrTopology), context.facts) ?? []
   const transfer = { copy: buildDtrEndpoint(dtrTopology, replica), into: target, also, ...selection }
   // Skip the copy if clients were already switched to the new registry, since it could overwrite what they have pushed there.
   const hasMarker = listCutoverMarkers(dtrTopology, context.facts).length > 0
   const first = hasMarker ? [] : [buildCopyImagesStep(replica.host, transfer, context.after)]
-  const trusted = servers ? buildTrustRegistrySteps(context, dtrTopology, target.ca) : []
+  const trusted = takeoverServers ? buildTrustRegistrySteps(context, dtrTopology, target.ca) : []
   const { before, then } = planNameSwitch(
     { ...context, after: listLeafStepIds(first) },
     dtrTopology,
@@ -112,7 +115,7 @@ export function buildReturnSteps(
   const replica = chooseContactReplica(dtrTopology, context.facts)
   const transfer = {
     ...{ copy: target, into: buildDtrEndpoint(dtrTopology, replica), ...selection },
-    also: listReturningImages(dtrTopology, handover, context.facts),
+    also: listServiceImagesToCopyBack(dtrTopology, handover, context.facts),
     except: [...selection.except, TEST_IMAGE_REPOSITORY],
     ...({ reverse: true, keepNewer: true } as const),
   }
@@ -153,14 +156,14 @@ export function buildReturnSteps(
 }
 
 /** Lists the images that swarm services reference by digest and that must therefore be copied back to DTR. */
-function listReturningImages(
+function listServiceImagesToCopyBack(
   dtrTopology: DtrTopology,
-  { target, servers }: Handover,
+  { target, servers: takeoverServers }: Handover,
   facts: Facts,
 ): readonly string[] {
   const queries = [
     serviceImagesQuery(dtrTopology, target.url),
-    ...(servers ? [serviceImagesQuery(dtrTopology)] : []),
+    ...(takeoverServers ? [serviceImagesQuery(dtrTopology)] : []),
   ]
   return [...new Set(queries.flatMap(query => lookUpAnswer(query, facts) ?? []))].sort()
 }
@@ -176,7 +179,7 @@ function buildMarkerSteps(
 ): readonly Step[] {
   const note = {
     way: handover.way === 'back' ? 'back' : 'cutover',
-    target: formatTargetWithFlags(handover),
+    target: formatMigrationTargetArgs(handover),
   } as const
   const destination = note.way === 'back' ? 'DTR' : new URL(handover.target.url).host
   return dtrTopology.dtr.replicas.map(({ host }) => ({
@@ -196,10 +199,10 @@ function buildMarkerSteps(
 
 /** Plans pointing DTR's host name at the other registry, and waiting until every Docker host reaches that registry. */
 function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Handover): CutoverSteps {
-  const { servers, way } = handover
-  if (servers === undefined) return { before: [], then: () => [] }
+  const { servers: takeoverServers, way } = handover
+  if (takeoverServers === undefined) return { before: [], then: () => [] }
   const { topology, dtr } = dtrTopology
-  const [atDtr, atTarget] = [withDtrBackend(topology), withDtrBackend(topology, servers)]
+  const [atDtr, atTarget] = [withDtrBackend(topology), withDtrBackend(topology, takeoverServers)]
   const isManaged = switchesBalancer(topology, handover)
   const dtrAnswers = dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } }))
   const balancer: CutoverSteps = !isManaged
@@ -221,7 +224,7 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
   }))
   const replica = chooseContactReplica(dtrTopology, context.facts)
   const addresses = (
-    way === 'back' ? buildDtrEndpoint(dtrTopology, replica).members : Object.values(servers)
+    way === 'back' ? buildDtrEndpoint(dtrTopology, replica).members : Object.values(takeoverServers)
   ).join(', ')
   const name = new URL(dtr.externalUrl).host
   return {
@@ -249,10 +252,16 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
 }
 
 /** Formats the target URL and flags of a migration as on the command line. Migrating back requires the same ones. */
-function formatTargetWithFlags({ target, selection: { map }, servers }: Handover): string {
-  return [target.url, ...(map ? [`--map ${map.join(',')}`] : []), ...(servers ? ['--keep-name'] : [])].join(
-    ' ',
-  )
+function formatMigrationTargetArgs({
+  target,
+  selection: { map },
+  servers: takeoverServers,
+}: Handover): string {
+  return [
+    target.url,
+    ...(map ? [`--map ${map.join(',')}`] : []),
+    ...(takeoverServers ? ['--keep-name'] : []),
+  ].join(' ')
 }
 
 function listCutoverMarkers({ dtr }: DtrTopology, facts: Facts): readonly CutoverMarker[] {
@@ -289,7 +298,7 @@ export function checkCutoverMarkers(
   const conflict = listCutoverMarkers(dtrTopology, facts).find(({ way, target }) =>
     handover.way === 'copy'
       ? target.split(' ')[0] === handover.target.url
-      : target !== formatTargetWithFlags(handover) || (way === 'back' && handover.way === 'cutover'),
+      : target !== formatMigrationTargetArgs(handover) || (way === 'back' && handover.way === 'cutover'),
   )
   if (conflict === undefined) return []
   return [

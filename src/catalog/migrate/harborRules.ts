@@ -6,7 +6,6 @@ import type { RepositorySettings } from './harborSettings.ts'
 const joinPatterns = (patterns: readonly string[]): string =>
   patterns.length === 1 ? patterns.join('') : `{${patterns.join(',')}}`
 
-/** Builds the tag and repository selectors of a Harbor immutability or retention rule. */
 function buildSelectors(repositories: readonly string[], exceptTags: readonly string[] = []) {
   const tags =
     exceptTags.length === 0

@@ -49,7 +49,6 @@ export interface DtrSettings {
   readonly unread: readonly string[]
 }
 
-/** Harbor's roles, and their ids in its API. */
 export const HARBOR_ROLES = { guest: 3, developer: 2, maintainer: 4, projectAdmin: 1 } as const
 const ROLE_BY_LEVEL = ['guest', 'developer', 'projectAdmin'] as const
 

@@ -12,14 +12,14 @@ import { activeBackendPages } from './activeBackend.ts'
 const migrationKinds: readonly KindPage[] = [
   {
     kind: 'migrate.note',
-    title: "Record on DTR's hosts which registry clients now push to",
+    title: "Record on DTR's hosts that clients have switched to the new registry",
     when: '`runbook migrate FILE --to URL` with `--cutover` or `--back`, before clients change sides.',
     does: `Records in the file ${CUTOVER_MARKER_PATH} that clients have switched to the new registry. While this file exists, runbook refuses to copy images from DTR to that registry (RB1250).`,
     care: 'A rollback stops here, because clients may push to the other registry from now on.',
   },
   {
     kind: 'migrate.arrive',
-    title: "Wait until DTR's host name leads to the registry that takes over",
+    title: "Wait until DTR's host name points to the target registry",
     when: "In a cutover or on the way back, if clients keep DTR's name.",
     does: "Waits until DTR's host name leads to the expected registry, as seen from every Docker host. If runbook does not manage your load balancer, you must change DNS or the load balancer yourself during this step.",
     care: 'Waits for an hour, and `runbook resume` for another. Clients that still reach DTR after a cutover can pull, but not push.',

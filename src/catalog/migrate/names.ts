@@ -3,7 +3,6 @@ import type { ImageCopy } from '../../plan/step.ts'
 /** The options that decide which repositories are copied, and how they are named in the target registry. */
 export type Selection = Pick<ImageCopy, 'except' | 'only' | 'map' | 'reverse'>
 
-/** The names of one repository in the source and in the target registry. */
 export interface RepositoryPair {
   readonly source: string
   readonly target: string
@@ -40,11 +39,11 @@ export function renameRepository(
   if (map === undefined) return name
   for (const rule of map) {
     const [from = '', to = ''] = reverse ? rule.split('=').reverse() : rule.split('=')
-    const texts = matchPattern(from, name)
-    if (texts)
+    const wildcardMatches = matchPattern(from, name)
+    if (wildcardMatches)
       return to
         .split('*')
-        .map((part, i) => part + (texts[i] ?? ''))
+        .map((part, i) => part + (wildcardMatches[i] ?? ''))
         .join('')
   }
   return undefined

@@ -8,7 +8,7 @@ import { planCutover } from '../loadBalancer/cutover.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context, StepPlanner } from '../product.ts'
 import { registryMemberQuery } from '../registry/facts.ts'
-import { refusePushesStep, allowPushesSteps } from '../registry/plays/collect.ts'
+import { refusePushesStep, buildReenablePushesSteps } from '../registry/plays/collect.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
 import { withDtrBackend } from './activeBackend.ts'
 import type { Selection } from './names.ts'
@@ -166,10 +166,12 @@ function buildSwitchBackSteps(
   }
   const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, listLeafStepIds(closed))
   const switched = then([last.id]).map(step => ({ ...step, section: SECTIONS.cutover }))
-  const opened = allowPushesSteps(registryContext, spec, listLeafStepIds([last, ...switched])).map(step => ({
-    ...step,
-    section: SECTIONS.afterwards,
-  }))
+  const opened = buildReenablePushesSteps(registryContext, spec, listLeafStepIds([last, ...switched])).map(
+    step => ({
+      ...step,
+      section: SECTIONS.afterwards,
+    }),
+  )
   return [first, ...before, ...closed, last, ...switched, ...opened]
 }
 
@@ -209,7 +211,6 @@ export function buildCopyImagesStep(
   }
 }
 
-/** Returns the ids of the steps that no other step in the list depends on. */
 export function listLeafStepIds(steps: readonly Step[]): readonly StepId[] {
   return steps.filter(({ id }) => !steps.some(({ needs }) => needs.includes(id))).map(({ id }) => id)
 }

@@ -10,13 +10,13 @@ export const TEST_IMAGE_REPOSITORY = 'runbook/check'
  * Returns how to connect to DTR for copying images. Uses the replicas' addresses, since DTR's host name may point at the new registry.
  * @param caReplica the replica that provides the CA certificate if the playbook has none
  */
-export function buildDtrEndpoint({ topology, ucp, dtr }: DtrTopology, donor: ReplicaSpec): ImageRegistry {
+export function buildDtrEndpoint({ topology, ucp, dtr }: DtrTopology, caReplica: ReplicaSpec): ImageRegistry {
   const { adminUsername: username, adminPassword: password } = ucp
   return {
     url: dtr.externalUrl,
     members: dtr.replicas.map(({ host, httpsPort }) => hostEndpoint(topology, host, httpsPort)),
     ca: dtr.certificates?.ca ?? {
-      fact: { fact: 'dtr.ca', host: donor.host, args: { port: donor.httpsPort } },
+      fact: { fact: 'dtr.ca', host: caReplica.host, args: { port: caReplica.httpsPort } },
       pick: 'pem',
     },
     login: { username, password },

@@ -4,7 +4,6 @@ import type { Simulation, SimulatedHost } from '../../twin/simulation.ts'
 /** Operating system state of a simulated host, stored in `state.os`. */
 export interface OsState {
   hostname: string
-  /** Address at which other hosts reach this host. */
   address: string
   distribution: string
   release: string
@@ -105,6 +104,7 @@ function padVersion(version: string): string {
 
 export function getOsState(simulation: Simulation, host: string): OsState {
   const os = simulation.hosts[host]?.state['os']
-  if (os === undefined) throw new Error(`${host} has no state.os; make it with bareHost`)
+  if (os === undefined)
+    throw new Error(`the simulated host ${host} has no state.os; create it with createBareHost`)
   return os as unknown as OsState
 }

@@ -52,7 +52,6 @@ export function describeListener({ program, unit }: Listener): string {
 
 type Listeners = { readonly [port: string]: Listener }
 
-/** Makes an unrelated program listen on a port of a simulated host. */
 export function occupyPort(simulation: Simulation, host: HostName, port: number, occupant: Listener): void {
   const state = simulation.hosts[host]?.state
   if (state) state['listeners'] = { ...(state['listeners'] as Listeners | undefined), [port]: occupant }

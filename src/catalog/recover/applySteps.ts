@@ -54,8 +54,8 @@ export function reuseApplySteps(
     const play = product.plays['present'] ?? product.plays.converge
     return [
       {
-        of: product.name,
-        asks: topology => (isWanted(withoutLost(topology)) ? product.asks(withoutLost(topology)) : []),
+        productName: product.name,
+        listQueries: topology => (isWanted(withoutLost(topology)) ? product.asks(withoutLost(topology)) : []),
         play: context => {
           const topology = effectiveTopology(context.topology, context.facts)
           const facts = markLostNodesDown(context.facts, lostHosts)
@@ -82,7 +82,6 @@ export const hostSetupKinds = {
   docker: ['docker.install', 'docker.start'],
   images: ['images.pull', 'images.load'],
 } as const
-/** The kinds of steps that start, remove and join DTR replicas. */
 export const dtrMembershipKinds = [
   'dtr.clear',
   'dtr.start',

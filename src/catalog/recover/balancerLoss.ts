@@ -1,6 +1,6 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { readRuntimeStates } from '../loadBalancer/facts.ts'
+import { readBalancerServerStates } from '../loadBalancer/facts.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { balancerStatus } from '../loadBalancer/status.ts'
 import { isRolloutUnfinished } from '../registry/rollout.ts'
@@ -51,7 +51,7 @@ function hasMissingBackends(topology: Topology, facts: Facts): boolean {
   if (spec?.kind === 'external') return balancerStatus(topology, facts).some(row => row.state === 'degraded')
   const isConfiguredAndUndrained = (serverState: string | undefined): boolean =>
     serverState === 'up' || serverState === 'down'
-  const balancers = readRuntimeStates(spec, facts).filter(balancer => !!balancer)
+  const balancers = readBalancerServerStates(spec, facts).filter(balancer => !!balancer)
   return listPools(topology).some(({ name, servers }) =>
     servers.some(({ host }) =>
       balancers.some(balancer => !isConfiguredAndUndrained(balancer.servers[name]?.[host])),

@@ -66,7 +66,7 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
     },
     parts: lostHosts =>
       reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part =>
-        part.of === 'docker' ? { ...part, play: planUnlockManagers(lostHosts) } : part,
+        part.productName === 'docker' ? { ...part, play: planUnlockManagers(lostHosts) } : part,
       ),
   })
 }

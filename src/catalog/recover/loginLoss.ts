@@ -11,10 +11,10 @@ import { isEngineDown, getSwarmHealth, formatHostList, refuseRecipe, assessDtr }
 
 /** If DTR logins fail because the UCP manager that verifies them is down, plans pointing DTR at a healthy manager. */
 export function buildLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
-  const { asks } = buildDtrRepairPart(lostHosts)
+  const { listQueries } = buildDtrRepairPart(lostHosts)
   return {
-    of: 'dtr',
-    ...(asks && { asks }),
+    productName: 'dtr',
+    ...(listQueries && { listQueries }),
     play: ({ topology, facts, after }) => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)

@@ -64,12 +64,11 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-/** Returns the repair steps, host queries and checks that DTR contributes to a recovery procedure. */
 export function buildDtrRepairPart(lostHosts: readonly HostName[]): RecipePart {
   return {
-    of: 'dtr',
+    productName: 'dtr',
     play: planDtrRepair(lostHosts),
-    asks: topology => {
+    listQueries: topology => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       if (!dtrTopology) return []
       const { replicas } = dtrTopology.dtr

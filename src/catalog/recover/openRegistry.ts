@@ -88,16 +88,16 @@ function repairUnhealthyMembers(
   // Include the host setup steps, because a registry in containers needs Docker Engine.
   return reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(part => ({
     ...part,
-    asks: topology => [
-      ...(part.asks?.(topology) ?? []),
-      ...(part.of === 'storage' ? listStorageMarkerQueries(withoutLostHosts(topology, lost)) : []),
+    listQueries: topology => [
+      ...(part.listQueries?.(topology) ?? []),
+      ...(part.productName === 'storage' ? listStorageMarkerQueries(withoutLostHosts(topology, lost)) : []),
     ],
     play: context => {
       const { topology, facts } = context
       const members = groupHostsByState({ topology, facts, lost })
       const steps = part.play(context)
       // With no facts yet, this is a trial plan that only shows which secrets are needed, so keep every step.
-      if (part.of !== 'registry' || !members || facts.size === 0) return steps
+      if (part.productName !== 'registry' || !members || facts.size === 0) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [
         ...unhealthy,

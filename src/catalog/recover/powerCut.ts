@@ -119,10 +119,10 @@ function canElectLeader({ topology, facts, lost }: RecoveryContext): boolean {
   const remaining = managers.filter(host => !lost.includes(host))
   if (findManagersWithQuorum(remaining, facts).length > 0) return remaining.length > managers.length / 2
   const voters = remaining.filter(host => !isKnownNonManager(host, facts))
-  const stayingOff = findStoppedSwarmHosts(topology, facts).filter(
+  const stoppedManagersNotInPlaybook = findStoppedSwarmHosts(topology, facts).filter(
     ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
   )
-  return voters.length > (managers.length + stayingOff.length) / 2
+  return voters.length > (managers.length + stoppedManagersNotInPlaybook.length) / 2
 }
 
 function buildWaitStep(
@@ -176,13 +176,13 @@ export const powerCut: Recipe = defineRecipe({
     ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
       ...part,
       // Skip the preflight and quorum checks: they need a running cluster, and starting services cannot break a quorum.
-      ...(part.of !== 'os' && { findings: () => [], quorums: () => [] }),
-      ...(part.of === 'docker' && { play: startEngines(lostHosts) }),
+      ...(part.productName !== 'os' && { findings: () => [], quorums: () => [] }),
+      ...(part.productName === 'docker' && { play: startEngines(lostHosts) }),
     })),
     {
-      of: 'dtr',
+      productName: 'dtr',
       play: startReplicas(lostHosts),
-      asks: topology => listDtrQueries(withoutLostHosts(topology, lostHosts)),
+      listQueries: topology => listDtrQueries(withoutLostHosts(topology, lostHosts)),
     },
   ],
 })

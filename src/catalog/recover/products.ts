@@ -19,9 +19,9 @@ function removeEngineVersionChecks(step: Step): Step {
 
 /** The steps and checks that one product contributes to a recovery procedure. */
 export interface RecipePart {
-  readonly of: string
+  readonly productName: string
   readonly play: StepPlanner
-  readonly asks?: (topology: Topology) => readonly FactRef[]
+  readonly listQueries?: (topology: Topology) => readonly FactRef[]
   readonly quorums?: (topology: Topology, facts: Facts) => readonly Quorum[]
   readonly findings?: (topology: Topology, facts: Facts) => readonly Finding[]
 }
@@ -43,15 +43,15 @@ function buildRecoveryProducts(
   applies: Recipe['applies'],
   lost: readonly HostName[],
 ): readonly Product[] {
-  const last = parts.at(-1)?.of
+  const last = parts.at(-1)?.productName
   return products.map(product => {
-    const part = parts.find(({ of }) => of === product.name)
+    const part = parts.find(({ productName }) => productName === product.name)
     if (!part) return disableProduct(product)
     const isLastPart = product.name === last
     return {
       ...disableProduct(product),
       wanted: () => true,
-      asks: part.asks ?? (() => []),
+      asks: part.listQueries ?? (() => []),
       plays: { converge: context => part.play(context).map(removeEngineVersionChecks) },
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [

@@ -126,9 +126,10 @@ export function buildQuorumRecoveryParts(
   const parts = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
   const noFindings = () => []
   return parts.map(part => {
-    if (part.of === section) return { ...part, play: planNewManagerCluster(lostHosts), findings: noFindings }
+    if (part.productName === section)
+      return { ...part, play: planNewManagerCluster(lostHosts), findings: noFindings }
     // Drop the diagnostics about the missing swarm leader, since that is what this recovery repairs.
-    return part.of === 'os' && part.findings ? part : { ...part, findings: noFindings }
+    return part.productName === 'os' && part.findings ? part : { ...part, findings: noFindings }
   })
 }
 

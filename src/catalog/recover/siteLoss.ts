@@ -24,7 +24,7 @@ function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
 }
 
 /** Marks the lost hosts for removal from the cluster. Lost workers stay in the swarm, because they reconnect by themselves. */
-function removeLostHostsKeepingWorkers(topology: Topology, lostHosts: readonly HostName[]): Topology {
+function withoutLostHostsButKeepWorkerNodes(topology: Topology, lostHosts: readonly HostName[]): Topology {
   const remainingTopology = withoutLostHosts(topology, lostHosts)
   const lostManagerHosts = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
   const { absent } = remainingTopology
@@ -33,22 +33,22 @@ function removeLostHostsKeepingWorkers(topology: Topology, lostHosts: readonly H
   return { ...remainingTopology, absent: { ...absent, nodes: nodesToRemove } }
 }
 
-function planManagerRecovery(lost: readonly HostName[]): StepPlanner {
+function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
-    const recovery = { topology: context.topology, facts: context.facts, lost }
+    const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
     // With no facts yet, this is a trial plan that only shows which secrets are needed, so assume the worst case: a lost quorum.
     if (context.facts.size === 0 || needsNewManagerCluster(recovery))
-      return planNewManagerCluster(lost)(context)
-    const topology = removeLostHostsKeepingWorkers(context.topology, lost)
+      return planNewManagerCluster(lostHosts)(context)
+    const topology = withoutLostHostsButKeepWorkerNodes(context.topology, lostHosts)
     return filterStepsByKind(convergeUcp({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
   }
 }
 
-function planDtrRecovery(lost: readonly HostName[]): StepPlanner {
+function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
-    const recovery = { topology: context.topology, facts: context.facts, lost }
-    if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planDtrRepair(lost)(context)
-    const topology = withoutLostHosts(context.topology, lost)
+    const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
+    if (context.facts.size === 0 || mayDtrHaveLostQuorum(recovery)) return planDtrRepair(lostHosts)(context)
+    const topology = withoutLostHosts(context.topology, lostHosts)
     return asDtrTopology(topology)
       ? filterStepsByKind(convergeDtr({ ...context, topology }), dtrMembershipKinds)
       : []
@@ -76,13 +76,13 @@ export const siteLoss: Recipe = defineRecipe({
     'dtr-replica-loss',
   ],
   applies: context => {
-    const { topology, lost } = context
+    const { topology, lost: lostHosts } = context
     const includesManagerAndReplica =
-      lost.some(host => topology.ucp?.managers.includes(host)) &&
-      lost.some(host => topology.dtr?.replicas.some(replica => replica.host === host))
+      lostHosts.some(host => topology.ucp?.managers.includes(host)) &&
+      lostHosts.some(host => topology.dtr?.replicas.some(replica => replica.host === host))
     if (!includesManagerAndReplica) {
       const reason =
-        lost.length === 0
+        lostHosts.length === 0
           ? 'no site was named with --without'
           : 'the lost hosts do not include both a manager and a DTR replica'
       return refuseRecipe('dc-loss', reason)
@@ -97,7 +97,7 @@ export const siteLoss: Recipe = defineRecipe({
   },
   parts: lostHosts => [
     ...buildQuorumRecoveryParts(lostHosts).map(part =>
-      part.of === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
+      part.productName === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
     ),
     { ...buildDtrRepairPart(lostHosts), play: planDtrRecovery(lostHosts) },
   ],

@@ -131,26 +131,29 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
     if (!dtrTopology) return []
     const context = createDtrContext(dtrTopology, facts)
     const { membership } = context.changes
+    const [isReplacement, wipeLeftovers] = [false, true]
     const steps = dtrTopology.dtr.replicas
       .filter(replica => replica !== context.donor)
       .map(replica =>
         membership.members.some(member => member.id === replica.id)
           ? buildStartReplicaStep(context, replica, [])
-          : buildJoinReplicaStep(context, replica, [], false, true),
+          : buildJoinReplicaStep(context, replica, [], isReplacement, wipeLeftovers),
       )
     return chainSteps(after, [...steps, buildVerifyClusterStep(context, [])])
   }
 }
 
-function adaptPartToRejoin(part: RecipePart, lost: readonly HostName[]): RecipePart {
+function withSiteRejoinSteps(part: RecipePart, lost: readonly HostName[]): RecipePart {
   const planRejoin: StepPlanner = context =>
-    getClusterSectionName(context.topology) === part.of ? planNodeRejoin(lost)(context) : []
+    getClusterSectionName(context.topology) === part.productName ? planNodeRejoin(lost)(context) : []
   const planWithoutStartingRemovedManagers: StepPlanner = context => {
     const removed = findRemovedManagers({ ...context, lost })
     return part.play(context).filter(({ kind, host }) => kind !== 'docker.start' || !removed.includes(host))
   }
-  if (part.of === 'docker') return { ...part, play: planWithoutStartingRemovedManagers }
-  return part.of === 'ucp' || part.of === 'swarm' ? { ...part, play: planRejoin, findings: () => [] } : part
+  if (part.productName === 'docker') return { ...part, play: planWithoutStartingRemovedManagers }
+  return part.productName === 'ucp' || part.productName === 'swarm'
+    ? { ...part, play: planRejoin, findings: () => [] }
+    : part
 }
 
 export const siteRejoin: Recipe = defineRecipe({
@@ -187,7 +190,7 @@ export const siteRejoin: Recipe = defineRecipe({
   },
   parts: lost => [
     ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(part =>
-      adaptPartToRejoin(part, lost),
+      withSiteRejoinSteps(part, lost),
     ),
     { ...buildDtrRepairPart(lost), play: planReplicaRejoin(lost) },
   ],

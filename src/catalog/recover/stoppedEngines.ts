@@ -17,7 +17,6 @@ export interface FoundReplica {
   readonly version: string
   readonly httpsPort?: number
   readonly running: boolean
-  /** True if the replica has all of its containers. */
   readonly complete: boolean
 }
 

@@ -87,14 +87,14 @@ export const openRegistryTotalLoss: Recipe = defineRecipe({
     const imagesQuery = storedImagesQuery(remainingTopology)
     // Allow this recovery if the storage has no images, or if it is an object store, whose content runbook cannot check.
     if (imagesQuery === undefined || lookUpAnswer(imagesQuery, facts) === null) return []
-    const reason = `${imagesQuery.host} sees images in the storage, or could not look`
+    const reason = `${imagesQuery.host} found images in the storage, or could not read it`
     return refuseRecipe(name, reason, ['storage'])
   },
   parts: lostHosts => [
     {
-      of: 'backup',
+      productName: 'backup',
       play: () => [],
-      asks: topology => {
+      listQueries: topology => {
         const imagesQuery = storedImagesQuery(withoutLostHosts(topology, lostHosts))
         return imagesQuery === undefined ? [] : [imagesQuery]
       },
@@ -137,7 +137,7 @@ function totalLossRecipe(section: ClusterSection): Recipe {
     },
     parts: lostHosts =>
       reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(part =>
-        part.of === section ? { ...part, findings: backupRequiredFindings(name) } : part,
+        part.productName === section ? { ...part, findings: backupRequiredFindings(name) } : part,
       ),
   })
 }

@@ -34,8 +34,8 @@ export function checkJoinDuringUpgrade(context: RecoveryContext): readonly Findi
     ({ id, host }) => !context.lost.includes(host) && !isIntactMember(id),
   )
   if (joining.length === 0) return []
-  const message = `an upgrade stopped half way, and ${formatHostList(joining.map(({ host }) => host))} would join before it has ended`
-  const help = `runbook apply FILE takes lost members out, ends the upgrade and joins them anew; one that runs and is not well is named there: 'absent: {replicas: ["${joining[0]?.id ?? ''}"]}'`
+  const message = `a DTR upgrade was interrupted, and ${formatHostList(joining.map(({ host }) => host))} would join DTR before that upgrade is finished`
+  const help = `runbook apply FILE removes the lost replicas, finishes the upgrade and joins them again. If a replica is running but unhealthy, first list it in the playbook: 'absent: {replicas: ["${joining[0]?.id ?? ''}"]}'`
   return [createDtrFinding('RB0894', ['dtr', 'replicas'], message, help)]
 }
 

@@ -43,7 +43,6 @@ export const enginePages: readonly RulePage[] = [
 
 const createFinding = createFindingFactory([...containerPages, ...enginePages])
 
-/** Checks the playbook's settings for a registry that runs in a container. */
 export function listContainerRuleFindings({ storage }: Topology, spec: RegistrySpec): readonly Finding[] {
   const { image, version, port, uid } = spec
   if (image === undefined) return []
@@ -79,7 +78,7 @@ export function reportHostsWithoutEngine(topology: Topology, facts: Facts): read
     if (lookUpAnswer(query, facts) !== null) return []
     const message = `${query.host} has no Docker Engine to run the registry's image`
     const help =
-      "install it there, or add 'docker' with a package source; without 'image' the registry comes as a package"
+      "install Docker Engine there, or add 'docker' with a package source to the playbook; or delete 'registry.image' to install the registry as a package"
     return [{ ...createFinding('RB1053', ['registry', 'image'], message, help), host: query.host }]
   })
 }

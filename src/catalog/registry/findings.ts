@@ -5,11 +5,11 @@ import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { listenerQuery, describeListener } from '../os/listener.ts'
-import { buildSeesMarkersCheck } from '../storage/facts.ts'
+import { buildHostSeesMarkerFilesCheck } from '../storage/facts.ts'
 import { findDirectStorage } from '../storage/target.ts'
 import { accountQuery } from './account.ts'
 import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from './facts.ts'
-import { describeNfsMount } from './mount.ts'
+import { planNfsMount } from './mount.ts'
 import { REGISTRY_UNIT } from './paths.ts'
 import { RESTART_SECONDS } from './plays/member.ts'
 import {
@@ -140,9 +140,9 @@ function findImagesLeftBehind(
   const { host, oldStorage } = moving
   const target = findDirectStorage(topology.storage)
   const isCopied =
-    target !== undefined && checkHolds(buildSeesMarkersCheck(topology, target, host, [host]), facts)
+    target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
   if (isCopied) return []
-  const newStorage = describeNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
+  const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
   return [
     {
       code: 'RB1057',

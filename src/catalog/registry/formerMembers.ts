@@ -36,7 +36,7 @@ export function listStorageMarkerQueries(topology: Topology) {
 }
 
 /** Returns the hosts that left a marker file in the registry's shared storage but are no longer in `registry.hosts`. */
-export function findFormerMembersByMarker(topology: Topology, facts: Facts): readonly HostName[] {
+export function findFormerRegistryHosts(topology: Topology, facts: Facts): readonly HostName[] {
   return listStorageMarkerQueries(topology)
     .flatMap(query => Object.keys(objectOrEmpty(getProperty(lookUpAnswer(query, facts), 'marks'))))
     .filter(host => !topology.registry?.hosts.includes(host))
@@ -45,13 +45,16 @@ export function findFormerMembersByMarker(topology: Topology, facts: Facts): rea
 
 /** Reports hosts removed from `registry.hosts` as errors, since they might still accept pushes during garbage collection. */
 export function reportHostsBlockingGarbageCollection(topology: Topology, facts: Facts): readonly Finding[] {
-  const findings = findFormerMembersByMarker(topology, facts).map(host =>
-    reportFormerMember(topology, host, 'RB1052', 'error'),
+  const findings = findFormerRegistryHosts(topology, facts).map(host =>
+    reportFormerRegistryHost(topology, host, 'RB1052', 'error'),
   )
-  return applyAcceptances(topology, formerMemberPages, [...findings, ...reportUnreadMarkers(topology, facts)])
+  return applyAcceptances(topology, formerMemberPages, [
+    ...findings,
+    ...reportUnreadableStorageMarkers(topology, facts),
+  ])
 }
 
-function reportUnreadMarkers(topology: Topology, facts: Facts): readonly Finding[] {
+function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): readonly Finding[] {
   // An unreadable S3 bucket is no error here: runbook reads only the current hosts' marker files from S3, and never finds former hosts.
   if (topology.storage.kind === 's3') return []
   return listStorageMarkerQueries(topology).flatMap(query => {
@@ -66,13 +69,13 @@ function reportUnreadMarkers(topology: Topology, facts: Facts): readonly Finding
 
 /** Warns of hosts removed from `registry.hosts` whose registry this run does not stop. */
 export function reportUnprunedFormerMembers(topology: Topology, facts: Facts): readonly Finding[] {
-  const findings = findFormerMembersByMarker(topology, facts)
+  const findings = findFormerRegistryHosts(topology, facts)
     .filter(host => !listHostsToPrune(topology).includes(host))
-    .map(host => reportFormerMember(topology, host, 'RB1054', 'warning'))
+    .map(host => reportFormerRegistryHost(topology, host, 'RB1054', 'warning'))
   return applyAcceptances(topology, formerMemberPages, findings)
 }
 
-function reportFormerMember(
+function reportFormerRegistryHost(
   topology: Topology,
   host: HostName,
   code: string,

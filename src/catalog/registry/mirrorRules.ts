@@ -29,7 +29,6 @@ const createFinding = createFindingFactory(mirrorPages)
 const USES_TOKENS =
   /^https:\/\/([^/]+\.)?(docker\.io|ghcr\.io|quay\.io|gcr\.io|pkg\.dev|azurecr\.io|gitlab\.com)(:443)?$/i
 
-/** Checks the settings of a mirror that logs in to its upstream registry. */
 export function listMirrorRuleFindings(spec: RegistrySpec): readonly Finding[] {
   const { mirrorOf, version, users, tokenServer } = spec
   if (mirrorOf?.login === undefined) return []

@@ -13,7 +13,7 @@ import { hasAccount, simulateHostScript } from './modelHost.ts'
 import { managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
 import {
   simulateHttpStatus,
-  readCurrentFiles,
+  readRegistryFilesOnDisk,
   isStoreFull,
   loadUnitFiles,
   NO_SPACE,
@@ -39,7 +39,7 @@ export const registryModel: CommandModel = (line, host, simulation) => {
     return { tookMs: 2_000, finish: later => simulateRegistryRemoval(later, host, firstArg) }
   if (verb === 'pulled') return simulateImageVersionQuery(simulation, host, firstArg)
   if (verb === 'member') return simulateRegistryStatusScript(simulation, host, Number(firstArg))
-  if (verb === 'settings') return simulateSettingsProbe(simulation, host)
+  if (verb === 'settings') return simulateRegistrySettingsQuery(simulation, host)
   if (verb === 'running') return simulateLoadedSettingsScript(simulation, host, line.stdin ?? '')
   if (verb === 'client') return simulateClient(simulation, host, args)
   if (verb === 'start') return simulateRegistryServiceStart(simulation, host)
@@ -130,7 +130,7 @@ function simulateRegistryRemoval(simulation: Simulation, host: string, clusterNa
 
 function simulateRegistryStatusScript(simulation: Simulation, host: string, port: number): Exit {
   const loadedFiles = getLoadedFiles(simulation, host)
-  const currentFiles = readCurrentFiles(simulation, host)
+  const currentFiles = readRegistryFilesOnDisk(simulation, host)
   const packageVersion = getOsState(simulation, host).packages[REGISTRY_UNIT]
   const version = readImageVersion(loadedFiles) ?? packageVersion ?? readImageVersion(currentFiles)
   if (version === undefined) return exit(NOT_FOUND)
@@ -156,14 +156,14 @@ function readImageVersion(files: LoadedFiles | undefined): string | undefined {
   return files?.[registryPaths.image]?.trim().split(' ')[1]
 }
 
-function simulateSettingsProbe(simulation: Simulation, host: string): Exit {
+function simulateRegistrySettingsQuery(simulation: Simulation, host: string): Exit {
   const files = simulation.hosts[host]?.files ?? {}
   const unit = files[registryPaths.unit]?.content ?? ''
   const [, user, image] = / --user (\d+):.* (\S+) serve /.exec(unit) ?? []
   const version =
     image === undefined
       ? getOsState(simulation, host).packages[REGISTRY_UNIT]
-      : readImageVersion(readCurrentFiles(simulation, host))
+      : readImageVersion(readRegistryFilesOnDisk(simulation, host))
   const config = files[registryPaths.config]?.content
   if (version === undefined || config === undefined) return exit(NOT_FOUND)
   const uid = user ?? /^User=(.*)$/m.exec(unit)?.[1] ?? '0'

@@ -14,7 +14,9 @@ export function simulateClient(
   from: string,
   [url = '', , manifest = '', , push]: readonly string[],
 ): Exit {
-  const members = (url.includes('//127.0.0.1:') ? [from] : listReachableMembers(simulation)).flatMap(host => {
+  const members = (
+    url.includes('//127.0.0.1:') ? [from] : listRegistryHostsReachableByClients(simulation)
+  ).flatMap(host => {
     const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
       getLoadedFiles(simulation, host) ?? {}
     if (config === undefined) return []
@@ -36,7 +38,7 @@ export function simulateClient(
   return exit(0, `pull=ok\npush=${refusals.find(([applies]) => applies)?.[1] ?? 'ok'}\n`)
 }
 
-function listReachableMembers(simulation: Simulation): readonly string[] {
+function listRegistryHostsReachableByClients(simulation: Simulation): readonly string[] {
   const hosts = Object.keys(simulation.hosts)
   const balancersWithHealthChecks = hosts.filter(
     host => listUpServers(simulation, host, 'registry') !== undefined,

@@ -8,7 +8,7 @@ import { parseNfsUrl } from '../storage/target.ts'
 import { registryPaths } from './paths.ts'
 
 /** Returns the source and the mount operations for the playbook's NFS export, or undefined for other kinds of storage. */
-export function describeNfsMount({ storage }: Topology, host: HostName) {
+export function planNfsMount({ storage }: Topology, host: HostName) {
   const nfsUrl = storage.kind === 'nfs' ? parseNfsUrl(storage.url) : undefined
   if (storage.kind !== 'nfs' || !nfsUrl) return undefined
   const source = `${nfsUrl.server}:${nfsUrl.export}`
@@ -18,7 +18,7 @@ export function describeNfsMount({ storage }: Topology, host: HostName) {
 
 /** Returns the NFS export that a registry host has mounted, if the export or its mount options differ from the playbook's. */
 export function findOutdatedNfsExport(topology: Topology, facts: Facts, host: HostName): string | undefined {
-  const [mountCheck] = describeNfsMount(topology, host)?.change.goal ?? []
+  const [mountCheck] = planNfsMount(topology, host)?.change.goal ?? []
   if (mountCheck === undefined || checkHolds(mountCheck, facts)) return undefined
   const currentMount = getProperty(lookUpAnswer(mountCheck, facts), 'now')
   const mountedSource = getProperty(currentMount, 'source')

@@ -3,12 +3,12 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { buildInServiceChecks } from '../loadBalancer/drain.ts'
-import { readRuntimeStates } from '../loadBalancer/facts.ts'
+import { readBalancerServerStates } from '../loadBalancer/facts.ts'
 import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../loadBalancer/rolling.ts'
 import { renderRegistryConfig } from './config.ts'
 import { registryMemberQuery, getUrlScheme } from './facts.ts'
 import { type Endpoint, registryPools } from './pool.ts'
-import { describeNfsMount, findOutdatedNfsExport } from './mount.ts'
+import { planNfsMount, findOutdatedNfsExport } from './mount.ts'
 import { runningQuery, parseStorageLocation } from './running.ts'
 import { buildRestartFinishedCheck, buildRegistryHostChecks } from './desiredState.ts'
 
@@ -45,15 +45,15 @@ function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, h
   const member = lookUpAnswer(registryMemberQuery(spec, host), facts)
   if (member === undefined) {
     const port =
-      readRuntimeStates(topology.loadBalancer, facts).find(Boolean)?.endpoints?.['registry']?.[host]?.port ??
-      spec.port
+      readBalancerServerStates(topology.loadBalancer, facts).find(Boolean)?.endpoints?.['registry']?.[host]
+        ?.port ?? spec.port
     const oldEndpoint = { port, scheme: getUrlScheme(spec) }
     return { host, state: 'unknown', hasOldSecret: false, ...(port !== spec.port && { oldEndpoint }) }
   }
   const running = lookUpAnswer(runningQuery(spec, host), facts)
   const hasOldEndpoint = !!running && (running.port !== spec.port || running.scheme !== getUrlScheme(spec))
   const oldExport = findOutdatedNfsExport(topology, facts, host)
-  const isSameExport = oldExport === describeNfsMount(topology, host)?.source
+  const isSameExport = oldExport === planNfsMount(topology, host)?.source
   const hasOldLocation = !!running && running.storage !== getDesiredStorageLocation(topology, spec)
   const replacedExport = isSameExport ? undefined : oldExport
   const oldStorage = hasOldLocation ? running.storage : replacedExport
@@ -105,7 +105,7 @@ export function balancerOpsFor(
   order: readonly MemberState[],
   host: HostName,
 ): BalancerOps {
-  const balancerViews = readRuntimeStates(topology.loadBalancer, facts).map(
+  const balancerViews = readBalancerServerStates(topology.loadBalancer, facts).map(
     state => state?.servers['registry'] ?? {},
   )
   const isNew = ({ host: name }: MemberState): boolean =>

@@ -81,7 +81,6 @@ export const registryRulePages: readonly RulePage[] = [
 
 const createFinding = createFindingFactory(registryRulePages)
 
-/** Checks the open registry's settings in the playbook, without contacting hosts. */
 export function checkRegistrySpec(topology: Topology): readonly Finding[] {
   const { registry } = topology
   if (registry === undefined) return []
@@ -132,7 +131,8 @@ function checkExternalUrl({ loadBalancer }: Topology, { externalUrl }: RegistryS
   const defaultPort = protocol === 'https:' ? 443 : 80
   const urlPort = Number(port || defaultPort)
   if (frontend.name.toLowerCase() === stripIpv6Brackets(hostname) && frontend.port === urlPort) return []
-  const message = `the external URL leads to ${hostname} port ${urlPort}, the balancer is ${frontend.name} port ${frontend.port}`
-  const help = "delete 'externalUrl', or write the balancer's name and port"
+  const message = `the external URL points to ${hostname} port ${urlPort}, but the load balancer is at ${frontend.name} port ${frontend.port}`
+  const help =
+    "delete 'registry.externalUrl' from the playbook, or set it to the load balancer's name and port"
   return [createFinding('RB1006', ['registry', 'externalUrl'], message, help)]
 }

@@ -5,7 +5,6 @@ import type { HostName, Json } from '../../plan/step.ts'
 import { parseKeyValueLines, getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
 import { registryPaths, REGISTRY_UNIT } from './paths.ts'
 
-/** The settings of an existing registry, without secrets. */
 export type RegistrySettings = {
   readonly version: string
   readonly port: number
@@ -117,7 +116,8 @@ export const settingsFact: Fact<RegistrySettings> = {
 const NOT_DRIVERS = ['cache', 'delete', 'maintenance', 'redirect', 'tag']
 
 function parseConfigYaml(text: string): Json | undefined {
-  if (yaml === undefined) throw new Error('registry.settings was asked, and its reader was not loaded')
+  if (yaml === undefined)
+    throw new Error('loadSettingsReader() must be awaited before registry.settings is queried')
   try {
     return yaml.parse(text) as Json
   } catch {
@@ -132,6 +132,6 @@ function valueAt(config: Json | undefined, dottedPath: string): Json | undefined
 const objectAt = (config: Json | undefined, path: string) => objectOrEmpty(valueAt(config, path))
 const stringAt = (config: Json | undefined, path: string) => stringOrEmpty(valueAt(config, path))
 
-export function dtrSettingsQuery(host: HostName): TypedQuery<RegistrySettings> {
+export function registrySettingsQuery(host: HostName): TypedQuery<RegistrySettings> {
   return factQuery(settingsFact, host)
 }

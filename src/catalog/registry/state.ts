@@ -8,7 +8,7 @@ import { managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
 /** File contents by path, as a simulated registry loaded them at its start. Stored in `simulation.hosts[h].state.registry`. */
 export type LoadedFiles = { readonly [path: string]: string }
 
-export function readCurrentFiles(simulation: Simulation, host: string): LoadedFiles {
+export function readRegistryFilesOnDisk(simulation: Simulation, host: string): LoadedFiles {
   const files = simulation.hosts[host]?.files ?? {}
   return Object.fromEntries(
     managedFiles.flatMap(path => (files[path] === undefined ? [] : [[path, files[path].content]])),
@@ -30,13 +30,12 @@ export function loadUnitFiles(simulation: Simulation, host: string): void {
   const simulatedHost = simulation.hosts[host]
   const unitText = simulatedHost?.files[registryPaths.unit]?.content
   const isNamedInUnit = (path: string): boolean => unitText === undefined || unitText.includes(path)
-  const loadedFiles = Object.entries(readCurrentFiles(simulation, host)).filter(([path]) =>
+  const loadedFiles = Object.entries(readRegistryFilesOnDisk(simulation, host)).filter(([path]) =>
     isNamedInUnit(path),
   )
   if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loadedFiles)
 }
 
-/** Returns the name of the simulated store that a registry configuration points to on this host. */
 export function resolveStoreName(simulation: Simulation, host: string, config: string): string {
   const rootDirectory = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
   const hostSuffix = getStorageHost(simulation, host).ownDisk ? `@${host}` : ''

@@ -25,7 +25,6 @@ export const tokenPages: readonly RulePage[] = [
 const createFinding = createFindingFactory(tokenPages)
 const ADD = "add 'rootCertBundle'"
 
-/** Checks the playbook's token server settings. */
 export function checkTokenServerSpec({ tokenServer, users, version }: RegistrySpec): readonly Finding[] {
   if (tokenServer === undefined) return []
   const path = ['registry', 'tokenServer']

@@ -4,7 +4,6 @@ import { findDirectStorage } from '../storage/target.ts'
 import { getStorageFolder } from './config.ts'
 import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
-/** Lists the files that the registry reads when it starts. */
 function listStartupFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
   return [
     registryPaths.config,

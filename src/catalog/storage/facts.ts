@@ -75,7 +75,7 @@ export function storageMarkersQuery(topology: Topology, target: DirectStorage, h
 }
 
 /** Builds a check that `host` sees the marker files that all `writers` have written to the shared storage. */
-export function buildSeesMarkersCheck(
+export function buildHostSeesMarkerFilesCheck(
   topology: Topology,
   target: DirectStorage,
   host: HostName,
@@ -94,5 +94,5 @@ export function storageToolsQuery(host: HostName) {
 /** Returns checks that the storage is really shared: every replica host sees the marker file of every other host. */
 export function buildSharedStorageChecks(topology: Topology, target: DirectStorage): readonly Check[] {
   const hosts = replicaHosts(topology)
-  return hosts.map(host => buildSeesMarkersCheck(topology, target, host, hosts))
+  return hosts.map(host => buildHostSeesMarkerFilesCheck(topology, target, host, hosts))
 }

@@ -8,22 +8,22 @@ import { canTestStorage } from './plays/converge.ts'
 
 export function checkSharedStorage(topology: Topology, facts: Facts): readonly Finding[] {
   return applyAcceptances(topology, storageFindingPages, [
-    ...findOtherClusters(topology, facts),
+    ...reportOtherClustersInStorage(topology, facts),
     ...findUnreadableStorage(topology, facts),
   ])
 }
 
 /** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */
-function findOtherClusters(topology: Topology, facts: Facts): readonly Finding[] {
+function reportOtherClustersInStorage(topology: Topology, facts: Facts): readonly Finding[] {
   const target = findDirectStorage(topology.storage)
   if (!target) return []
-  const others = replicaHosts(topology).flatMap(
+  const otherClusters = replicaHosts(topology).flatMap(
     host => lookUpAnswer(storageMarkersQuery(topology, target, host), facts)?.others ?? [],
   )
-  if (others.length === 0) return []
-  const names = [...new Set(others)].join(', ')
+  if (otherClusters.length === 0) return []
+  const names = [...new Set(otherClusters)].join(', ')
   const message = `the registry of another cluster (${names}) already keeps its images in this storage`
-  const help = `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its marker files .runbook-${others[0]}.* from the storage`
+  const help = `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its marker files .runbook-${otherClusters[0]}.* from the storage`
   return [{ code: 'RB0872', severity: 'error', path: ['storage'], message, help }]
 }
 

@@ -7,7 +7,6 @@ const MOUNT_FAILED = 32
 const NO_NFS_CLIENT =
   'mount: /mnt: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.'
 
-/** Simulates the storage scripts and the installation of the NFS client. */
 export const storageModel: CommandModel = (line, host, simulation) => {
   const [, , , scriptName, ...args] = line.argv
   if (scriptName === 'runbook-storage-tools') {

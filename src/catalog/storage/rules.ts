@@ -98,7 +98,6 @@ export const storageRulePages: readonly RulePage[] = [
 
 const createFinding = createFindingFactory(storageRulePages)
 
-/** Checks the storage settings in the playbook, without contacting hosts. */
 export function listStorageRuleFindings(topology: Topology): readonly Finding[] {
   return applyAcceptances(topology, storageRulePages, checkStorageSpec(topology))
 }

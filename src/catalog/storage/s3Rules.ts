@@ -41,7 +41,6 @@ export const s3Pages: readonly RulePage[] = [
 
 const createFinding = createFindingFactory(s3Pages)
 
-/** Reports S3 settings that the registry's driver or its clients cannot use. */
 export function checkS3Endpoint({ dtr }: Topology, storage: S3): readonly Finding[] {
   const { endpoint } = storage
   if (endpoint === undefined) return checkAwsRegion(storage, dtr !== undefined)
@@ -52,8 +51,8 @@ export function checkS3Endpoint({ dtr }: Topology, storage: S3): readonly Findin
     return [createFinding('RB1018', path, message, help)]
   }
   if (dtr === undefined || /\.amazonaws\./i.test(endpoint)) return []
-  const message = `DTR sends clients to ${endpoint} for layers`
-  return [createFinding('RB1019', path, message, 'check that every client reaches it')]
+  const message = `DTR redirects layer downloads to ${endpoint}`
+  return [createFinding('RB1019', path, message, 'check that every client can reach that address')]
 }
 
 function checkAwsRegion(storage: S3, isDtr: boolean): readonly Finding[] {
@@ -61,7 +60,7 @@ function checkAwsRegion(storage: S3, isDtr: boolean): readonly Finding[] {
   const path = ['storage', 'region']
   if (isBuiltInRegion(region)) return []
   if (!isAwsRegion(region)) {
-    const help = "write it as in eu-central-1, or add the store's 'endpoint'"
+    const help = "use a region name such as eu-central-1, or set 'storage.endpoint' in the playbook"
     return [createFinding('RB1016', path, `'${region}' is not an AWS region`, help)]
   }
   const url = buildAwsS3Endpoint(storage)

@@ -2,7 +2,7 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { StatusRow } from '../product.ts'
-import { storageMarkersQuery, buildSeesMarkersCheck } from './facts.ts'
+import { storageMarkersQuery, buildHostSeesMarkerFilesCheck } from './facts.ts'
 import { findDirectStorage, replicaHosts } from './target.ts'
 
 export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -18,7 +18,7 @@ export function storageStatus(topology: Topology, facts: Facts): readonly Status
     const row = { item: 'storage', host }
     if (listing === undefined) return { ...row, state: 'unknown', detail: `${storage.kind}: could not tell` }
     const okDetail = `${storage.kind}: sees the markers of all ${hosts.length} replica hosts`
-    if (checkHolds(buildSeesMarkersCheck(topology, target, host, hosts), facts))
+    if (checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, hosts), facts))
       return { ...row, state: 'ok', detail: okDetail }
     if (listing?.unreadable !== undefined)
       return { ...row, state: 'degraded', detail: `${storage.kind}: ${listing.unreadable}` }

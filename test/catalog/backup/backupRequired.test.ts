@@ -67,19 +67,19 @@ const knowing = (sets: Json | undefined): Facts =>
 
 describe('what cannot be undone', () => {
   it.each([
-    ['no set at all', [], 'the managers know of no backup'],
+    ['no set at all', [], 'the managers have no record of a backup'],
     ['an old one', [set(7200)], 'the newest verified backup is s7200, 2.0 h old'],
     ['one that nobody verified', [set(60, { verified: false })], 'backup s60 is not complete and verified'],
     ['one without the registry', [set(60, { parts: ['swarm', 'ucp'] })], 'is not complete and verified'],
     [
       'one of before an upgrade',
       [set(60, { versions: { engine: '', ucp: '3.1.9', dtr: '2.7.6' } })],
-      'backup s60 is of UCP 3.1.9, which no longer runs',
+      'backup s60 was made with UCP 3.1.9, which no longer runs',
     ],
     [
       'one of before an upgrade of the registry',
       [set(60, { versions: { engine: '', ucp: '3.2.6', dtr: '2.6.15' } })],
-      'backup s60 is of DTR 2.6.15, which no longer runs',
+      'backup s60 was made with DTR 2.6.15, which no longer runs',
     ],
   ] as const)('is refused with %s', (_, sets, words) => {
     const [found, ...others] = checkBackupRequired(topology, plan, knowing(sets))

@@ -56,14 +56,15 @@ export function buildBackupSteps(
   args: CreateBackupArgs,
   after: readonly StepId[],
 ): readonly Step[] {
-  const { ucp, registry, open, swarmHost, spec } = backup
+  const { ucp, dtrSource, openRegistry, swarmHost, spec } = backup
   const steps = [buildBackUpConfigStep(backup, args)]
   if (swarmHost !== undefined) steps.push(buildBackUpSwarmStep(backup, swarmHost))
   if (ucp) steps.push(buildBackUpUcpStep(backup, ucp))
-  if (registry) steps.push(buildBackUpDtrMetadataStep(backup, registry))
-  if (registry && spec.images?.kind === 'copy') steps.push(buildBackUpDtrImagesStep(backup, registry.replica))
-  if (open?.images.kind === 'copy') steps.push(buildBackUpRegistryImagesStep(backup, open))
-  if ((registry ?? open) && spec.images?.kind === 'snapshot')
+  if (dtrSource) steps.push(buildBackUpDtrMetadataStep(backup, dtrSource))
+  if (dtrSource && spec.images?.kind === 'copy')
+    steps.push(buildBackUpDtrImagesStep(backup, dtrSource.replica))
+  if (openRegistry?.images.kind === 'copy') steps.push(buildBackUpRegistryImagesStep(backup, openRegistry))
+  if ((dtrSource ?? openRegistry) && spec.images?.kind === 'snapshot')
     steps.push(buildTakeSnapshotStep(backup, spec.images.host, spec.images.command))
   return chainSteps(after, [...steps, buildVerifyBackupStep(backup)])
 }
@@ -99,11 +100,11 @@ function buildBackupStep(
 function describeConfigBackup(
   backup: BackupContext,
 ): Pick<Step, 'title' | 'requires'> & { readonly script: readonly Value[] } {
-  const { manager, ucp, folder, registry, open, swarmHost } = backup
+  const { manager, ucp, folder, dtrSource, openRegistry, swarmHost } = backup
   if (swarmHost === undefined)
     return {
       title: 'Save the playbook, the certificate and the users',
-      requires: open ? [buildAcceptsPushesCheck(open)] : [],
+      requires: openRegistry ? [buildAcceptsPushesCheck(openRegistry)] : [],
       script: ['sh', '-c', ARCHIVE_REGISTRY_CONFIG, 'runbook-backup-open-papers', folder],
     }
   return {
@@ -113,7 +114,7 @@ function describeConfigBackup(
     // DTR's backup needs UCP to let admins schedule containers. Check that first, before any manager is stopped in vain.
     requires: [
       ucp ? buildUcpHealthyCheck(ucp, manager) : buildHasQuorumCheck(manager),
-      ...(registry ? [buildAdminSchedulingCheck(registry.ucp, manager)] : []),
+      ...(dtrSource ? [buildAdminSchedulingCheck(dtrSource.ucp, manager)] : []),
     ],
     script: ucp
       ? ['sh', '-c', ARCHIVE_UCP_CONFIG, 'runbook-backup-papers', folder, String(ucp.controllerPort)]
@@ -259,12 +260,12 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
 /** Backs up DTR's metadata. The archive goes to stdout, so the container needs no TTY and no log driver. */
 function buildBackUpDtrMetadataStep(
   backup: BackupContext,
-  registry: NonNullable<BackupContext['registry']>,
+  dtrSource: NonNullable<BackupContext['dtrSource']>,
 ): Step {
   const { facts, folder } = backup
-  const { replica, version } = registry
-  const dtr = version === '' ? registry.dtr : withDtrVersion(registry.dtr, version)
-  const run = { ...registry, dtr, manager: chooseHealthyManager(registry, facts) }
+  const { replica, version } = dtrSource
+  const dtr = version === '' ? dtrSource.dtr : withDtrVersion(dtrSource.dtr, version)
+  const run = { ...dtrSource, dtr, manager: chooseHealthyManager(dtrSource, facts) }
   const replicaFlags = ['--existing-replica-id', replica.id]
   const command = buildBootstrapperCommand(run, 'backup', replicaFlags, undefined, ['--log-driver', 'none'])
   const saveStdout = ['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('dtr')]
@@ -273,8 +274,8 @@ function buildBackUpDtrMetadataStep(
     kind: 'backup.dtr',
     title: `Archive the registry's metadata through replica ${replica.id} on ${host}`,
     requires: [
-      buildUcpHealthyCheck(registry.ucp, run.manager),
-      ...buildReplicaMinVersionChecks(registry, replica, dtr.version),
+      buildUcpHealthyCheck(dtrSource.ucp, run.manager),
+      ...buildReplicaMinVersionChecks(dtrSource, replica, dtr.version),
     ],
     run: [
       scriptOp(pullImageScript, 'runbook-dtr-image', [dtr.image], 1200),
@@ -307,15 +308,15 @@ function buildBackUpDtrImagesStep(backup: BackupContext, replica: ReplicaSpec): 
   })
 }
 
-function buildBackUpRegistryImagesStep(backup: BackupContext, open: RegistryBackup): Step {
+function buildBackUpRegistryImagesStep(backup: BackupContext, openRegistry: RegistryBackup): Step {
   const { topology, folder } = backup
   const { storage } = topology
-  const seconds = storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS
-  const scriptArgs = [folder, getStorageFolder(storage) ?? '', String(seconds)]
-  return buildBackupStep(backup, 'images', open.host, {
+  const nfsCacheSeconds = storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS
+  const scriptArgs = [folder, getStorageFolder(storage) ?? '', String(nfsCacheSeconds)]
+  return buildBackupStep(backup, 'images', openRegistry.host, {
     kind: 'backup.images',
-    title: `Archive the images as ${open.host} sees them`,
-    requires: [buildAcceptsPushesCheck(open)],
+    title: `Archive the images as ${openRegistry.host} sees them`,
+    requires: [buildAcceptsPushesCheck(openRegistry)],
     run: [
       scriptOp(ARCHIVE_REGISTRY_IMAGES, 'runbook-backup-open-images', scriptArgs, ARCHIVE_TIMEOUT_SECONDS),
       ...buildUploadArchiveOps(backup, 'images'),

@@ -30,15 +30,15 @@ export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [
 
 /** Builds the step that reads all archives back from the backup store, verifies them, and records the backup on every manager. */
 export function buildVerifyBackupStep(backup: BackupContext): Step {
-  const { manager, managers, set, spec, folder, registry, open } = backup
+  const { manager, managers, set, spec, folder, dtrSource, openRegistry } = backup
   const record = buildBackupRecord(set)
   const verified = { complete: true, verified: true }
   const hosts: { readonly [part in PartName]: HostName } = {
     papers: manager,
     swarm: backup.swarmHost ?? manager,
     ucp: manager,
-    dtr: registry?.replica.host ?? manager,
-    images: registry?.replica.host ?? open?.host ?? manager,
+    dtr: dtrSource?.replica.host ?? manager,
+    images: dtrSource?.replica.host ?? openRegistry?.host ?? manager,
   }
   return {
     ...stepDefaults,

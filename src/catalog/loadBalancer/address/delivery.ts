@@ -68,7 +68,7 @@ export function addressDeliveryQuery(spec: SharedAddressSpec, host: HostName) {
 }
 
 /** Returns the balancers that cannot reach the shared (virtual) IP address although another balancer holds it. */
-export function listCutOffBalancers(spec: SharedAddressSpec, facts: Facts): readonly HostName[] {
+export function listBalancersCutOffFromSharedIp(spec: SharedAddressSpec, facts: Facts): readonly HostName[] {
   const isHeld = spec.hosts.some(host => lookUpAnswer(holdsAddressQuery(spec.address, host), facts)?.holds)
   return isHeld
     ? spec.hosts.filter(host => lookUpAnswer(addressDeliveryQuery(spec, host), facts)?.isDropped)
@@ -90,7 +90,7 @@ const CLOUDS_THAT_MAY_BLOCK_VRRP =
 export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const { ip } = spec.address
   const path = ['loadBalancer', 'address']
-  const cutOff = listCutOffBalancers(spec, facts)
+  const cutOff = listBalancersCutOffFromSharedIp(spec, facts)
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const report = (severity: Finding['severity'], message: string): readonly Finding[] => [
       { code: undeliveredPage.code, severity, path, host, message, help: ADVICE },

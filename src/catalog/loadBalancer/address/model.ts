@@ -7,7 +7,6 @@ import { exit } from '../../os/model.ts'
 import { keepalivedPaths, parseVirtualIp } from './keepalivedConfig.ts'
 import { listAddressHolders, setSimulatedKeepalived } from './state.ts'
 
-/** Simulates keepalived and the network of the shared address. */
 export const sharedAddressModel: CommandModel = (line, host, simulation) => {
   const { name: scriptName, args = [] } = parseScriptCall(line) ?? {}
   const [sharedIp = ''] = args

@@ -24,7 +24,6 @@ import {
 } from './keepalivedConfig.ts'
 import { activateKeepalivedScript, removeKeepalivedScript, testKeepalivedScript } from './scripts.ts'
 
-/** A managed balancer with a shared (virtual) IP address. */
 export type SharedAddressSpec = ManagedSpec & { readonly address: AddressSpec }
 
 export function hasSharedAddress(spec: Topology['loadBalancer']): spec is SharedAddressSpec {
@@ -75,9 +74,9 @@ interface UpdateOrder {
   /** The host that holds the shared IP address, or that will get it first. */
   readonly holder: HostName
   /** True if keepalived takes the shared IP address for the first time in this run, or with new settings. */
-  readonly isNew: boolean
+  readonly isFresh: boolean
   /** Hosts whose keepalived must stop first, because with their old settings they would claim the shared IP address too. */
-  readonly stop: readonly HostName[]
+  readonly stopFirst: readonly HostName[]
 }
 
 /**
@@ -100,9 +99,9 @@ function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): U
   const holder = hosts.find(holds) ?? hosts[0] ?? ''
   const rest = hosts.filter(host => host !== holder)
   if (hosts.some(isIncompatible) || !hosts.some(isConfigured))
-    return { hosts: [holder, ...rest], holder, isNew: true, stop: rest.filter(isIncompatible) }
+    return { hosts: [holder, ...rest], holder, isFresh: true, stopFirst: rest.filter(isIncompatible) }
   const newHosts = rest.filter(host => !isConfigured(host))
-  return { hosts: [...rest.filter(isConfigured), holder, ...newHosts], holder, isNew: false, stop: [] }
+  return { hosts: [...rest.filter(isConfigured), holder, ...newHosts], holder, isFresh: false, stopFirst: [] }
 }
 
 /**
@@ -139,20 +138,22 @@ export function listFormerBalancers(
   { address, hosts }: SharedAddressSpec,
   facts: Facts,
 ): readonly HostName[] {
-  const peers = hosts.flatMap(host => {
-    const config = lookUpAnswer(keepalivedQuery(host), facts)
-    return config?.ours ? config.peers : []
+  const allPeers = hosts.flatMap(host => {
+    const { ours: isWrittenByRunbook, peers = [] } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
+    return isWrittenByRunbook ? peers : []
   })
-  return [...new Set(peers)].filter(name => !address.members.some(({ host }) => host === name)).sort()
+  return [...new Set(allPeers)].filter(name => !address.members.some(({ host }) => host === name)).sort()
 }
 
 /** Lists the hosts with a keepalived set up by runbook. The holder of the shared IP comes last, so the IP does not move on removal. */
 export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
   const configuredHosts = hosts.flatMap(host => {
-    const config = lookUpAnswer(keepalivedQuery(host), facts)
-    return config?.ours ? [{ host, holds: config.holds }] : []
+    const { ours: isWrittenByRunbook, holds } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
+    return isWrittenByRunbook ? [{ host, holdsAddress: holds }] : []
   })
-  return [...configuredHosts].sort((a, b) => Number(a.holds) - Number(b.holds)).map(({ host }) => host)
+  return [...configuredHosts]
+    .sort((a, b) => Number(a.holdsAddress) - Number(b.holdsAddress))
+    .map(({ host }) => host)
 }
 
 const addressStepId = (host: HostName): string => `loadBalancer.address@${host}`
@@ -203,13 +204,13 @@ function buildConfigureKeepalivedStep(
     { path: keepalivedPaths.check, text: renderKeepalivedCheckScript(spec.kind), mode: '0755' },
     { path: keepalivedPaths.unit, text: renderKeepalivedDropIn(spec.kind), mode: '0644' },
   ]
-  const isFirst = order.isNew && host === order.holder
+  const isFirst = order.isFresh && host === order.holder
   const args = [
     ...[address.ip, (parseIpBytes(address.ip) ?? []).join('.'), String(address.routerId)],
     attachments.get(host)?.interface ?? '',
   ]
   const holdsAddress: Check = { ...holdsAddressQuery(address, host), is: { holds: true } }
-  const isJoining = host !== order.holder && (order.isNew || !lookUpAnswer(keepalivedQuery(host), facts))
+  const isJoining = host !== order.holder && (order.isFresh || !lookUpAnswer(keepalivedQuery(host), facts))
   const shouldTestDelivery = isJoining && !topology.accepts?.some(({ code }) => code === undeliveredPage.code)
   return {
     ...stepDefaults,
@@ -223,7 +224,7 @@ function buildConfigureKeepalivedStep(
       ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
       { write: keepalivedPaths.candidate, content: text, mode: '0644', replaces: keepalivedPaths.config },
       scriptOp(testKeepalivedScript, 'runbook-keepalived-test', [keepalivedPaths.candidate], 30),
-      ...(isFirst ? order.stop.map(on => ({ ...controlKeepalivedOp('stop'), on })) : []),
+      ...(isFirst ? order.stopFirst.map(on => ({ ...controlKeepalivedOp('stop'), on })) : []),
       scriptOp(activateKeepalivedScript, 'runbook-address-activate', args, 120),
       ...(isFirst ? [{ await: [holdsAddress], withinSeconds: 30 }] : []),
     ],

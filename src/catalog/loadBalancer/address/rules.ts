@@ -33,7 +33,6 @@ export const addressRulePages: readonly RulePage[] = [
 
 const createFinding = createFindingFactory(addressRulePages)
 
-/** Checks the shared address in the playbook, without contacting hosts. */
 export function listAddressRuleFindings({ hosts, loadBalancer: spec }: Topology): readonly Finding[] {
   if (!hasSharedAddress(spec)) return []
   const { address } = spec

@@ -1,11 +1,10 @@
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { StatusRow } from '../../product.ts'
-import { listCutOffBalancers } from './delivery.ts'
+import { listBalancersCutOffFromSharedIp } from './delivery.ts'
 import { holdsAddressQuery } from './facts.ts'
 import type { SharedAddressSpec } from './plan.ts'
 
-/** Reports which balancer holds the shared address. Exactly one should. */
 export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): StatusRow {
   const { address, hosts } = spec
   const item = `load balancer: ${address.ip}`
@@ -17,7 +16,7 @@ export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): Stat
     return { item, state: 'degraded', detail }
   }
   const [host] = holders
-  const cutOff = listCutOffBalancers(spec, facts)
+  const cutOff = listBalancersCutOffFromSharedIp(spec, facts)
   if (host !== undefined && cutOff.length > 0) {
     const detail = `${host} has it, but it cannot be reached from ${cutOff.join(', ')}`
     return { item, host, state: 'degraded', detail }

@@ -4,7 +4,6 @@ import { stepDefaults } from '../../os/steps.ts'
 import { buildMemberListedCheck, buildExternalCommandOp } from '../facts.ts'
 import { type ExternalSpec, isMainPool, type Pool, listPools, type Server } from '../pools.ts'
 
-/** Plans adding each member to an external balancer with the playbook's `add` command. */
 export function planExternalBalancer(context: Context, spec: ExternalSpec): readonly Step[] {
   return listPools(context.topology)
     .filter(isMainPool)

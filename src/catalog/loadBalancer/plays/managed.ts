@@ -5,7 +5,7 @@ import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
 import { addSharedAddressSteps } from '../address/plan.ts'
-import { balancerQuery, findReplacedProgram, serversInStateCheck } from '../facts.ts'
+import { balancerQuery, findOtherBalancerProgram, serversInStateCheck } from '../facts.ts'
 import { type ManagedSpec, type Pool, listPools } from '../pools.ts'
 import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from '../renderConfig.ts'
 import { replaceServiceScript } from '../scripts.ts'
@@ -77,8 +77,8 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
   const { runtime } = balancerPrograms[spec.kind]
   const up = runtime ? [serversInStateCheck(runtime, host, allPools, 'up')] : []
-  const hosts = runtime ? listHostsNotUp(runtime, context.facts, host, allPools) : []
-  const replaced = findReplacedProgram(spec, context.facts, host)
+  const hosts = runtime ? listBackendHostsNotUp(runtime, context.facts, host, allPools) : []
+  const replaced = findOtherBalancerProgram(spec, context.facts, host)
   return {
     ...stepDefaults,
     id: `loadBalancer.configure@${host}`,
@@ -103,7 +103,7 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   }
 }
 
-function listHostsNotUp(
+function listBackendHostsNotUp(
   runtime: RuntimeApi,
   facts: Facts,
   balancer: HostName,

@@ -1,6 +1,6 @@
 import type { Fact } from '../../../plan/fact.ts'
 import { parseIpv4 } from '../../cidr.ts'
-import { parseIptablesDropTest } from './iptables.ts'
+import { buildDropPredicateFromIptables } from './iptables.ts'
 import { parseNftTable } from './nftables.ts'
 import type { Packet } from './rules.ts'
 
@@ -54,7 +54,7 @@ export const firewallFact: Fact<{ readonly closed: readonly ClosedPort[] }> = {
 
 function findDroppedPorts(output: string, { address, from }: FirewallArgs): readonly ClosedPort[] {
   const lines = output.split('\n')
-  const filters = [{ by: detectIptablesFrontend(output), drops: parseIptablesDropTest(output) }]
+  const filters = [{ by: detectIptablesFrontend(output), drops: buildDropPredicateFromIptables(output) }]
   for (const { name, drops } of lines.filter(line => line.startsWith('{')).map(parseNftTable))
     filters.push({ by: name === 'firewalld' ? 'firewalld' : 'nftables', drops })
   // Find the network interface that has the host's address from the playbook. There is none for a NAT address or a DNS name.

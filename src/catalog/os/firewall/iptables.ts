@@ -12,7 +12,7 @@ import {
 } from './rules.ts'
 
 /** Parses the output of `iptables-save` into a function that tells whether the INPUT chain always drops a packet. */
-export function parseIptablesDropTest(iptablesSave: string): (packet: Packet) => boolean {
+export function buildDropPredicateFromIptables(iptablesSave: string): (packet: Packet) => boolean {
   const rulesByChain = new Map<string, string[]>()
   for (const [, chain = ''] of iptablesSave.matchAll(/^:(\S+)/gm)) rulesByChain.set(chain, [])
   for (const [, chain = '', rule = ''] of iptablesSave.matchAll(/^-A (\S+)(.*)$/gm))

@@ -42,7 +42,6 @@ function listClusterPorts(topology: Topology): readonly NeededPorts[] {
   })
 }
 
-/** Lists the ports on which UCP, DTR and the open registry receive requests from the load balancer or from clients. */
 function listServerPorts({ ucp, dtr, registry, loadBalancer }: Topology): readonly NeededPorts[] {
   const balancers = loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts
   const servers = [

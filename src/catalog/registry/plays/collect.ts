@@ -33,11 +33,11 @@ export const planGarbageCollection: StepPlanner = context => {
   return chainSteps(context.after, [
     ...members.map(({ host }) => refusePushesStep(context, registry, host, [])),
     collectGarbageStep(context, registry, first),
-    ...allowPushesSteps(context, registry, []),
+    ...buildReenablePushesSteps(context, registry, []),
   ])
 }
 
-export function allowPushesSteps(
+export function buildReenablePushesSteps(
   context: Context,
   spec: RegistrySpec,
   after: readonly StepId[],
@@ -55,7 +55,6 @@ function buildModeCheck(spec: RegistrySpec, host: HostName, readOnly: boolean): 
   return { ...registryMemberQuery(spec, host), is: { loaded: true, readOnly, serves: true } }
 }
 
-/** Builds the step that restarts the registry on one host in read-only mode. */
 export function refusePushesStep(
   context: Context,
   spec: RegistrySpec,

@@ -6,7 +6,7 @@ import { engineQuery } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, StepPlanner } from '../../product.ts'
 import { pulledImageFact } from '../facts.ts'
-import { describeNfsMount, findOutdatedNfsExport } from '../mount.ts'
+import { planNfsMount, findOutdatedNfsExport } from '../mount.ts'
 import { REGISTRY_UNIT } from '../paths.ts'
 import { listMembersInRolloutOrder } from '../rollout.ts'
 import { pullScript, registryScriptOp } from '../scripts.ts'
@@ -41,7 +41,7 @@ export const convergeRegistry: StepPlanner = context => {
 
 /** Plans mounting the NFS export on a registry host. A mount that exists but must change is redone during the host's restart. */
 function buildNfsMountSteps({ topology, facts, after }: Context, host: HostName): readonly Step[] {
-  const mount = describeNfsMount(topology, host)
+  const mount = planNfsMount(topology, host)
   if (mount === undefined || findOutdatedNfsExport(topology, facts, host) !== undefined) return []
   return [
     {

@@ -16,7 +16,7 @@ import {
 } from '../facts.ts'
 import { testImage } from '../image.ts'
 import { buildMirrorTestPullOps, buildUpstreamCheckOps } from '../mirror.ts'
-import { describeNfsMount, findOutdatedNfsExport } from '../mount.ts'
+import { planNfsMount, findOutdatedNfsExport } from '../mount.ts'
 import { registryPaths } from '../paths.ts'
 import {
   balancerOpsFor,
@@ -60,7 +60,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const isMirror = spec.mirrorOf !== undefined
   const seesPrevious =
     previous === undefined || isMirror ? [] : [buildSeesTestImageCheck(topology, spec, host, previous)]
-  const remount = findOutdatedNfsExport(topology, facts, host) && describeNfsMount(topology, host)?.change
+  const remount = findOutdatedNfsExport(topology, facts, host) && planNfsMount(topology, host)?.change
   const otherMemberChecks =
     current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
   const interruptsClients =
@@ -108,7 +108,6 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   }
 }
 
-/** Typical duration of the registry's restart on one host. */
 export const RESTART_SECONDS = 8
 
 /** Runs `work` while the registry host is out of the load balancer. A marker file lets a later run detect an interruption. */

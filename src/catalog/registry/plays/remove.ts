@@ -4,7 +4,7 @@ import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, StepPlanner } from '../../product.ts'
 import { getStorageFolder } from '../config.ts'
-import { belongsQuery, listHostsToPrune, findFormerMembersByMarker } from '../formerMembers.ts'
+import { belongsQuery, listHostsToPrune, findFormerRegistryHosts } from '../formerMembers.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { removeScript, registryScriptOp } from '../scripts.ts'
 
@@ -16,7 +16,7 @@ export const removeMembers: StepPlanner = context =>
 export const pruneMembers: StepPlanner = context => {
   const { topology, facts } = context
   const folder = getStorageFolder(topology.storage)
-  const marked = findFormerMembersByMarker(topology, facts)
+  const marked = findFormerRegistryHosts(topology, facts)
   const member = topology.registry?.hosts[0]
   return listHostsToPrune(topology).flatMap(host => {
     const belongs = lookUpAnswer(belongsQuery(topology, host), facts)

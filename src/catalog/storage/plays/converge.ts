@@ -3,7 +3,7 @@ import type { HostName, Step } from '../../../plan/step.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, StepPlanner } from '../../product.ts'
 import { markerText } from '../markers.ts'
-import { storageMarkersQuery, buildSeesMarkersCheck, storageToolsQuery } from '../facts.ts'
+import { storageMarkersQuery, buildHostSeesMarkerFilesCheck, storageToolsQuery } from '../facts.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
 import { findDirectStorage, replicaHosts, type DirectStorage, writeMarkerCommand } from '../target.ts'
 
@@ -88,7 +88,7 @@ function verifyMarkersStep(
   host: HostName,
   needs: readonly string[],
 ): Step {
-  const goal = [buildSeesMarkersCheck(context.topology, target, host, replicaHosts(context.topology))]
+  const goal = [buildHostSeesMarkerFilesCheck(context.topology, target, host, replicaHosts(context.topology))]
   return {
     ...stepDefaults,
     id: `storage.prove@${host}`,
