@@ -1,7 +1,7 @@
 import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import { PENDING_MARKERS_FACT } from './markers.ts'
-import type { Step } from './step.ts'
+import type { Check, Step } from './step.ts'
 
 /** The type of change that a step makes, as shown in the summary of a merge request. */
 export type ChangeType = 'create' | 'update' | 'delete'
@@ -10,6 +10,8 @@ export type ChangeType = 'create' | 'update' | 'delete'
 export function classifyChange(step: Step, facts: Facts): ChangeType {
   const unmetChecks = step.goal.filter(check => !checkHolds(check, facts))
   if (unmetChecks.length === 0) return 'update'
-  if (unmetChecks.every(check => check.is === null && check.fact !== PENDING_MARKERS_FACT)) return 'delete'
-  return unmetChecks.every(check => facts.get(factKey(check)) === null) ? 'create' : 'update'
+  const wantsAbsence = (check: Check): boolean => check.is === null && check.fact !== PENDING_MARKERS_FACT
+  const isAbsentNow = (check: Check): boolean => facts.get(factKey(check)) === null
+  if (unmetChecks.every(wantsAbsence)) return 'delete'
+  return unmetChecks.every(isAbsentNow) ? 'create' : 'update'
 }

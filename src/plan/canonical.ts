@@ -46,7 +46,7 @@ export function digest(value: Json | object): Digest {
 
 const planDigestCache = new WeakMap<Plan, Digest>()
 
-/** Returns the digest of a plan. Cached, because plans are immutable and a rehearsal needs the digest thousands of times. */
+/** Returns the digest of a plan. Cached, because a simulation with injected failures needs it thousands of times. */
 export function planDigest(plan: Plan): Digest {
   return getOrCompute(planDigestCache, plan, () => digest(plan))
 }

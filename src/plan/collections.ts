@@ -13,7 +13,6 @@ export function groupByKey<Item>(items: Iterable<Item>, keyOf: (item: Item) => s
   return groups
 }
 
-/** Calls `visit` for every object and array in a nested value, parents before their children. */
 export function visitNestedObjects(value: unknown, visit: (object: object) => void): void {
   if (typeof value !== 'object' || value === null) return
   visit(value)

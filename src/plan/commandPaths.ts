@@ -49,7 +49,7 @@ export function normalizePath(path: string): string {
 }
 
 export function isInFolder(path: string, folder: string): boolean {
-  // Planning calls this function very often, so it avoids building strings.
+  // Compare in place without concatenating strings, because planning calls this function very often.
   return (
     path.startsWith(folder) &&
     (folder === '/' || path.length === folder.length || path[folder.length] === '/')
@@ -100,8 +100,8 @@ function findPathsAccessedByProgram(argv: readonly string[]): AccessedPaths | un
     return onlyTestsPaths ? { reads: paths, writes: [] } : undefined
   }
   const operands = args.filter(arg => !SHORT_OPTION.test(arg))
-  // The value of an option, as in `mkdir -m 0755`, is taken for a relative path. That is safe: the command is then
-  // assumed to change anything.
+  // Treat non-option arguments as files.
+  // A value like the `0755` of `mkdir -m` counts too, which only makes the prediction more cautious.
   const files = operands.slice(READING_PROGRAMS[program] ?? WRITING_PROGRAMS[program] ?? 0)
   if (Object.hasOwn(READING_PROGRAMS, program)) return { reads: files, writes: [] }
   if (Object.hasOwn(WRITING_PROGRAMS, program)) return { reads: [], writes: files }
@@ -133,7 +133,7 @@ function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
   return commands.filter(({ words, outputFiles }) => words.length + outputFiles.length > 0)
 }
 
-/** True if a command's text mentions the path or a parent folder. A glob counts up to its first wildcard. */
+/** True if a shell command mentions the path or one of its parent folders. A glob is compared up to its first wildcard. */
 export function mentionsPath(commandText: string, path: string, mustExist: boolean): boolean {
   const absolutePaths = [...commandText.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(
     ([candidate]) => candidate,
@@ -142,7 +142,7 @@ export function mentionsPath(commandText: string, path: string, mustExist: boole
     const wildcard = /[*?[{$]/.exec(candidate)
     if (wildcard !== null) return path.startsWith(candidate.slice(0, wildcard.index))
     const mentioned = normalizePath(candidate)
-    // Writing a file inside a folder also creates the folder, which matters if the folder must be absent.
+    // If `path` must be absent, a file mentioned inside it counts too, because writing that file could create the folder.
     return isInFolder(path, mentioned) || (!mustExist && isInFolder(mentioned, path))
   })
 }

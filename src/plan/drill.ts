@@ -36,20 +36,20 @@ export type FaultKind = (typeof faultKinds)[number]
 export interface FaultSpec {
   readonly do: FaultKind
   readonly hosts: readonly HostName[]
-  /** For 'partition': the hosts that become unreachable. */
+  /** For the 'partition' fault, which cuts the network: the hosts that become unreachable. */
   readonly peers: readonly HostName[]
   /** A timer on the host undoes the injected fault after this time, even if runbook has crashed. */
   readonly undoAfterSeconds: number
-  /** For 'stop-containers': the prefix of the container names. */
+  /** For the 'stop-containers' fault: the name prefix of the containers to stop. */
   readonly match?: string
   /** For 'stop-service': the systemd unit. */
   readonly unit?: string
   /** For the 'fill-disk' fault: a folder on the file system that is filled until `leaveMb` megabytes remain. */
   readonly path?: string
   readonly leaveMb?: number
-  /** For 'slow-storage': the delay added to each packet. */
+  /** For the 'slow-storage' fault: the delay added to each network packet. */
   readonly byMilliseconds?: number
-  /** For 'skew-clock': how far the clock is set forward. */
+  /** For the 'skew-clock' fault: how far the host's clock is set forward. */
   readonly bySeconds?: number
 }
 
@@ -105,7 +105,7 @@ export type Phase = PhaseHead &
       }
   )
 
-/** Aborts the drill and undoes its faults if a quorum stays too small, or test requests keep failing, for `forSeconds`. */
+/** A condition that aborts a drill once it has lasted `forSeconds`: too few cluster members up, or failing test requests. */
 export interface AbortRule {
   readonly quorum?: string
   readonly below?: number

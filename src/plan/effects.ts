@@ -11,7 +11,7 @@ export function isPlaybookAction({ kind }: Pick<Step, 'kind'>): boolean {
 /** The changes that a step makes on a host. Computed once, then compared with the checks of all later steps. */
 export interface Effects {
   readonly step: Step
-  /** Undefined if the step may change anything. */
+  /** What the step declares that it may change, such as files or packages. Undefined if it may change anything. */
   readonly touches: Touches | undefined
   /** Paths whose state after the step is known: null if the path is removed, otherwise its expected status. */
   readonly results: readonly { readonly path: string; readonly is: Json }[]
@@ -23,7 +23,7 @@ export interface Effects {
   readonly text: string
 }
 
-/** A built-in step is assumed to start programs, and to change no files except those that it writes. */
+/** The default side effects of a built-in step: it may start or stop programs, which may write to any folder. */
 const PRODUCT_TOUCHES: Touches = { programs: { spare: [] } }
 
 export function computeEffects(step: Step): readonly (readonly [HostName, Effects])[] {

@@ -9,13 +9,13 @@ export interface Exit {
   readonly code: number | undefined
   readonly stdout: string
   readonly stderr: string
-  /** The command timed out and its process group was killed. `code` is 124. */
+  /** True if the command timed out and was killed. Its exit code is then 124. */
   readonly timedOut?: true
-  /** The user aborted the command and its process group was killed. `code` is undefined. */
+  /** True if the user aborted the command. It was killed, so it has no exit code. */
   readonly aborted?: true
-  /** True if the command had been aborted before this run first polled it, for example by an earlier run. */
+  /** True if the command had already been aborted, for example by an earlier run, when runbook first checked on it. */
   readonly atOnce?: true
-  /** The command was still running, long past its timeout, when runbook gave up. `code` is undefined. */
+  /** True if runbook stopped waiting for a command that was still running long after its timeout. */
   readonly atWork?: true
   /** For a host query: the times at which it was sent and answered, by the clock of the machine that runs runbook. */
   readonly asking?: { readonly askedMs: number; readonly answeredMs: number }
@@ -30,7 +30,7 @@ export type Probe = Command & {
 
 /**
  * A piece of host state, defined by a read-only command and a parser for its output.
- * `parse` returns null for "does not exist" and undefined for "could not tell". Never confuse the two.
+ * The parser returns null if the thing does not exist, and undefined if the output is inconclusive.
  */
 export interface Fact<Answer extends Json = Json> {
   readonly name: string
@@ -61,9 +61,9 @@ export interface Fact<Answer extends Json = Json> {
 export type Facts = ReadonlyMap<string, Json>
 
 /**
- * A host query that carries the type of its answer. The `answer` property exists only for the compiler.
- * Declare answer types as type aliases, because interfaces are not assignable to Json.
- * Fields added later must be optional, because snapshots store old answers.
+ * A host query with the type of its answer, which exists only at compile time.
+ * Declare `Answer` as a type alias, because an interface is not assignable to Json.
+ * A field added to `Answer` later must be optional, because saved snapshots lack it.
  */
 export type TypedQuery<Answer extends Json> = FactRef & { readonly answer?: Answer }
 

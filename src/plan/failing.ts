@@ -20,11 +20,10 @@ export class FailedHosts {
 }
 
 /**
- * Returns the steps that can continue after some hosts have failed. Pure.
- *
- * A step that needs a failed host is postponed to the next run, and so are its dependents.
- * If the same step also runs on healthy hosts, its dependents continue.
- * Built-in product steps never continue, because each relies on all earlier steps.
+ * Returns the steps that can still run after some hosts have failed.
+ * A step that needs a failed host is postponed to the next run.
+ * So are its dependents, unless the same step also runs on a healthy host.
+ * Built-in steps are always postponed, because each relies on all earlier steps.
  */
 export function listContinuableSteps(
   plan: Plan,
@@ -36,7 +35,7 @@ export function listContinuableSteps(
     plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(stepIdWithoutHost),
   )
   const postponed = new Set<StepId>()
-  /** Maps a postponed step to its own dependencies, which the steps after it wait for instead. */
+  /** The dependencies of each postponed step. Steps that depended on the postponed step wait for these instead. */
   const bypassed = new Map<StepId, readonly StepId[]>()
   const continuable: Step[] = []
   for (const step of plan.steps) {

@@ -8,7 +8,7 @@ export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
 /** Predicts whether a step's changes alter the result of a check that a later step makes on the same host. */
 export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: Step): Influence {
-  // Skip `onChange` triggers, which are predicted elsewhere, and preconditions, which never make a step run.
+  // Ignore pending `onChange` handlers, which are predicted elsewhere, and preconditions, which never make a step run.
   if (check.fact === PENDING_MARKERS_FACT || laterStep.requires.some(({ fact }) => fact === check.fact))
     return 'none'
   const { touches } = effects
@@ -17,16 +17,16 @@ export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: 
   if (Array.isArray(argv))
     return mayChangeCommandResult(effects, argv as readonly string[], laterStep) ? 'may' : 'none'
   const path = getPathOfCheck(check)
-  // The check of a mount step also has a path, but it examines the mount and not a file.
+  // A check with a path usually examines a file. The exception is a mount step, whose path is the mount point.
   const isFileCheck = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
   for (const result of isFileCheck ? effects.results : []) {
     const verdict = compareResult(result, path ?? '', check)
     if (verdict !== 'none') return verdict
   }
   const mayChange = isFileCheck
-    ? mayChangeFile(effects, path, check)
+    ? mayAffectFileCheck(effects, path, check)
     : mayChangeSetting(effects, check, laterStep)
-  return mayChange || mayChangeNamedObject(effects, check) ? 'may' : 'none'
+  return mayChange || mayChangePackageOrAccount(effects, check) ? 'may' : 'none'
 }
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */
@@ -40,7 +40,7 @@ function mayChangeCommandResult(
   const changedPaths = [...paths, ...results.map(({ path }) => path)]
   if (accessed.reads.some(path => changedPaths.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
-  // Assume that only the user's commands, and no background service, change a file that the later step writes.
+  // Assume that background services leave alone the files that the later step writes itself.
   const ownFiles = touches.commands
     ? []
     : listStepCommands(laterStep).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
@@ -50,7 +50,7 @@ function mayChangeCommandResult(
   )
 }
 
-function mayChangeFile(
+function mayAffectFileCheck(
   { touches, paths: changedPaths, text: commandText }: Effects,
   path: string,
   check: Check,
@@ -59,8 +59,9 @@ function mayChangeFile(
   if (changedPaths.some(changed => isInFolder(path, changed) || (!mustExist && isInFolder(changed, path))))
     return true
   if (touches?.programs !== undefined && isVolatile(path)) return true
-  // A check that a file exists (`creates:`) is affected by any command, since any command might delete the file.
-  return commandText !== '' && (check.is === true || mentionsPath(commandText, path, mustExist))
+  // Any command might delete a file, so it can affect a check that the file exists, even without naming the file.
+  const isExistenceCheck = check.is === true
+  return commandText !== '' && (isExistenceCheck || mentionsPath(commandText, path, mustExist))
 }
 
 /** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
@@ -78,7 +79,7 @@ function mayChangeSetting(
   )
     return true
   if (subject !== undefined && containsWordStartingWith(text, subject)) return true
-  // A setting also changes if a step writes the files that store it, such as /etc/passwd for a user.
+  // A setting may also change if the step writes the file that stores it, such as the passwd file for a user.
   return (laterStep.touches?.paths ?? []).some(
     settingFile =>
       results.some(
@@ -91,7 +92,7 @@ function mayChangeSetting(
 }
 
 /** True if the step may install, remove or change the package or account that the check examines. */
-function mayChangeNamedObject({ touches }: Effects, check: Check): boolean {
+function mayChangePackageOrAccount({ touches }: Effects, check: Check): boolean {
   if (touches?.addsUnknown && !wantsPresence(check)) return true
   const changedNames = touches?.names
   if (changedNames === undefined) return false
@@ -119,12 +120,12 @@ function compareResult(result: Effects['results'][number], path: string, check: 
   }
   if (!isWanted) return 'breaks'
   if (asksExistence) return 'makes'
-  // Assume that line edits of one file do not affect each other, because validation rejects conflicting edits.
+  // Assume that one line edit never undoes another in the same file, because validation rejects conflicting edits.
   if (getMember(check.args, 'text') !== undefined) return result.is === 'same' ? 'none' : 'may'
   if (result.is === 'same' || check.is === 'same') return 'may'
   const verdicts = Object.entries(check.is as { readonly [name: string]: Json }).map(([name, wanted]) => {
     const value = getMember(result.is, name)
-    // File content that contains a secret (the field `same`) is not in the plan, so it cannot be compared.
+    // The field `same` compares a file with secret content. The plan lacks that content, so the outcome is unknown.
     return value === undefined || name === 'same' ? 'may' : value === wanted ? 'makes' : 'breaks'
   })
   return verdicts.includes('breaks') ? 'breaks' : verdicts.includes('may') ? 'may' : 'makes'

@@ -7,7 +7,7 @@ export interface KindPage {
   readonly title: string
   readonly when: string
   readonly does: string
-  /** Describes the impact on users and how to undo the step. */
+  /** Help text on how the step affects the cluster's users, and how to undo it. */
   readonly care: string
   /** The service that every step of this kind interrupts, as the end of the sentence "The plan interrupts …". */
   readonly interrupts?: string
@@ -26,6 +26,6 @@ export interface StepDescriber {
   playbookCommands(step: Step): readonly { readonly label: string; readonly command: Command }[]
   /** Lists the commands under the playbook's `facts:`. A host and command may appear more than once. */
   factCommands(plan: Plan, facts: Facts): readonly { readonly host: HostName; readonly command: Command }[]
-  /** Describes the step's result for the plan's output. `diffed` has the paths that are already shown as a diff. */
-  goalLines(step: Step, facts: Facts, diffed: ReadonlySet<string>): readonly string[]
+  /** Describes the step's result for the plan's output, except for files that are already shown as a diff. */
+  goalLines(step: Step, facts: Facts, diffedPaths: ReadonlySet<string>): readonly string[]
 }

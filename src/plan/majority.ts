@@ -28,23 +28,24 @@ export interface BrokenQuorum {
 
 /**
  * Returns the quorums that would lose their majority, or fall further below it, while the step runs.
- * Empty quorums are skipped.
  * A healthy quorum of one or two members may lose one member, since it could never be changed otherwise.
- * @param others the outages caused by other steps that run at the same time
+ * @param otherOutages the outages caused by other steps that run at the same time
  */
 export function findBrokenQuorums(
   step: Pick<Step, 'during'>,
-  others: Step['during'],
+  otherOutages: Step['during'],
   quorums: readonly Quorum[],
   expected: Facts,
 ): readonly BrokenQuorum[] {
   if (step.during.length === 0) return []
-  const guessed = new Set([...others, ...step.during].map(factKey).filter(key => !expected.has(key)))
-  const factsBefore = assumeChecks(expected, others)
+  const predictedKeys = new Set(
+    [...otherOutages, ...step.during].map(factKey).filter(key => !expected.has(key)),
+  )
+  const factsBefore = assumeChecks(expected, otherOutages)
   const factsDuring = assumeChecks(factsBefore, step.during)
   return quorums.flatMap((quorum): readonly BrokenQuorum[] => {
-    const marginBefore = countQuorum(quorum, factsBefore, guessed)
-    const marginDuring = countQuorum(quorum, factsDuring, guessed)
+    const marginBefore = countQuorum(quorum, factsBefore, predictedKeys)
+    const marginDuring = countQuorum(quorum, factsDuring, predictedKeys)
     if (marginBefore.members === 0 || marginDuring.spare >= 0 || marginDuring.spare >= marginBefore.spare)
       return []
     if (

@@ -1,26 +1,26 @@
 import type { Check, Command, HostName, Op, Step } from './step.ts'
 
 /**
- * `onChange` is implemented with marker files on the hosts, so that a pending restart survives a crash of runbook.
- * Before a step changes anything, it writes a marker for each handler that it triggers; the handler deletes its markers.
- * A marker is the file `HANDLER/CAUSE` under /var/lib/runbook/owed or ~/.runbook/owed, and contains the id of the run.
+ * A marker file on a host records that an `onChange` handler, such as a restart, still has to run, even if runbook crashes.
+ * A step writes the marker before it changes anything, and the handler deletes the marker after it has run.
+ * Each handler has a folder with one file per triggering step. The file contains the id of the run.
  */
 
 /**
- * Names the marker files that record a pending `onChange` step on one host, such as 'dtr-ha/time-service@w1'.
- * For a reboot the name ends in '+boot', and the files are kept in /run, which every reboot clears.
+ * Name of the folder whose files record that an `onChange` step still has to run on a host.
+ * A reboot step's name ends in '+boot', and its folder is in a location that every reboot clears.
  */
 export type MarkerName = string
 
 /** Name of the host query that lists the marker files of a pending `onChange` step. */
 export const PENDING_MARKERS_FACT = 'step.owed'
 
-/** Shell code that picks the folder for `onChange` marker files: in /var/lib/runbook for its owner, else in $HOME. */
+/** Shell code that picks the folder in which pending `onChange` steps are recorded: runbook's system folder, or $HOME. */
 export const SET_MARKER_FOLDER =
   'runbook_owed=$HOME/.runbook/owed; [ ! -O /var/lib/runbook ] || runbook_owed=/var/lib/runbook/owed'
 export const REBOOT_MARKER_FOLDER = '/run/runbook/owed'
 
-/** Marks `onChange` handlers as pending. An existing marker file is kept, because it names the first triggering run. */
+/** Shell script that marks `onChange` steps as pending. It keeps existing marker files, which name the run that came first. */
 const WRITE_MARKERS_SCRIPT = `${SET_MARKER_FOLDER}
 run=$1 cause=$2
 shift 2
@@ -51,9 +51,9 @@ export function markerPresentCheck(host: HostName, marker: MarkerName): Check {
 }
 
 export function writeMarkerFilesOp(triggeringStep: string, markers: readonly MarkerName[]): Op {
-  const scriptArgs = [{ run: 'id' } as const, triggeringStep, ...markers]
+  const scriptWords = [{ run: 'id' } as const, triggeringStep, ...markers]
   return {
-    exec: { argv: ['sh', '-c', WRITE_MARKERS_SCRIPT, WRITE_MARKERS_SCRIPT_NAME, ...scriptArgs] },
+    exec: { argv: ['sh', '-c', WRITE_MARKERS_SCRIPT, WRITE_MARKERS_SCRIPT_NAME, ...scriptWords] },
     timeoutSeconds: 30,
   }
 }
@@ -82,8 +82,8 @@ export function stripMarkerBookkeeping(command: Command): Command | undefined {
 }
 
 export function describePendingAction({ run }: Pick<Step, 'run'>): string {
-  const scriptArgs = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
-  if (scriptArgs.includes('restart')) return 'restart'
-  if (scriptArgs.includes('reload-or-restart')) return 'reload'
-  return scriptArgs.some(arg => typeof arg === 'string' && arg.endsWith('+boot')) ? 'reboot' : 'run'
+  const scriptWords = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
+  if (scriptWords.includes('restart')) return 'restart'
+  if (scriptWords.includes('reload-or-restart')) return 'reload'
+  return scriptWords.some(arg => typeof arg === 'string' && arg.endsWith('+boot')) ? 'reboot' : 'run'
 }

@@ -1,6 +1,5 @@
 import { distance } from 'fastest-levenshtein'
 
-/** Returns the candidate that `word` is most likely a typo of, ignoring case, or undefined if none is close. */
 export function findClosestMatch(word: string, candidates: readonly string[]): string | undefined {
   const lower = word.toLowerCase()
   const maxDistance = Math.max(1, Math.floor(word.length / 3))
@@ -21,11 +20,11 @@ function typoDistance(a: string, b: string): number {
 
 const MAX_LISTED_NAMES = 12
 
-export function suggestName(word: string, candidates: readonly string[], label: string): string {
+export function suggestName(word: string, candidates: readonly string[], candidatesLabel: string): string {
   const closest = findClosestMatch(word, candidates)
   if (closest !== undefined) return `did you mean '${closest}'?`
-  if (candidates.length === 0) return `there is no ${label}`
+  if (candidates.length === 0) return `there is no ${candidatesLabel}`
   const listed = candidates.slice(0, MAX_LISTED_NAMES).join(', ')
   const omittedCount = candidates.length - MAX_LISTED_NAMES
-  return `${label}: ${listed}${omittedCount > 0 ? `, and ${omittedCount} more` : ''}`
+  return `${candidatesLabel}: ${listed}${omittedCount > 0 ? `, and ${omittedCount} more` : ''}`
 }

@@ -40,7 +40,7 @@ export function listStepHosts(step: Step): readonly HostName[] {
   return [step.host, ...step.run.flatMap(remoteHost)]
 }
 
-/** A running step locks its hosts and its named lock (`lane`). A barrier step only waits, so it locks nothing. */
+/** Lists what a running step locks: its hosts and its optional named lock (`lane`). Steps that only wait lock nothing. */
 export function listExclusiveResources(step: Step): readonly string[] {
   if (step.barrier) return []
   const hosts = new Set(listStepHosts(step))

@@ -11,7 +11,7 @@ export interface Pace {
 
 export type Paces = { readonly [kind: string]: Pace }
 
-/** How long one step took. `share` is the measured time divided by the built-in estimate. */
+/** The measured duration of one step. `share` is the ratio of the actual time to the estimated time. */
 export interface DurationSample {
   readonly kind: string
   readonly share: number

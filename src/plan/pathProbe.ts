@@ -1,12 +1,11 @@
 import type { Exit } from './fact.ts'
 
 /**
- * The standard queries about a path.
- * Their command lines are fixed, so that a host can recognize many of them and answer them in one batch.
- * - there: prints `there`.
+ * The kinds of query about a path. Each has a fixed command line, so that a host can answer many in one batch.
+ * - there: only tests that the path exists.
  * - path: prints type, mode, owner and group.
- * - file: like `path`, plus the sha256 of a regular file.
- * If the path does not exist, the probe fails with `No such file or directory`.
+ * - file: also prints the sha256 of a regular file.
+ * Each fails with `No such file or directory` if the path is missing.
  */
 export type PathProbeType = 'there' | 'path' | 'file'
 
@@ -41,8 +40,8 @@ export function parsePathProbe(
 }
 
 /**
- * True if `stat` or `cat` reported that its path does not exist. Both then exit with 1.
- * With any other exit code, the same words are about something else, such as a missing program.
+ * True if `stat` or `cat` failed because the path does not exist.
+ * The exit code must be 1, because a missing program causes the same error text with another code.
  */
 export function isPathMissing({ code, stderr }: Exit): boolean {
   return code === 1 && stderr.includes('No such file or directory')

@@ -29,9 +29,9 @@ export interface StepForecast {
 /** Predicts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order. */
 export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] {
   const expectedFacts = new Map(facts)
-  const guessedFactKeys = new Set<string>()
+  const predictedFactKeys = new Set<string>()
   const guess = (checks: readonly Check[]): void => {
-    for (const key of checks.map(factKey)) if (!facts.has(key)) guessedFactKeys.add(key)
+    for (const key of checks.map(factKey)) if (!facts.has(key)) predictedFactKeys.add(key)
   }
   const activeSteps: Step[] = []
   const activeIds = new Set<StepId>()
@@ -42,8 +42,8 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
     if (knownAfter.length > 0) forgetAnswersThatNeedRuntimeValues(step, expectedFacts)
     const changedBy = effectTracker.applyEarlierEffects(step, expectedFacts)
     const because = triggerTracker.listTriggeringSteps(step, expectedFacts)
-    const { will: byGoal, failingChecks } = forecastStepFromGoal(step, expectedFacts, guessedFactKeys)
-    const byCondition = forecastStepFromCondition(step, expectedFacts, guessedFactKeys, effectTracker)
+    const { will: byGoal, failingChecks } = forecastStepFromGoal(step, expectedFacts, predictedFactKeys)
+    const byCondition = forecastStepFromRunCondition(step, expectedFacts, predictedFactKeys, effectTracker)
     const needed = byCondition === 'run' || byGoal === 'hold' ? byGoal : byCondition
     const after = needed === 'run' ? findStepsThatMaySatisfyGoal(step, failingChecks, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
@@ -57,7 +57,7 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
     const lowest = computeMargins(
       plan.quorums,
       will === 'hold' ? expectedFacts : assumeChecks(expectedFacts, step.during),
-      guessedFactKeys,
+      predictedFactKeys,
     )
     if (will !== 'hold') assumeChecksInPlace(expectedFacts, step.goal)
     triggerTracker.add(step, will, expectedFacts)
@@ -69,18 +69,19 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
       ...(because.length > 0 && { because }),
       ...(will !== 'hold' && knownAfter.length > 0 && { knownAfter }),
       lowest,
-      margins: computeMargins(plan.quorums, expectedFacts, guessedFactKeys),
+      margins: computeMargins(plan.quorums, expectedFacts, predictedFactKeys),
     }
   })
 }
 
-/** Forgets the answers to checks that depend on a value read during the run, unless the answer is "does not exist". */
+/** Marks a step's checks as unknown if they use a value read only during the run. A goal known to be missing stays so. */
 function forgetAnswersThatNeedRuntimeValues(
   { goal, onlyFor = [] }: Step,
   expectedFacts: Map<string, Json>,
 ): void {
-  const affected = [...onlyFor, ...goal.filter(check => expectedFacts.get(factKey(check)) !== null)]
-  for (const check of affected) if (containsRuntimeValue(check.args)) expectedFacts.delete(factKey(check))
+  const isKnownAbsent = (check: Check): boolean => expectedFacts.get(factKey(check)) === null
+  for (const check of [...onlyFor, ...goal.filter(goalCheck => !isKnownAbsent(goalCheck))])
+    if (containsRuntimeValue(check.args)) expectedFacts.delete(factKey(check))
 }
 
 function containsRuntimeValue(value: Json | undefined): boolean {
@@ -91,10 +92,10 @@ function containsRuntimeValue(value: Json | undefined): boolean {
 /** Tracks how the steps that will run affect the checks of later user-defined steps. */
 class EffectTracker {
   readonly #effectsByHost = new Map<HostName, Effects[]>()
-  /** For each fact, the number of changes on its host when it was last verified. Only later changes can affect it. */
+  /** For each fact, how many changes its host had seen when a step last checked the fact. These changes can be ignored. */
   readonly #changeCountWhenVerified = new Map<string, number>()
 
-  /** Applies earlier steps' changes to the facts that `step` checks. Returns the steps whose effect is unknown. */
+  /** Updates the expected host state with the effects of earlier steps. Returns those that may or may not affect `step`. */
   applyEarlierEffects(step: Step, expectedFacts: Map<string, Json>): readonly StepId[] {
     if (!isPlaybookAction(step)) return []
     const changedBy = new Set<StepId>()
@@ -118,7 +119,7 @@ class EffectTracker {
   add(step: Step, isActive: boolean): void {
     for (const [host, effects] of isActive ? computeEffects(step) : [])
       getOrCompute(this.#effectsByHost, host, () => []).push(effects)
-    // Every step verifies its goal, even if it has nothing to do, so earlier changes no longer affect these checks.
+    // Remember that the step's goal is verified at this point, so that later predictions ignore all earlier changes.
     for (const check of step.goal)
       this.#changeCountWhenVerified.set(factKey(check), this.#effectsByHost.get(check.host)?.length ?? 0)
   }
@@ -133,7 +134,7 @@ class TriggerTracker {
     return [...new Set(missing.flatMap(check => this.#triggeringStepsByFact.get(factKey(check)) ?? []))]
   }
 
-  /** Records the `onChange` handlers that a step triggers: as pending if it will run, and as unknown if it may run. */
+  /** Predicts that the step's `onChange` handlers become pending. If the step might not run, their state becomes unknown. */
   add({ id, leaves = [] }: Step, will: StepForecast['will'], expectedFacts: Map<string, Json>): void {
     if (will === 'hold') return
     for (const check of leaves) {
@@ -146,15 +147,15 @@ class TriggerTracker {
 }
 
 function findStepsThatMaySatisfyGoal(
-  { mayFollow: sideEffects }: Step,
+  { mayFollow: satisfiableByOthers }: Step,
   failingChecks: readonly Check[],
   earlierSteps: readonly Step[],
 ): readonly StepId[] {
-  if (sideEffects === undefined) return []
-  const satisfiableChecks = new Set(sideEffects.checks.map(checkKey))
+  if (satisfiableByOthers === undefined) return []
+  const satisfiableChecks = new Set(satisfiableByOthers.checks.map(checkKey))
   if (!failingChecks.every(check => satisfiableChecks.has(checkKey(check)))) return []
   return earlierSteps
-    .filter(step => listAffectedHosts(step).some(host => sideEffects.hosts.includes(host)))
+    .filter(step => listAffectedHosts(step).some(host => satisfiableByOthers.hosts.includes(host)))
     .map(step => step.id)
 }
 
@@ -166,30 +167,30 @@ function listAffectedHosts({ host, run, goal }: Step): readonly HostName[] {
   return [host, ...run.flatMap(op => ('on' in op ? [op.on ?? host] : [])), ...goal.map(check => check.host)]
 }
 
-function forecastStepFromCondition(
+function forecastStepFromRunCondition(
   step: Step,
   expectedFacts: Map<string, Json>,
-  guessedFactKeys: ReadonlySet<string>,
+  predictedFactKeys: ReadonlySet<string>,
   effectTracker: EffectTracker,
 ): StepForecast['will'] {
   if (step.onlyFor === undefined) return 'run'
-  // Predict the `onlyFor` condition in the same way as the goal of a user-defined step.
+  // Reuse the prediction for goals, by treating the step's run condition (`onlyFor`) as the goal of a user-defined step.
   const conditionStep = { ...step, kind: 'step.', goal: step.onlyFor }
-  const mayChange = effectTracker.applyEarlierEffects(conditionStep, expectedFacts).length > 0
-  const { will } = forecastStepFromGoal(conditionStep, expectedFacts, guessedFactKeys)
-  return will === 'hold' && mayChange ? 'depend' : will
+  const earlierStepMayChangeIt = effectTracker.applyEarlierEffects(conditionStep, expectedFacts).length > 0
+  const { will } = forecastStepFromGoal(conditionStep, expectedFacts, predictedFactKeys)
+  return will === 'hold' && earlierStepMayChangeIt ? 'depend' : will
 }
 
 /** Predicts from its goal alone whether a step will run. Also returns the checks that are known to fail. */
 function forecastStepFromGoal(
   step: Step,
   expectedFacts: Facts,
-  guessedFactKeys: ReadonlySet<string>,
+  predictedFactKeys: ReadonlySet<string>,
 ): { readonly will: StepForecast['will']; readonly failingChecks: readonly Check[] } {
   const unmetChecks = step.goal.filter(check => !checkHolds(check, expectedFacts))
   const failingChecks = unmetChecks.filter(check => {
     const key = factKey(check)
-    return guessedFactKeys.has(key)
+    return predictedFactKeys.has(key)
       ? contradictsExpectedJson(check.is, expectedFacts.get(key))
       : expectedFacts.has(key)
   })

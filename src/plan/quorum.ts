@@ -14,8 +14,8 @@ export interface Margin {
 const NONE: ReadonlySet<string> = new Set()
 
 /**
- * Counts a quorum's members. A host of unknown membership counts as a member that is down. `guessed` has the keys of
- * facts that are only predicted, and so may be incomplete.
+ * Counts a quorum's members and how many are up. A host whose membership is unknown counts as a member that is down.
+ * @param predictedKeys the facts that are only predicted, and so may lack fields
  */
 export function countQuorum(quorum: Quorum, facts: Facts, predictedKeys = NONE): Margin {
   let members = 0

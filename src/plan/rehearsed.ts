@@ -4,7 +4,7 @@ export interface RehearsalResult {
   readonly from: string
   /** Number of steps that were not simulated because they had nothing to do. */
   readonly held?: number
-  /** Number of steps with user-written commands that cannot be simulated and were assumed to succeed. */
+  /** Number of steps that the simulation assumed to succeed, because it cannot run their user-written commands. */
   readonly taken?: number
   /** Number of calls to hosts in the simulated run without injected failures. */
   readonly calls: number
@@ -18,11 +18,11 @@ export interface RehearsalResult {
   readonly seed?: number
   /** Number of simulated runs that correctly stopped so that a person could check a step's outcome. */
   readonly inDoubt: number
-  /** One line for each run that a resume could not complete. */
+  /** Describes each simulated run that could not be completed by resuming it after the failure. */
   readonly stuck: readonly string[]
-  /** One line for each run that completed in a different state than the run without failures. */
+  /** Describes each simulated run that left the hosts in a different state than the run without failures did. */
   readonly diverged: readonly string[]
-  /** One line for each deviation from the plan and each leaked secret. */
+  /** Describes each case in which a simulated run deviated from the plan or leaked a secret. */
   readonly wrong: readonly string[]
 }
 
@@ -37,12 +37,14 @@ export function summarizeRehearsal(result: RehearsalResult): string {
       : `${result.injected} of ${result.faults} failures`
   return [
     `rehearsed on the twin from ${result.from}: ${failuresText} injected${result.seed === undefined ? '' : ` (seed ${result.seed})`}`,
-    ...(result.pairs === undefined ? [] : [`${result.pairs} pairs as well`]),
+    ...(result.pairs === undefined ? [] : [`${result.pairs} double failures`]),
     `${result.stuck.length} stuck`,
-    ...(result.diverged.length === 0 ? [] : [`${result.diverged.length} ended elsewhere`]),
+    ...(result.diverged.length === 0 ? [] : [`${result.diverged.length} ended in a different state`]),
     ...(result.wrong.length === 0 ? [] : [`${result.wrong.length} not as planned`]),
-    ...(result.held === undefined ? [] : [`${result.held} of the steps held there already`]),
-    ...(result.taken === undefined ? [] : [`${result.taken} with commands of your own taken at their word`]),
+    ...(result.held === undefined ? [] : [`${result.held} of the steps had nothing to do`]),
+    ...(result.taken === undefined
+      ? []
+      : [`${result.taken} steps with your own commands assumed to succeed`]),
     ...(result.inDoubt === 0 ? [] : [`${result.inDoubt} left for a person to judge`]),
   ].join(', ')
 }

@@ -7,13 +7,12 @@ import { parseFactKey } from './factChanges.ts'
 import type { RehearsalResult } from './rehearsed.ts'
 import type { Digest, HostName, Json, Plan } from './step.ts'
 
-/** The source of a plan's facts: the hosts ('live'), a file from `inspect` ('snapshot'), or none, assuming empty hosts ('offline'). */
+/** Where a plan got the hosts' state: from the hosts ('live'), from a saved file ('snapshot'), or by assumption ('offline'). */
 export type FactSource = 'live' | 'snapshot' | 'offline'
 
 /**
  * A plan file that can be reviewed, approved and applied. It contains no secrets.
- * `digest` covers `plan`, which in turn contains the digest of `facts`, so neither can change unnoticed.
- * Timestamps are not covered.
+ * `digest` reveals any later change to the plan or to its facts, but does not cover timestamps.
  */
 export interface SavedPlan {
   readonly format: 'runbook.saved-plan/1'
@@ -41,11 +40,10 @@ export interface SavedPlan {
   /** The position of each host in the playbook, as `file:line:column`. */
   readonly places: { readonly [host: HostName]: string }
   /**
-   * Data read from the hosts for displaying changes:
-   * - By `host:path`: the current content of a managed file, or null if the file is missing.
-   * - By step id: the diff of a step that edits a file.
-   * - By `getRemarkKey`: a remark about a step.
-   * Secrets, and lines that only the file's owner may read, are masked.
+   * Data for showing the plan's changes, with secrets and lines that only the file's owner may read masked. The key is:
+   * - `host:path` for the current content of a file, or null if the file is missing.
+   * - a step id for the diff of the file that the step edits.
+   * - the result of `getRemarkKey` for a note about a step.
    */
   readonly present: { readonly [file: string]: string | null }
   /** The SSH host key of each host, as 'ssh-ed25519 SHA256:…'. A different key at apply time means a different host. */
@@ -63,7 +61,7 @@ export class InvalidSavedPlanError extends Error {
   override readonly name = 'NotSaved'
 }
 
-/** `facts` must be exactly the facts that the plan was made from, or the saved plan fails its digest check. */
+/** Builds a plan file. Pass exactly the facts that the plan was made from, or the file later fails its digest check. */
 export function createSavedPlan(
   parts: Omit<SavedPlan, 'format' | 'digest' | 'facts' | 'perHost'> & { readonly facts: Facts },
 ): SavedPlan {

@@ -2,15 +2,14 @@ import { getOrCompute } from './cached.ts'
 import type { Exit } from './fact.ts'
 
 /**
- * Shell `case` patterns with which a host evaluates a check itself, saving a round trip.
- * They match `CODE|STDOUT|FIRST LINE OF STDERR`, with trailing newlines removed from the output.
- * The patterns may be inconclusive but must never disagree with the TypeScript parser of the same output.
- * A test enforces that.
+ * Glob patterns that let a host's shell decide whether a check passes, which saves a round trip.
+ * They are matched against a command's result, written as `CODE|STDOUT|FIRST LINE OF STDERR` without trailing newlines.
+ * A test ensures that they never contradict runbook's own parser of that result.
  */
 export interface ShellCheck {
   /** A glob pattern that matches the command's result only if the check passes. */
   readonly holds: string
-  /** Glob patterns for any conclusive result. They are tried after `holds`, so a match means that the check fails. */
+  /** Glob patterns that mean that the check fails, provided that the pattern for success (`holds`) did not match. */
   readonly known: readonly [string, string]
   readonly quick?: true
 }

@@ -8,9 +8,8 @@ export interface HttpResponse {
 }
 
 /**
- * HTTP requests that give the same result as a read-only command at less cost.
- * Requests with the same `curl` command and standard input are combined into one process and one connection.
- * If the requests fail, the original command runs instead.
+ * A faster way to answer a host query: HTTP requests in place of its command, which still runs if they fail.
+ * Requests with the same `curl` command and standard input share one process and one connection.
  */
 export interface Shortcut {
   /** A command that passes further arguments on to curl. It fails on a host that cannot make these requests. */
@@ -18,8 +17,8 @@ export interface Shortcut {
   readonly urls: readonly string[]
   /** True if the HTTP requests are faster only when combined with those of other queries. */
   readonly onlyIfShared?: true
-  /** Converts the HTTP responses to the output of the command that they replace. If undefined, that command is run. */
+  /** Converts the HTTP responses to the output of the query's command. Returns undefined to have that command run instead. */
   toExit(responses: readonly HttpResponse[]): Exit | undefined
-  /** Converts the output of a curl wrapper that printed something other than HTTP responses. */
+  /** Builds the query's result if the script around curl printed its own message instead of HTTP responses. */
   toExitWithoutResponses?(stdout: string): Exit | undefined
 }

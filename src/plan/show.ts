@@ -4,7 +4,7 @@ import type { Check, Command, ImageCopy, Op, StoreAddress, Transfer, Value } fro
 import { hideUrlPasswords } from './urlPasswords.ts'
 import { escapeForDisplay, escapeToOneLine } from './visible.ts'
 
-/** Formats a value, showing references instead of resolving them. Does not escape control characters. */
+/** Formats a plan value for display. Secrets and files appear as references. Control characters are not escaped. */
 export function showValue(value: Value): string {
   if (typeof value === 'string') return value
   if ('secret' in value) return `secret://${value.secret}`
@@ -28,7 +28,7 @@ export function showCommand(command: Command): string {
   return command.stdin === undefined ? line : `${line} <<< ${showArgument(command.stdin)}`
 }
 
-/** Names of the scripts that take a URL. Other commands are shown whole, so that nothing is hidden from a reviewer. */
+/** Matches runbook's download scripts. URL passwords are masked only in these, so reviewers see other commands unaltered. */
 const DOWNLOAD_SCRIPT_NAME = /^runbook-step-(?:download|source-key)\b/
 
 function hideDownloadPasswords(command: Command): Command {

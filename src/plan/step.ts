@@ -1,4 +1,4 @@
-/** The data types of a plan. The `plan` folder imports no other folder and knows no product. */
+/** The data types of a plan. They depend on no other part of runbook and on no specific software such as Docker. */
 
 export type HostName = string
 /** A stable, readable id such as 'web.join@web-2'. Never derived from the step's position. */
@@ -25,10 +25,10 @@ export interface Precondition extends Check {
 }
 
 /**
- * A string that may be known only at run time. References are resolved just before use, and the result is never stored.
- * - `secret`: a reference such as `env:NAME` or `file:PATH`, resolved by the controller.
+ * A string in a plan, either literal or resolved just before use. Resolved values are never stored.
+ * - `secret`: a reference such as `env:NAME`, resolved on the machine that runs runbook.
  * - `fact`: read from a host. `pick` is a dotted path into the answer.
- * - `file`: a file next to the playbook, pinned by its digest at planning time.
+ * - `file`: the content of a file next to the playbook, pinned by its digest.
  * - `join`: the concatenation of its parts.
  * - `json`: the value as a quoted JSON string, for putting a secret into a JSON body.
  * - `run`: the id of the current run.
@@ -58,11 +58,11 @@ export type StoreAddress = {
   | { readonly host: HostName; readonly path: string }
   | {
       readonly s3: {
-        /** The URL without the bucket, such as 'https://s3.eu-central-1.amazonaws.com'. */
+        /** The URL of the S3 service, without the bucket name. */
         readonly endpoint: string
         readonly region: string
         readonly bucket: string
-        /** The prefix of all object names. Either empty or ending in '/'. */
+        /** The prefix of all S3 object names. Unless empty, it ends with a slash. */
         readonly prefix: string
         readonly accessKey: { readonly secret: string }
         readonly secretKey: { readonly secret: string }
@@ -71,8 +71,8 @@ export type StoreAddress = {
 )
 
 /**
- * What a backup archive must contain: each of `entries` is a regular expression that must match a file name in it. The
- * form 'images' is a tar of a registry's storage, in which every tag must have all its layers.
+ * What a backup archive must contain to be valid. Each regular expression in `entries` must match a file name in it.
+ * An archive of a registry's storage (form 'images') must also have all layers of every tag.
  */
 export interface ArchiveCriteria {
   readonly form: 'tar' | 'json' | 'images'
@@ -82,11 +82,11 @@ export interface ArchiveCriteria {
 }
 
 /**
- * Streams large files between a host and a store, through the controller.
- * - keep: uploads the host's file under the name `as`, with a record of its size and digest.
- * - fetch: downloads a file to the host's path `to` and verifies its digest. `passphrase` decrypts it.
- * - prove: reads the stored files back, verifies them, and writes `manifest` in sha256sum format. A set without a manifest is
- *   incomplete.
+ * Streams large files between a host and a backup store, through the machine that runs runbook.
+ * - keep: uploads the host's file under the name `as`, and records its size and digest.
+ * - fetch: downloads a file to the host's path `to`, verifies it, and decrypts it with `passphrase`.
+ * - prove: reads the stored files back to verify them, then writes the checksum list `manifest`, which marks the backup as
+ * complete.
  */
 export type Transfer = {
   readonly store: StoreAddress
@@ -116,12 +116,12 @@ export interface FileUpload {
   readonly mode: string
   readonly on?: HostName
   readonly timeoutSeconds: number
-  /** Resumes an interrupted upload. Safe only if no other file is ever written to `to`. */
+  /** True to resume an interrupted upload. This is safe only if no other file is ever uploaded to the same path. */
   readonly continues?: true
 }
 
 export interface ImageRegistry {
-  /** The URL that clients use, such as 'https://registry.example.com'. Every member's certificate must be valid for it. */
+  /** The URL at which clients reach the registry. The TLS certificate of every replica must be valid for it. */
   readonly url: string
   /** The registry's replicas as 'address:port', tried in order until one accepts the connection. If empty, `url` is used. */
   readonly members: readonly string[]
@@ -142,15 +142,15 @@ export interface ImageRegistry {
 export interface ImageCopy {
   readonly copy: ImageRegistry
   readonly into: ImageRegistry
-  /** Untagged images to copy as well, such as 'team/app@sha256:…'. */
+  /** Untagged images to copy as well, each named by repository and digest. */
   readonly also: readonly string[]
-  /** Repositories or tags to skip, such as 'team/app' or 'team/app:1.0'. */
+  /** Repositories, or single tags of a repository, that are not copied. */
   readonly except: readonly string[]
-  /** Limits the copy to these repositories. As in `except`, `*` is a wildcard. */
+  /** Limits the copy to these repositories. An asterisk in a name is a wildcard. */
   readonly only?: readonly string[]
-  /** Renames repositories by the first rule that matches, such as 'a/*=team/a-*'. Repositories without a rule are skipped. */
+  /** Rules such as 'old=new' that rename repositories. The first match wins, and unmatched repositories are skipped. */
   readonly map?: readonly string[]
-  /** Applies the renaming rules in `map` backwards. `except` and `only` then refer to names in the target registry. */
+  /** True to apply the repository renaming rules backwards. The filters `except` and `only` then match the target's names. */
   readonly reverse?: true
   /** Keeps a tag in the target registry if it points to an image that the source registry does not have. */
   readonly keepNewer?: true
@@ -164,11 +164,11 @@ export interface ImageCopy {
 }
 
 /**
- * An operation, the only way in which a step acts.
- * - `on`: runs it on another host than the step's, such as a load balancer.
+ * One operation of a step, such as running a command or writing a file. Its less obvious fields:
+ * - `on`: the host to run on, if not the step's own, such as a load balancer.
  * - `failsOn`: a regular expression for output lines that mean failure despite exit code 0.
- * - `replaces`: the file that this temporary file will replace after validation. Plans show the diff for that file.
- * - `answer`: a JSON schema for the user's reply. The reply `false` stops the step.
+ * - `replaces`: the file that a temporary file will replace after validation. Plans show the diff for that file.
+ * - `answer`: a JSON schema for the user's reply to a prompt. The reply `false` stops the step.
  */
 export type Op =
   | {
@@ -224,7 +224,7 @@ export interface Touches {
  */
 export interface Step extends Change {
   readonly id: StepId
-  /** The kind, such as 'web.join'. Selects the `explain` page and the duration history. */
+  /** The type of step, such as 'web.join'. Used to look up its help page and its durations in earlier runs. */
   readonly kind: string
   readonly title: string
   /** The heading under which the step is shown. Headings appear in order of first use. */
@@ -236,7 +236,7 @@ export interface Step extends Change {
   readonly risk: Risk
   /** True if runbook rated the step irreversible because it deletes data, although the playbook does not say so. */
   readonly inferredRisk?: true
-  /** What the step may change. If absent, a user-defined step may change anything, a built-in step only its own files. */
+  /** The step's side effects. If absent, a user-defined step may change anything, and a built-in step only its own files. */
   readonly touches?: Touches
   /** Whether to repeat `run` or ask the user when an earlier attempt's outcome is unknown. */
   readonly inDoubt: 'repeat' | 'ask'
@@ -248,9 +248,8 @@ export interface Step extends Change {
   readonly takes: { readonly p50Seconds: number; readonly p90Seconds: number }
   readonly undo?: Change
   /**
-   * Checks of this step that may start to pass as a side effect of earlier steps on these hosts.
-   * For example, a balancer resumes sending to a restarted server by itself.
-   * If only these checks fail, the plan shows the step as "only if still needed".
+   * Checks that earlier steps on `hosts` may satisfy as a side effect, as when a balancer re-enables a restarted server.
+   * If no other check of this step fails, the plan shows the step as "only if still needed".
    */
   readonly mayFollow?: { readonly checks: readonly Check[]; readonly hosts: readonly HostName[] }
   /** The marker files that this step leaves on the host to trigger later `onChange` handlers. */
@@ -269,7 +268,7 @@ export interface Step extends Change {
   readonly barrier?: true
 }
 
-/** A possible member of a quorum, with checks for its membership and health. Unknown membership counts as a member that is down. */
+/** A host that may vote in a quorum, with one check for whether it is a member and one for whether it is up. */
 export interface Voter {
   readonly name: string
   readonly member: Check
@@ -325,7 +324,7 @@ export interface PlanSelection {
   readonly follow: readonly ChangeHandler[]
 }
 
-/** An `onChange` handler on one host. `owed` is the name of the marker files that record it as pending. */
+/** A step that runs after another step changed something. `owed` names the files on the host that mark it as pending. */
 export interface ChangeHandler {
   readonly owed: string
   readonly name: string

@@ -2,13 +2,13 @@ import { visitNestedObjects } from './collections.ts'
 import type { StepForecast } from './preview.ts'
 import type { FactRef, Plan, Step, StepId } from './step.ts'
 
-/** A value that is unknown during planning. It is read just before use and never stored. */
+/** A value that is read from a host during the run, because it is unknown during planning. It is never stored. */
 export interface RuntimeValue {
   readonly fact: string
   readonly host: string
   /** Dotted path of the value within the host's answer. */
   readonly pick: string
-  /** The step after which the value is known at the latest. */
+  /** The id of the step by whose end this value is available. */
   readonly step: StepId
   /** Whether the value becomes known after `step` has finished, or while `step` itself runs. */
   readonly when: 'after' | 'while'
@@ -19,11 +19,11 @@ export interface RuntimeValue {
 const PREEXISTING_FACT_PREFIXES = new Set(['os.', 'step.'])
 
 /**
- * Lists the values that become known only during the run, in order of first use. The producing step is the first match of:
+ * Lists the values that are unknown until some step has run, in order of first use.
+ * The step that provides a value is the first of these that exists:
  * - the step that uses the value, if its goal checks the same fact
  * - the first earlier step whose goal checks that fact
- * - the last earlier step whose goal checks the same product on the same host
- * A value without a producing step is already available and is not listed.
+ * - the last earlier step whose goal checks the same software, such as UCP, on the same host
  */
 export function findRuntimeValues(plan: Plan, forecasts: readonly StepForecast[]): readonly RuntimeValue[] {
   const skippedSteps = new Set(
@@ -34,7 +34,7 @@ export function findRuntimeValues(plan: Plan, forecasts: readonly StepForecast[]
   const producers = new ProducerIndex()
   for (const step of plan.steps) {
     if (skippedSteps.has(step.id)) continue
-    for (const { ref, pick } of listValuesResolvedAtRunTime(step)) {
+    for (const { ref, pick } of listFactReferencesInOps(step)) {
       const key = `${ref.fact}@${ref.host} ${pick}`
       if (alreadyAvailable.has(key)) continue
       const existing = valuesByKey.get(key)
@@ -88,12 +88,11 @@ function factPrefix(fact: string): string {
   return fact.slice(0, fact.indexOf('.') + 1)
 }
 
-function listValuesResolvedAtRunTime(
-  step: Step,
-): readonly { readonly ref: FactRef; readonly pick: string }[] {
+function listFactReferencesInOps(step: Step): readonly { readonly ref: FactRef; readonly pick: string }[] {
   const valuesByKey = new Map<string, { readonly ref: FactRef; readonly pick: string }>()
   visitNestedObjects(step.run, value => {
-    if (!('pick' in value && 'fact' in value && typeof value.fact === 'object')) return
+    const isFactReference = 'pick' in value && 'fact' in value && typeof value.fact === 'object'
+    if (!isFactReference) return
     const { fact: ref, pick } = value as { readonly fact: FactRef; readonly pick: string }
     valuesByKey.set(`${ref.fact}@${ref.host} ${pick}`, { ref, pick })
   })

@@ -1,11 +1,11 @@
-/** Values from a `varsFiles` entry whose file name depends on the host, such as `vars/${{ machine.family }}.yml`. */
+/** Supports variable files whose name depends on the host, such as one file per Linux distribution. */
 import { mapValues } from './collections.ts'
 import { isObject } from './check.ts'
 import type { Json } from './step.ts'
 
 export type NamedValues = { readonly [name: string]: Json }
 
-/** Marks a variable whose value depends on the host's variable file. The `${{` makes it count as an expression. */
+/** The key that tags a variable as coming from a host-dependent file. It contains `${{` so that it gets evaluated per host. */
 const CHOICE_KEY = '${{ varsFiles }}'
 
 /** The candidate values of a variable whose file depends on the host. The file is chosen once the host has been queried. */
@@ -31,19 +31,20 @@ export function overlayValues(lower: NamedValues, upper: NamedValues): NamedValu
   return { ...lower, ...withFallbacks(upper, lower) }
 }
 
-/** Gives each host-dependent variable (`FileChoice`) a fallback: the value of the same name with lower precedence. */
+/** Gives each variable from a host-dependent file a fallback, for hosts whose file does not define that variable. */
 export function withFallbacks(values: NamedValues, fallbacks: NamedValues): NamedValues {
   return mapValues(values, (value, name) =>
-    Object.hasOwn(fallbacks, name) ? withFallback(value, fallbacks[name] ?? null) : value,
+    Object.hasOwn(fallbacks, name) ? appendFallbackToFileChoice(value, fallbacks[name] ?? null) : value,
   )
 }
 
-function withFallback(value: Json, fallback: Json): Json {
+function appendFallbackToFileChoice(value: Json, fallback: Json): Json {
   const choice = getFileChoice(value)
   if (choice === undefined) return value
   const { otherwise: existingFallback } = choice
   return wrapFileChoice({
     ...choice,
-    otherwise: existingFallback === undefined ? fallback : withFallback(existingFallback, fallback),
+    otherwise:
+      existingFallback === undefined ? fallback : appendFallbackToFileChoice(existingFallback, fallback),
   })
 }

@@ -22,10 +22,10 @@ export const withoutPages: readonly RulePage[] = [
   },
 ]
 
-/** A quorum that has no majority without the excluded hosts, together with a planned step that would still disturb it. */
+/** A quorum that lacks a majority once the excluded hosts count as down, and a planned step that would affect it. */
 export interface EndangeredQuorum {
   readonly quorum: string
-  /** Number of quorum members that are not excluded, and so can be up at best. */
+  /** Number of quorum members that remain after the excluded hosts are subtracted. */
   readonly up: number
   readonly voters: number
   readonly step: StepId
@@ -39,17 +39,14 @@ export interface ReducedPlan {
 }
 
 /**
- * Removes the steps that need the excluded hosts. Pure.
- *
- * A step needs a host if it runs there, queries it or names it in a check. Dependents of a removed step are removed too, unless
- * their goal is already met or the same work continues on other hosts. Quorums keep all their voters, and excluded hosts count
- * as down.
+ * Removes from a plan the steps that run on, query or name an excluded host.
+ * Their dependents are removed too, unless their goal is already met or the same work continues on other hosts.
+ * Excluded hosts remain quorum members and count as down.
  */
 export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], facts: Facts): ReducedPlan {
   const { only } = plan
   if (excluded.length === 0 && only === undefined) return { plan, endangered: [] }
-  // With `--only`, user-defined steps may still contact an unselected host, such as a balancer.
-  // Built-in steps treat it as excluded.
+  // Built-in steps must also avoid the hosts that `--only` did not select. User-defined steps may still contact those.
   const excludedForProducts =
     only === undefined
       ? excluded
@@ -93,7 +90,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       reasons.get(step.id) ?? (blocker === undefined || isMet(step) ? undefined : `needs ${blocker}`)
     if (reason === undefined) {
       steps.push({ ...step, needs: dependencies.filter(need => !skipped.has(need)) })
-      // This step comes after a skipped step, so its dependents must inherit the dependency on the skipped step.
+      // If a skipped step blocks this step, make it block this step's dependents too.
       if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
@@ -103,7 +100,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       (runnableByPrefix.get(stepIdPrefix(step))?.length ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
     if (runnableSiblings > 0 && blocker === undefined) bypassed.set(step.id, dependencies)
   }
-  const without = recordExclusions(plan, excluded, skipped)
+  const without = buildExclusionSummary(plan, excluded, skipped)
   const changing = steps.filter(step => !isMet(step))
   const endangered = plan.quorums.flatMap(quorum => {
     if (only === undefined) return findEndangeredQuorum(quorum, changing, excluded)
@@ -118,7 +115,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   }
 }
 
-function recordExclusions(
+function buildExclusionSummary(
   { steps, only, without }: Plan,
   excludedHosts: readonly HostName[],
   skipReasons: ReadonlyMap<StepId, string>,
@@ -157,26 +154,26 @@ export function createExcludedHostDependencyFinder(
 ): (step: Step) => string | undefined {
   const names = new Set([
     ...excluded,
-    ...plan.quorums.flatMap(quorum => listMemberIdsOfExcludedVoters(quorum, excluded)),
+    ...plan.quorums.flatMap(quorum => listNodeIdsOfExcludedMembers(quorum, excluded)),
   ])
   return step => {
-    const host = [step.host, ...listOpHosts(step)].find(name => excluded.includes(name))
+    const host = [step.host, ...listHostsUsedByOperations(step)].find(name => excluded.includes(name))
     if (host !== undefined) return `runs on ${host}`
     for (const check of [...step.requires, ...step.goal, ...listAwaitedChecks(step)]) {
-      const name = findMentionedName(check, names)
+      const name = findNameMentionedInCheck(check, names)
       if (name !== undefined) return `asks about ${name} (${check.fact})`
     }
     return undefined
   }
 }
 
-/** Returns 'web.join' for 'web.join@web-2'. Unlike the kind, this prefix does not depend on the host's state. */
+/** Returns a step's id without its host: 'web.join' for 'web.join@web-2'. Unlike `kind`, it does not vary with host state. */
 function stepIdPrefix({ id }: Step): string {
   return id.split('@')[0] ?? id
 }
 
-/** Finds the cluster's own ids, such as node ids, of the excluded hosts: keys that only one member's check expects. */
-function listMemberIdsOfExcludedVoters({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
+/** Returns the node ids of the excluded quorum members. A key that only one member's check expects is taken as its id. */
+function listNodeIdsOfExcludedMembers({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
   if (voters.length < 2) return []
   const listExpectedKeys = (check: Check): readonly string[] =>
     isObject(check.is) ? Object.keys(check.is) : []
@@ -214,7 +211,7 @@ function listAwaitedChecks(step: Step): readonly Check[] {
   return step.run.flatMap(op => ('await' in op ? op.await : []))
 }
 
-function listOpHosts(step: Step): readonly HostName[] {
+function listHostsUsedByOperations(step: Step): readonly HostName[] {
   const hosts: HostName[] = []
   for (const op of step.run) {
     if ('await' in op || 'ask' in op) continue
@@ -226,7 +223,7 @@ function listOpHosts(step: Step): readonly HostName[] {
   return hosts
 }
 
-function findMentionedName(
+function findNameMentionedInCheck(
   { host, args, is: expected }: Check,
   names: ReadonlySet<string>,
 ): string | undefined {

@@ -26,7 +26,7 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
   ]
 }
 
-/** A user's command could imitate the name of an internal script, so the name alone must never hide it from reviewers. */
+/** Returns the commands that the user wrote, for display to reviewers, even if they imitate runbook's own scripts. */
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
@@ -41,6 +41,8 @@ function isTriggeredByChange({ goal }: Step): boolean {
   return goal.some(({ fact }) => fact === PENDING_MARKERS_FACT)
 }
 
+const VALIDATE_WRAPPER_ARG_COUNT = 5
+
 /** Extracts the user's `validate` commands, which follow the arguments of runbook's wrapper script. */
 function listValidateCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
   if (kind === 'step.command') return []
@@ -48,12 +50,12 @@ function listValidateCommands({ kind }: Step, commands: readonly Command[]): rea
     const [, , script, scriptName] = argv
     if (scriptName !== VALIDATE_SCRIPT_NAME) return []
     const editWithSameScript = commands.slice(i + 1).find(later => later.argv[2] === script)
-    const wrapperArgCount = editWithSameScript?.argv.length ?? 5
+    const wrapperArgCount = editWithSameScript?.argv.length ?? VALIDATE_WRAPPER_ARG_COUNT
     return [{ argv: argv.slice(wrapperArgCount) }]
   })
 }
 
-/** Facts left out of a step's description: internal bookkeeping, and whatever is shown as a command or an upgrade. */
+/** Checks that a step's description omits, because they are internal or the plan already shows them elsewhere. */
 const UNDESCRIBED_FACTS = [
   PENDING_MARKERS_FACT,
   'step.decided',
@@ -66,14 +68,14 @@ const PATH_FACTS = ['step.path', 'step.file', 'step.same', 'step.exists', 'step.
 const CONTENT_FIELDS = ['sha256', 'same', 'content']
 
 /** Describes the unmet part of a step's goal, as in 'user ann: shell /bin/sh -> /bin/bash'. */
-export function describeGoal(step: Step, facts: Facts, diffed: ReadonlySet<string>): readonly string[] {
+export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<string>): readonly string[] {
   if (['step.command', 'step.pause', 'steps.drain'].includes(step.kind)) return []
   const checks = step.goal.filter(({ fact }) => !UNDESCRIBED_FACTS.includes(fact))
   const unmet = checks.filter(check => !checkHolds(check, facts))
   const subjectsByState = new Map<string, Set<string>>()
   for (const check of unmet.length > 0 || isTriggeredByChange(step) ? unmet : checks) {
-    const isDiffed = PATH_FACTS.includes(check.fact) && diffed.has(getSubjectName(check))
-    const state = describeState(check, facts.get(factKey(check)), isDiffed)
+    const isShownAsDiff = PATH_FACTS.includes(check.fact) && diffedPaths.has(getSubjectName(check))
+    const state = describeWantedState(check, facts.get(factKey(check)), isShownAsDiff)
     if (state === '') continue
     const key = `${getSubjectNoun(check)}\0${state}`
     subjectsByState.set(key, (subjectsByState.get(key) ?? new Set()).add(getSubjectName(check)))
@@ -115,16 +117,16 @@ function getSubjectName(check: Check): string {
 }
 
 /** Describes the state that a check wants. Returns '' if the file's diff already shows the change. */
-function describeState(check: Check, actual: Json | undefined, isDiffed: boolean): string {
+function describeWantedState(check: Check, actual: Json | undefined, isShownAsDiff: boolean): string {
   const { args, is: wanted } = check
   if (wanted === null) return 'removed'
-  const known = isDiffed ? undefined : describeKnownCheck(check, actual)
-  if (known !== undefined) return known
+  const specialDescription = isShownAsDiff ? undefined : describeKnownCheck(check, actual)
+  if (specialDescription !== undefined) return specialDescription
   const settings = Object.entries(isObject(args) ? args : {}).filter(
     ([name]) => ![findSubjectArgument(check), 'content', 'ifMissing'].includes(name),
   )
-  const fields = isObject(wanted) ? listChangedFields(wanted, actual, isDiffed) : []
-  if (isDiffed) return fields.join(', ')
+  const fields = isObject(wanted) ? listChangedFields(wanted, actual, isShownAsDiff) : []
+  if (isShownAsDiff) return fields.join(', ')
   const settingTexts = settings.map(([name, value]) =>
     name === getSubjectNoun(check) ? formatValue(value) : `${name} ${formatValue(value)}`,
   )
@@ -134,16 +136,16 @@ function describeState(check: Check, actual: Json | undefined, isDiffed: boolean
 function listChangedFields(
   wanted: { readonly [name: string]: Json },
   actual: Json | undefined,
-  isDiffed: boolean,
+  isShownAsDiff: boolean,
 ): readonly string[] {
-  // For a mount, describe only the fstab entry, because the current mount state would repeat it.
+  // For a mount, describe only its fstab entry (`boot`). The active mount (`now`) would repeat the same values.
   if (isObject(wanted['boot']) && isObject(wanted['now']))
-    return listChangedFields(wanted['boot'], undefined, isDiffed)
+    return listChangedFields(wanted['boot'], undefined, isShownAsDiff)
   return Object.entries(wanted).flatMap(([name, value]) => {
     const current = isObject(actual) ? actual[name] : undefined
     if (matchesSubset(value, current)) return []
     if (CONTENT_FIELDS.includes(name))
-      return isDiffed ? [] : [current === undefined ? 'new content' : 'other content']
+      return isShownAsDiff ? [] : [current === undefined ? 'new content' : 'other content']
     if (name === 'kind') return value === 'file' && current === undefined ? [] : [formatValue(value)]
     if (name === 'mode' && value === '0644' && current === undefined) return []
     const before = current === undefined || typeof current === 'object' ? '' : `${formatValue(current)} -> `

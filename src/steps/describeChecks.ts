@@ -7,11 +7,12 @@ export function describeKnownCheck(
   { fact, args, is: expected }: Check,
   actual: Json | undefined,
 ): string | undefined {
-  const arg = (name: string): string => formatJsonValue(getProperty(args, name) ?? '')
-  if (fact === 'step.line') return describeLineEdit(arg, getProperty(args, 'with') !== undefined)
-  if (fact === 'step.git') return `${arg('version').replace(/^refs\/\w+\//, '')} of ${arg('url')}`
+  const getArgument = (name: string): string => formatJsonValue(getProperty(args, name) ?? '')
+  if (fact === 'step.line') return describeLineEdit(getArgument, getProperty(args, 'with') !== undefined)
+  if (fact === 'step.git')
+    return `${getArgument('version').replace(/^refs\/\w+\//, '')} of ${getArgument('url')}`
   if (fact === 'step.firewall') {
-    const source = arg('from') === '' ? '' : ` from ${arg('from')}`
+    const source = getArgument('from') === '' ? '' : ` from ${getArgument('from')}`
     const isEnabling = getProperty(expected, 'active') === true && getProperty(actual, 'active') !== true
     if (getProperty(expected, 'open') !== true) return `no longer allowed${source}`
     return `allowed${source}${isEnabling ? '; the firewall is switched on, and blocks ports without a rule' : ''}`
@@ -24,13 +25,13 @@ export function describeKnownCheck(
   return `${fields.join(', ')}, also for everything below`
 }
 
-function describeLineEdit(arg: (name: string) => string, isReplacement: boolean): string {
-  const [text, pattern] = [arg('text'), arg('match')]
-  if (isReplacement) return `replaces /${pattern}/ with '${arg('with')}'`
-  const inSection = arg('section') === '' ? '' : ` in [${arg('section')}]`
-  const blockName = arg('begin') || arg('name')
+function describeLineEdit(getArgument: (name: string) => string, isReplacement: boolean): string {
+  const [text, pattern] = [getArgument('text'), getArgument('match')]
+  if (isReplacement) return `replaces /${pattern}/ with '${getArgument('with')}'`
+  const inSection = getArgument('section') === '' ? '' : ` in [${getArgument('section')}]`
+  const blockName = getArgument('begin') || getArgument('name')
   const inPlaceOf = pattern === '' ? '' : `, in place of /${pattern}/`
-  if (arg('state') !== 'absent')
+  if (getArgument('state') !== 'absent')
     return `${blockName === '' ? 'line' : 'block'} '${text}'${inSection}${inPlaceOf}`
   if (blockName !== '') return `removes the block '${blockName}'${inSection}`
   const removedLines = [...(text === '' ? [] : [`'${text}'`]), ...(pattern === '' ? [] : [`/${pattern}/`])]

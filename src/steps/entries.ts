@@ -11,11 +11,11 @@ export interface StepEntry {
 }
 
 export function listStepEntries(specs: readonly StepSpec[]): readonly StepEntry[] {
-  return indexEntries(specs).entries
+  return splitIntoStepsAndGroups(specs).entries
 }
 
 export function listGroupEntries(specs: readonly StepSpec[]): readonly StepEntry[] {
-  return indexEntries(specs).groups
+  return splitIntoStepsAndGroups(specs).groups
 }
 
 interface EntryIndex {
@@ -25,7 +25,7 @@ interface EntryIndex {
 
 const indexCache = new WeakMap<readonly StepSpec[], EntryIndex>()
 
-function indexEntries(specs: readonly StepSpec[]): EntryIndex {
+function splitIntoStepsAndGroups(specs: readonly StepSpec[]): EntryIndex {
   return getOrCompute(indexCache, specs, () => {
     const allEntries = flattenEntries(specs)
     return {
@@ -46,23 +46,26 @@ function flattenEntries(
   })
 }
 
-/** Names, loop items and conditions are local to an included (`uses`) file, so groups outside that file are dropped. */
+/** Returns a step's enclosing groups that are in its own file, because an included file cannot see outer names or loops. */
 export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec[] {
   return groups.slice(groups.findLastIndex(({ uses }) => uses !== undefined) + 1)
 }
 
-/** True if the `referrer` step can use `name` for `candidate` or a group around it. Step names are local to a file. */
+/** True if `name`, written in the step `referrer`, means `candidate` or its group. Names are visible only within their file. */
 export function isReferredToAs(
   candidate: StepEntry,
   name: string,
   referrer: Pick<StepEntry, 'groups'>,
 ): boolean {
-  const fileDepth = referrer.groups.length - groupsInSameFile(referrer.groups).length
-  if (referrer.groups.slice(0, fileDepth).some((group, i) => candidate.groups[i] !== group)) return false
-  const candidateAncestry = [...candidate.groups, candidate.spec].slice(fileDepth)
-  const fileBoundary = candidateAncestry.findIndex(({ uses }) => uses !== undefined)
+  const includeDepth = referrer.groups.length - groupsInSameFile(referrer.groups).length
+  const isInsideReferrersFile = referrer.groups
+    .slice(0, includeDepth)
+    .every((group, i) => candidate.groups[i] === group)
+  if (!isInsideReferrersFile) return false
+  const candidateAncestry = [...candidate.groups, candidate.spec].slice(includeDepth)
+  const nestedIncludeIndex = candidateAncestry.findIndex(({ uses }) => uses !== undefined)
   return candidateAncestry
-    .slice(0, fileBoundary < 0 ? undefined : fileBoundary + 1)
+    .slice(0, nestedIncludeIndex < 0 ? undefined : nestedIncludeIndex + 1)
     .some(spec => spec.name === name)
 }
 

@@ -48,7 +48,7 @@ export const decidedFact: Fact = {
   parse: ({ code }) => (code === 0 ? false : undefined),
 }
 
-/** The steps that one playbook entry expands to, one per host, before their dependencies are set. */
+/** The plan steps generated from one playbook step, one per host. Their dependencies are not set yet. */
 export interface ExpandedEntry extends StepEntry {
   /** The entry's name including its loop items, such as 'Account ann'. `spec.name` is the name as written. */
   readonly name: string
@@ -103,17 +103,17 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
     machines,
     readAvailableUpgrades(topology, facts),
     answers,
-    listGitAndPruneAnswers(topology, facts),
+    listFactsNeededByGitAndPruneSteps(topology, facts),
   ])
   const recent = expansionCache.get(topology) ?? []
   const cached = recent.find(entry => entry.inputsKey === inputsKey)
   if (cached !== undefined) return cached.expansion
-  const expansion = expandUncached(topology, facts)
+  const expansion = expandStepsUncached(topology, facts)
   expansionCache.set(topology, [...recent.slice(-1), { inputsKey, expansion }])
   return expansion
 }
 
-function expandUncached(topology: Topology, facts: Facts): Expansion {
+function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   const language = getPlaybookLanguage(topology)
   const scopes = new HostScopes(topology, facts, host => readFactValues(topology, host, facts))
   const findings: Finding[] = []
@@ -122,7 +122,7 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
   const entries = listStepEntries(specs)
   const reportError = (path: KeyPath, error: StepError): void => {
     const { code, where = path, message, help } = error
-    // Codes outside RB09xx come from the playbook schema, and `stepFinding` does not know their severity.
+    // Error codes of steps start with RB09. Any other code comes from schema validation and is always an error.
     const isStepCode = code.startsWith('RB09')
     findings.push(
       isStepCode
@@ -151,9 +151,9 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
       const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
-        const due = findChangeTrigger(entry, { host, slug }, entries, topology.name)
-        const puts = isPruneStep(entry) ? listCreatedPaths(host, otherEntries) : undefined
-        const site = { host, slug, facts, ...(due && { due }), puts }
+        const trigger = findChangeTrigger(entry, { host, slug }, entries, topology.name)
+        const createdPaths = isPruneStep(entry) ? listCreatedPaths(host, otherEntries) : undefined
+        const site = { host, slug, facts, ...(trigger && { trigger }), createdPaths }
         return buildHostStep({ entry, name }, site, topology, scope, selectLanguage(scope, language), error =>
           reportUndecided(path, host, error),
         )
@@ -165,7 +165,7 @@ function expandUncached(topology: Topology, facts: Facts): Expansion {
     })
     return { ...entry, name, items, slug, steps }
   }
-  // Expand steps that delete extra files (`prune`) last, because they must keep the files that the other steps create.
+  // Steps that delete extra files from a folder are expanded last, because they must know which files the others create.
   const withoutPrune = new Map(
     instances.filter(({ entry }) => !isPruneStep(entry)).map(instance => [instance, expand(instance)]),
   )
@@ -207,7 +207,7 @@ function createSlugLookup(instances: readonly StepInstance[]): (instance: StepIn
 /** Host queries that must be answered before a git or prune step can be built. */
 const GIT_AND_PRUNE_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
 
-function listGitAndPruneAnswers(
+function listFactsNeededByGitAndPruneSteps(
   { steps = [] }: Topology,
   facts: Facts,
 ): readonly (readonly [string, Json])[] {
@@ -234,7 +234,8 @@ function selectTargetHosts(
   { spec, groups }: StepEntry,
   selectedHosts?: readonly HostName[],
 ): readonly HostName[] {
-  if (spec.actions[0]?.kind !== 'pause') return spec.hosts
+  const runsOncePerBatch = spec.actions[0]?.kind === 'pause'
+  if (!runsOncePerBatch) return spec.hosts
   const hosts = spec.hosts.filter(host => selectedHosts?.includes(host) ?? true)
   const rollingGroup = groups.find(({ atOnce }) => atOnce !== undefined)
   if (rollingGroup === undefined) return hosts.slice(0, 1)
@@ -281,7 +282,7 @@ function buildHostStep(
       catchUndecided(
         () => draftUnlessValueIsMissing(action, context, undecidedConditions.length > 0),
         error => {
-          // This query was not in the first round of host queries, so put it into the goal to have it run next.
+          // The step needs a host query that has not run yet. Save it for the step's goal, so that planning runs it next.
           if (error.ask !== undefined && (GIT_AND_PRUNE_FACTS.has(error.ask.fact) || spec.whole))
             decidingQuery = error.ask
           onUndecided(error)
@@ -295,7 +296,7 @@ function buildHostStep(
   return [{ ...step, requires: [buildAlwaysFailingCheck(host, slug, null), ...step.requires], given }]
 }
 
-/** While a step's `when` is undecided, a missing value is no error yet, because the step may not apply to this host. */
+/** Builds a step, but tolerates a missing value while its `when` condition is unknown, since the step may not apply. */
 function draftUnlessValueIsMissing(
   action: ActionSpec,
   context: HostContext,
@@ -304,8 +305,8 @@ function draftUnlessValueIsMissing(
   try {
     return draftStep(action, context, [action.kind])
   } catch (error) {
-    if (isConditionUndecided && error instanceof StepError && error.message.includes(' gives nothing on '))
-      return undefined
+    const isValueMissing = error instanceof StepError && error.message.includes(' gives nothing on ')
+    if (isConditionUndecided && isValueMissing) return undefined
     throw error
   }
 }
@@ -325,7 +326,7 @@ function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: Json): C
   return { fact: decidedFact.name, host, args, is: true }
 }
 
-/** Builds a placeholder for a step that awaits a host's answer. It names the step's secrets, so that they get loaded. */
+/** Builds a stand-in for a step that needs data from its host first. It lists the step's secrets so that they get loaded. */
 function draftUndecidedStep(
   context: HostContext,
   action: ActionSpec,
@@ -343,7 +344,7 @@ function draftUndecidedStep(
     requires: [isDecided],
     goal: [
       isDecided,
-      ...listChecksToPrefetch(host, action),
+      ...listTargetFileChecksToPrefetch(host, action),
       ...(missingQuery === undefined ? [] : [{ ...missingQuery, is: {} }]),
     ],
     run: draftUnresolvedOps(action, context, language),
@@ -353,7 +354,7 @@ function draftUndecidedStep(
 }
 
 /** Queries the step's target file before the step can be built, which saves a later round trip to the host. */
-function listChecksToPrefetch(host: HostName, action: ActionSpec): readonly Check[] {
+function listTargetFileChecksToPrefetch(host: HostName, action: ActionSpec): readonly Check[] {
   const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
   if (!isFile || action.path.includes('${{')) return []
   return [{ fact: fileFact.name, host, args: { path: action.path }, is: {} }]
@@ -368,7 +369,7 @@ function assembleStep(
   topology: Topology,
 ): Step {
   const { spec } = entry
-  // If the user declared the step irreversible, do not give it runbook's automatic undo.
+  // A step that the user declared irreversible must not get the rollback that runbook would otherwise generate.
   const isDeclaredFinal = spec.risk === 'irreversible' && draft.undo?.goal[0]?.fact === undoableFact.name
   const hasSeveralHosts = countHosts(topology) > 1
   return {
@@ -395,7 +396,6 @@ function assembleStep(
 
 const hostCountCache = new WeakMap<Topology['hosts'], number>()
 
-/** Cached, because it is called for every step on every host. */
 function countHosts({ hosts }: Topology): number {
   return getOrCompute(hostCountCache, hosts, () => Object.keys(hosts).length)
 }

@@ -1,8 +1,8 @@
 /**
- * The steps that users write under `steps:` in a playbook. Begin reading in this order:
- * 1. `stepKind.ts` defines what a kind of step provides, and `kinds/sysctl.ts` is a short example. `kindTable.ts` has all kinds.
- * 2. `expand.ts` turns each playbook entry into one step per host and loop item, using the expressions in `language/`.
- * 3. `placing/place.ts` orders those steps among the products' steps. The rest of `placing/` adds batches, drains and `onChange`.
+ * The steps that users write under `steps:` in a playbook. Read in this order:
+ * 1. `stepKind.ts` defines what a kind of step provides. `sysctl.ts` is a short example, and `kindTable.ts` lists all kinds.
+ * 2. `expand.ts` turns each playbook entry into one step per host and loop item.
+ * 3. `place.ts` orders those steps among the built-in steps.
  * 4. `rules.ts` reports errors in the playbook, and `pages.ts` explains them.
  */
 import type { Facts } from '../plan/fact.ts'
@@ -27,7 +27,7 @@ import { guardRebootWithQuorums } from './kinds/reboot.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { hasStepTools } from './language/interpreters.ts'
 
-/** Adapts the playbook's own `steps:` to the interface of the built-in `products`. Await `loadStepTools()` before use. */
+/** Wraps the user's `steps:` in the same interface as built-in products like Docker. Await `loadStepTools()` before use. */
 export function createPlaybookStepsProduct(products: readonly Product[]): Product {
   const placeSteps = (topology: Topology, facts: Facts): Placement =>
     placePlaybookSteps(topology, facts, buildProductSteps(topology, products, facts), products)
@@ -55,7 +55,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     model: simulatePlaybookCommand,
     place: ({ topology, facts }, stepsByProduct) => [
       ...placeAndGuardReboots(topology, facts, stepsByProduct, products),
-      // With `--only`, keep all `onChange` marker files: one may belong to a step that was merely not selected.
+      // Clean up orphaned `onChange` marker files, except with `--only`, where a marker's step may just be unselected.
       ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
     ],
     followers: listUnselectedHandlers,
@@ -108,7 +108,7 @@ function findPlacementErrors(
   try {
     return placeSteps(topology, new Map()).findings
   } catch {
-    // A playbook with other errors may have no plan at all. Other rules report those errors.
+    // Planning can throw if the playbook has other errors. Other validation rules report those, so report nothing here.
     return []
   }
 }

@@ -220,7 +220,7 @@ export const playbookStepPages: readonly RulePage[] = [
     code: 'RB0963',
     severity: 'warning',
     title: 'A URL contains a password',
-    why: "runbook hides the password in the text of a plan, in logs and in journals. It still stands in the playbook, in saved plans, and in the plan formats `json`, `bash` and `runbook.md`. Every user of the host can read it in the arguments of the download, or in the package source's file.",
+    why: "runbook hides the password in the text of a plan, in logs and in journals. The password is still visible in the playbook, in saved plans, and in the plan formats `json`, `bash` and `runbook.md`. Every user of the host can read it in the arguments of the download, or in the package source's file.",
     fix: 'Remove the password from the URL. For apt, write the login to a file in /etc/apt/auth.conf.d with a `file` step and `secret(…)`. For a download, use a `command` step that gets the secret in `env` or `stdin`.',
     acceptable: true,
   },
@@ -228,7 +228,7 @@ export const playbookStepPages: readonly RulePage[] = [
     code: 'RB0964',
     severity: 'warning',
     title: 'A command under `facts:` gave no answer',
-    why: 'A plan lists the commands under `facts:` that the hosts answered. This command has no answer: it did not end in time, its connection was lost, or the snapshot was made without it.',
+    why: 'A command under `facts:` in the playbook returned no result, so the plan does not list it. The command timed out, the connection was lost, or the snapshot of the hosts was made without it.',
     fix: 'Make the command end within 30 seconds, or delete the fact.',
   },
 ]

@@ -61,7 +61,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   const groups = listGroupEntries(steps)
   const typeErrors = [...groups, ...entries].flatMap(entry => typeCheckStep(entry, language))
   const reported = new Set(typeErrors.map(({ path }) => pathKey(path)))
-  // Expanding the steps finds the type errors again, so drop the duplicates.
+  // Expand the steps to find further errors, but drop those at positions where a type error was already reported.
   const expansion = expandSteps(topology, new Map())
   const expansionErrors = expansion.findings.filter(({ path }) => !reported.has(pathKey(path)))
   return [
@@ -143,7 +143,7 @@ function reportExpressionsMissingDollar(
         const message = `'${written}' is no expression and would stay as it is`
         const help = `write \${{ ${intended} }}, or \${{ "${written}" }} where another program reads it`
         const finding = stepFinding('RB0907', [...entry.path, ...valuePath], message, help)
-        // Other programs use `{{ … }}` too, so this is only a warning, except for `{{ vars.NAME }}`.
+        // A missing `$` is a warning, because other tools use `{{ … }}` too. Only `{{ vars.NAME }}` is an error.
         return [/^\{\{ *vars\.\w+ *\}\}$/.test(written) ? finding : { ...finding, severity: 'warning' }]
       })
   })
@@ -172,7 +172,9 @@ function findInvalidVariables(topology: Topology): readonly Finding[] {
   const findingsByPath = new Map<string, Finding>()
   for (const host of Object.keys(topology.hosts))
     for (const error of scopes.of(host).failed?.values() ?? []) {
-      if (!(error instanceof StepError) || error.where === undefined || error.code === 'RB0905') continue
+      if (!(error instanceof StepError) || error.where === undefined) continue
+      const isHostSpecific = error.code === 'RB0905'
+      if (isHostSpecific) continue
       findingsByPath.set(pathKey(error.where), toFinding(error, error.where))
     }
   return [...findingsByPath.values()]
@@ -225,10 +227,10 @@ function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts:
   const unit = requireStringArg(check.args, 'name')
   const unitFileState = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
   if (unitFileState === undefined) return []
-  // `systemctl disable` does nothing to a static unit, but removes an init script from the boot sequence.
+  // Advise against `enabled: false` for a unit generated from an init script, because it would no longer start at boot.
   const [reason, help] =
     unitFileState === 'generated'
-      ? ['it has no unit file of its own', "write one for it; 'enabled: false' would take it out of the boot"]
+      ? ['it has no unit file of its own', "write one for it; 'enabled: false' would disable it at boot"]
       : ['other units start it', "write 'enabled: false'"]
   const message = `${unit} is ${unitFileState} on ${host}: it cannot be enabled, ${reason}`
   return [{ ...stepFinding('RB0915', [...path, 'service'], message, help), host }]
@@ -283,7 +285,7 @@ function rejectStepOnlyKeysOnGroup(group: StepSpec, path: KeyPath): readonly Fin
   const stepOnlyKey = (['risk', 'onChange', 'retries'] as const).find(key => group[key] !== undefined)
   const misplacedKey = listActions(group)[0]?.kind ?? stepOnlyKey
   if (misplacedKey === undefined) return []
-  const message = `'${group.name}' has steps, and '${misplacedKey}' besides`
+  const message = `'${group.name}' is a group of steps, so it cannot have '${misplacedKey}'`
   return [
     stepFinding('RB0901', [...path, misplacedKey], message, `write '${misplacedKey}' on one of its steps`),
   ]
@@ -372,9 +374,9 @@ function collectStrings(value: unknown, path: KeyPath): readonly (readonly [stri
   if (typeof value === 'string') return [[value, path]]
   if (typeof value !== 'object' || value === null) return []
   if (Array.isArray(value)) return value.flatMap((child, i) => collectStrings(child, [...path, i]))
-  return Object.entries(value).flatMap(([key, child]) =>
+  const isTemplateBody = (key: string): boolean =>
     path[0] === 'template' && path.length === 1 && (key === 'text' || key === 'candidates')
-      ? []
-      : collectStrings(child, [...path, key]),
+  return Object.entries(value).flatMap(([key, child]) =>
+    isTemplateBody(key) ? [] : collectStrings(child, [...path, key]),
   )
 }

@@ -13,10 +13,10 @@ export interface HostContext {
   readonly slug: string
   readonly read: ValueReader
   readonly facts?: Facts
-  /** The marker files that trigger this step. Only set for a step with `onChange`, and for a reboot. */
-  readonly due?: ChangeTrigger
+  /** Where to find the files that mark this step as pending. Set only for a reboot or a step with `onChange`. */
+  readonly trigger?: ChangeTrigger
   /** The paths that other steps create, which a step that deletes extra files must keep. Undefined if not known yet. */
-  readonly puts?: readonly CreatedPath[] | undefined
+  readonly createdPaths?: readonly CreatedPath[] | undefined
 }
 
 /** The part of a step that depends on its kind: goal, operations, duration and risk. */

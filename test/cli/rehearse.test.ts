@@ -28,7 +28,7 @@ describe('rehearse', () => {
     const saved = join(folder, 'plan.json')
     out = ''
     expect(await rehearseFile({ ...few, file: 'minimal.yml', format: 'md', out: saved }, io)).toBe(0)
-    expect(out).toMatch(/6 of \d+ failures injected \(seed 2\), 3 pairs as well, 0 stuck/)
+    expect(out).toMatch(/6 of \d+ failures injected \(seed 2\), 3 double failures, 0 stuck/)
     const text = readFileSync(saved, 'utf8')
     expect(readSavedPlan(text).rehearsed).toMatchObject({ injected: 6, pairs: 3, seed: 2 })
     await rehearseFile({ ...few, file: 'minimal.yml', format: 'md', out: saved }, io)
@@ -43,7 +43,7 @@ describe('rehearse', () => {
     out = ''
     const here = { ...io, cwd: join(io.cwd, 'everyday'), env: { ...io.env, VRRP: 'lab-pass' } }
     expect(await rehearseFile({ ...few, file: name, format: 'text' }, here)).toBe(0)
-    expect(out.replaceAll(/\s+/g, ' ')).toMatch(/failures injected \(seed 2\), 3 pairs as well, 0 stuck/)
+    expect(out.replaceAll(/\s+/g, ' ')).toMatch(/failures injected \(seed 2\), 3 double failures, 0 stuck/)
   })
 
   it.each(readdirSync(join(findPackageRoot(), 'playbooks/library/examples')))(
@@ -62,7 +62,7 @@ describe('rehearse', () => {
     out = ''
     expect(await rehearseFile({ ...few, file: 'drills/storage-loss.yml', format: 'md' }, io)).toBe(0)
     expect(out).toMatch(
-      /every objective met[^]*## With failures\n\n.*6 of \d+ failures.*3 pairs as well, 0 stuck/,
+      /every objective met[^]*## With failures\n\n.*6 of \d+ failures.*3 double failures, 0 stuck/,
     )
     expect(err).toContain('next: runbook drill plan drills/storage-loss.yml')
   })

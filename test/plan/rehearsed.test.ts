@@ -17,7 +17,7 @@ test('says how many failures of how many, and what became of them', () => {
     'rehearsed on the twin from bare hosts: 190 failures injected, 0 stuck',
   )
   expect(summarizeRehearsal({ ...clean, injected: 40, seed: 7, inDoubt: 2, held: 1 })).toBe(
-    'rehearsed on the twin from bare hosts: 40 of 190 failures injected (seed 7), 0 stuck, 1 of the steps held there already, 2 left for a person to judge',
+    'rehearsed on the twin from bare hosts: 40 of 190 failures injected (seed 7), 0 stuck, 1 of the steps had nothing to do, 2 left for a person to judge',
   )
 })
 
@@ -25,5 +25,5 @@ test('anything found is not clean, and is counted', () => {
   expect(isRehearsalClean(clean)).toBe(true)
   const found = { ...clean, stuck: ['a'], diverged: ['b'], wrong: ['c', 'd'] }
   expect(isRehearsalClean(found)).toBe(false)
-  expect(summarizeRehearsal(found)).toContain('1 stuck, 1 ended elsewhere, 2 not as planned')
+  expect(summarizeRehearsal(found)).toContain('1 stuck, 1 ended in a different state, 2 not as planned')
 })

@@ -105,7 +105,7 @@ steps:
     [
       one('forEach: [{ id: 1 }], user: { name: "${{ item.id }}" }'),
       [
-        "toy.yml:6:50 RB0931 this item has no 'name', 'key' or 'path' that would tell its step; say in its name what does, as in 'Account ${{ item.id }}'",
+        "toy.yml:6:50 RB0931 this item has no 'name', 'key' or 'path' to name its step by; use the item in the step's name, as in 'Account ${{ item.id }}'",
       ],
     ],
     [

@@ -109,7 +109,7 @@ describe('groups', () => {
     ['{ name: All, mayFail: 1, pause: { message: go? } }', "RB0903 'mayFail' goes with 'steps'"],
     [
       `{ name: All, pause: { message: go? }, steps: [${file('one')}] }`,
-      "RB0901 'All' has steps, and 'pause' besides",
+      "RB0901 'All' is a group of steps, so it cannot have 'pause'",
     ],
     [
       `{ name: All, steps: [${file('one', 'before: docker, ')}] }`,

@@ -15,9 +15,9 @@ import {
 const KEYS_SCRIPT_NAME = 'runbook-step-keys'
 
 /**
- * Checks or updates a user's authorized_keys. Arguments: `look` or `set`, user, key lines. A line replaces lines with the same
- * key. The script runs as that user, because the user could turn any part of the path into a symlink. awk exits with 10 if
- * nothing changes.
+ * Shell script that checks (`look`) or updates (`set`) a user's authorized_keys. A new line replaces lines with the same key.
+ * It accesses the file as that user and not as root, because the user could redirect the path with a symlink.
+ * Its awk program exits with 10 if nothing changes.
  */
 const KEYS_SCRIPT = `how=$1 name=$2 keys=$3
 user=$(getent passwd "$name")

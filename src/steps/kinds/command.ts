@@ -37,7 +37,7 @@ export const commandFact: Fact = {
     if (result.code === undefined || result.timedOut || result.code === 124) return undefined
     const wanted = getProperty(args, 'output')
     const actual = result.stdout.trim()
-    // Output that equals the expected output is already public in the playbook, so it needs no masking.
+    // Mask secrets in the output, unless it equals the expected output, which the playbook already shows.
     const output = actual === wanted ? actual : masked(actual).slice(0, MAX_OUTPUT_CHARS)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
@@ -46,7 +46,7 @@ export const commandFact: Fact = {
 
 /** A command step without `goal`, `creates`, `unless` or `onChange` runs on every apply. */
 function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyPath): StepDraft {
-  const { host, read, due: trigger } = context
+  const { host, read, trigger } = context
   const env = mapValues(spec.env ?? {}, (text, name) => read.value(text, [...keyPath, 'env', name]))
   const invalidName = Object.keys(env).find(
     name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) || name.startsWith('rb_'),
@@ -104,7 +104,7 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
 
 const UPGRADE_COMMAND = /\b(?:upgrade|autoremove)\b|\b(?:yum|dnf)\b.*\bupdate\b/
 
-/** Returns undefined (may change anything) for a script or custom program, whose effects cannot be read from the command line. */
+/** Infers what a step's commands may change. Returns undefined if that cannot be known, as for a custom script. */
 function inferSideEffectsOfCommands(draft: StepDraft): Touches | undefined {
   const unanalyzedCommands = listStepCommands(draft).filter(
     ({ argv }) => findAccessedPaths(argv) === undefined,

@@ -33,7 +33,7 @@ function parseCronFieldValue(text: string, { min, names = [] }: ScheduleField): 
   return /^\d+$/.test(text) ? Number(text) : Number.NaN
 }
 
-/** True if the item is a number, a range or `*`, with an optional step such as `/5`. */
+/** True if an item of a cron field is a valid number, range or asterisk, with an optional step size after a slash. */
 function isValidCronListItem(item: string, field: ScheduleField): boolean {
   const { min, max } = field
   const [, range = '', step] = /^([^/]+)(?:\/(\d+))?$/.exec(item) ?? []
@@ -42,7 +42,7 @@ function isValidCronListItem(item: string, field: ScheduleField): boolean {
   const [first = Number.NaN, last, ...extraBounds] = range
     .split('-')
     .map(bound => parseCronFieldValue(bound, field))
-  // Some cron versions accept '5/10' as short for '5-59/10'.
+  // A single number is valid even with a step size, because some cron versions read it as the start of a range.
   if (last === undefined) return first >= min && first <= max
   return extraBounds.length === 0 && min <= first && first <= last && last <= max
 }
@@ -69,7 +69,7 @@ function validateSchedule(schedule: string, keyPath: KeyPath): void {
   }
 }
 
-/** Debian's cron ignores the whole file if a command is longer. */
+/** Debian's cron ignores the whole crontab file if one command exceeds this length. */
 const MAX_COMMAND_BYTES = 998
 
 /** Escapes each '%' that is not escaped yet: to cron a bare '%' ends the command [man 5 crontab]. */

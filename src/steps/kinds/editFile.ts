@@ -15,7 +15,7 @@ import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME 
 import type { KeyPath } from '../errors.ts'
 import { scriptOp, parseComparison, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
-/** Describes an edit of a file. If it has the key `with`, it replaces text by pattern; otherwise it edits whole lines. */
+/** The arguments of a file edit. With the key `with`, it is a search and replace; without it, whole lines are edited. */
 export type Edit = { readonly [name: string]: string | true }
 
 const LINES_SCRIPT_NAME = 'runbook-step-line'
@@ -50,9 +50,8 @@ export const editedFact: Fact<{ readonly mode: string; readonly text: string }> 
 }
 
 function selectEditScript(args: Json | undefined): readonly [script: string, name: string] {
-  return getProperty(args, 'with') === undefined
-    ? [EDIT_LINES_SCRIPT, LINES_SCRIPT_NAME]
-    : [REPLACE_TEXT_SCRIPT, REPLACE_SCRIPT_NAME]
+  const editsWholeLines = getProperty(args, 'with') === undefined
+  return editsWholeLines ? [EDIT_LINES_SCRIPT, LINES_SCRIPT_NAME] : [REPLACE_TEXT_SCRIPT, REPLACE_SCRIPT_NAME]
 }
 
 function buildEditArguments(args: Json | undefined): readonly string[] {
@@ -79,7 +78,7 @@ export function draftEditStep(spec: EditSpec, edit: Edit, context: HostContext, 
   const [script, name] = selectEditScript(args)
   const validateArgv =
     spec.validate && buildValidateArgv(spec.validate, tempPathFor(path), context, [...keyPath, 'validate'])
-  // Removing lines from a missing file does not create the file, so its permissions then count as correct.
+  // A step that removes lines does not create a missing file, so let the permissions check pass if the file is missing.
   const permissionsArgs = { path, ...(edit['state'] === 'absent' && { ifMissing: permissions }) }
   return {
     goal: [
@@ -143,7 +142,7 @@ export const simulateEdit: CommandSimulator = (line, host, simulation) => {
   const files = simulation.hosts[host]?.files ?? {}
   const file = files[path]
   if (file === undefined && state === 'absent') return exit(0, operation === 'look' ? 'same\n' : '')
-  // Simulated hosts lack the files that packages install, so a missing file counts as empty.
+  // Treat a missing file as empty, because the simulation does not create the config files that packages ship.
   const before = file?.content ?? ''
   const edited = applyEditArguments(before, script.name, words)
   if (operation === 'look') return exit(0, edited === before ? 'same\n' : 'other\n')

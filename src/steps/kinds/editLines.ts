@@ -5,7 +5,7 @@ export interface LineEdit {
   readonly text: string
   readonly section?: string
   readonly match?: (line: string) => boolean
-  /** Replaces only this occurrence of the pattern, and keeps the others. */
+  /** Which of the matching lines to replace. The other matching lines are kept. */
   readonly occurrence?: 'first' | 'last'
   /** Finds the line next to which new text is inserted. */
   readonly anchor?: (line: string) => boolean

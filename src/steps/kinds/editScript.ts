@@ -14,14 +14,13 @@ export const EDIT_OPTIONS = [
 ] as const
 
 /**
- * Returns a script that checks or edits a file. Arguments: operation, path, temporary path, state, create, step
- * name, section, `match` pattern, `after` pattern, text, options, and an optional validation command. Operations:
- * - look: prints `same`, `other`, or `none` if the file is missing.
- * - show: prints the mode and the edited text.
+ * Builds a shell script that edits a file. Its first argument selects the operation:
+ * - look: prints `same` if no edit is needed, `other` if one is, or `none` if the file is missing.
+ * - show: prints the file's mode and the edited text.
  * - try: validates the edited text without changing the file.
  * - set: replaces the file (or a symlink's target) with the edited copy, and saves the old file for a rollback.
- * @param defineEdit shell code that defines `edit`, which prints the edited `$file`. `edit` returns 10 if nothing
- *   changes, and 11 if the file needs an edit that cannot be made
+ * @param defineEdit defines the shell function `edit`, which prints the edited `$file`. It returns 10 if nothing
+ * changes, and 11 if the edit is impossible.
  */
 function buildEditScript(defineEdit: string): string {
   return `# shellcheck disable=SC2034 # each edit reads only some of the arguments

@@ -45,7 +45,7 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath
   if (spec.state === 'directory') {
     const target = readFileTarget(spec, '0755', context, keyPath)
     const { path, mode } = target
-    // The trailing slash follows a symlink to a folder, which /var/lib/docker often is.
+    // Append a slash so that `stat` follows a symlink to the folder. Docker's data folder is often such a symlink.
     const pathFollowingSymlink = `${path}/`
     const expected = { kind: 'directory', ...expectedAttributes(target) }
     return {
@@ -125,7 +125,7 @@ function resolveSourceFile(
   const sourcePath = [...keyPath, 'source']
   const name = read.text(sourceOf.name, sourcePath)
   const source = sourceOf.files.find(({ file }) => posix.normalize(file) === posix.normalize(name))
-  // The file name depends on a host that was not queried, so the plan shows the name in place of the content.
+  // If the host was not queried, the source file cannot be chosen yet. Show its name in place of its content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
     throw invalidKeys(

@@ -31,7 +31,7 @@ const UFW = `ufw_rule() {
   esac
 }`
 
-/** Changes a firewalld rule, both now and permanently, in the zone of the interface that has the default route. */
+/** Shell function that tests, adds or removes a firewalld rule, live and permanently. It uses the default route's zone. */
 const FIREWALLD = `firewalld_rule() {
   case $from in
   '') option=port=$2 ;;

@@ -22,7 +22,7 @@ const CHECK_SCRIPT_NAME = 'runbook-step-git'
 const REMOTE_BRANCH = 'refs/remotes/origin/'
 const CHECKOUT_SCRIPT_NAME = 'runbook-step-git-set'
 
-/** Defines `as`, which runs a command as the checkout's owner. git refuses repositories that belong to another user. */
+/** Defines the shell function `as`, which runs a command as the repository's owner, because git refuses other users. */
 export const RUN_AS_OWNER = `owner=$(LC_ALL=C stat -c %U -- "$path" 2>/dev/null) || owner=
 as() { if [ -z "$owner" ] || [ "$(id -un)" = "$owner" ]; then "$@"; else runuser -u "$owner" -- "$@"; fi; }`
 
@@ -66,7 +66,7 @@ if ! as git -C "$path" rev-parse -q --verify "$version^{commit}" >/dev/null; the
 fi
 as git -C "$path" -c advice.detachedHead=false checkout -q --detach "$version"`
 
-/** Prints the newest commit of a remote branch. Without git on the host, curl asks an HTTP remote [gitprotocol-http]. */
+/** Shell script that prints the newest commit of a remote branch. If git is missing, it uses curl [gitprotocol-http]. */
 const BRANCH_SCRIPT = `url=$1 branch=$2 path=$3 new=$4
 case $branch in HEAD) ref=HEAD ;; *) ref=refs/heads/$branch ;; esac
 export GIT_TERMINAL_PROMPT=0
@@ -164,10 +164,10 @@ function validateGitRefName(name: string, keyPath: KeyPath): string {
   if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
     return name
   const isBranch = keyPath.at(-1) === 'branch'
-  throw invalidValue(keyPath, `'${name}' is ${isBranch ? 'no branch' : 'no commit and no tag'}`)
+  throw invalidValue(keyPath, `'${name}' is not a valid ${isBranch ? 'branch name' : 'commit or tag'}`)
 }
 
-/** Falls back to the branch name if git is not installed yet, or if the plan is only shown and no host was queried. */
+/** Returns the newest commit of a branch, or the branch name if the host lacks git or was not queried. */
 function resolveBranchToCommit(
   branch: string,
   branchQuery: FactRef,
@@ -192,12 +192,12 @@ export function findUnpinnedBranch(check: Check, path: KeyPath): readonly Findin
   const version = check.fact === gitFact.name ? requireStringArg(check.args, 'version') : ''
   if (!version.startsWith(REMOTE_BRANCH)) return []
   const { host } = check
-  const message = `git is not on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
-  const help = 'an earlier step has to install git; `version` names a fixed commit or tag'
+  const message = `git is not installed on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
+  const help = 'install git in an earlier step, or set `version` to a fixed commit or tag'
   return [{ ...stepFinding('RB0961', path, message, help), host }]
 }
 
-/** Simulates a checkout as a `.git/HEAD` file that holds the URL and the revision. */
+/** Simulates a git checkout by writing only the repository's HEAD file, with the URL and the revision as its content. */
 const simulateGit: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === BRANCH_SCRIPT_NAME) {

@@ -9,7 +9,7 @@ import { editStepState, readStepState } from './simulatedState.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 import { buildUndo, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
-/** Creates a group or changes its id. The undo record $3, if named, exists only if the script created the group. */
+/** Shell script that creates a Unix group or changes its gid. A newly created group is recorded, so a rollback can delete it. */
 const SET_GROUP_SCRIPT = `name=$1 gid=$2 record=$3
 shift 3
 ${UNDO_RECORD_FUNCTIONS}

@@ -102,7 +102,7 @@ function readLinePattern(text: string, { read }: HostContext, keyPath: KeyPath):
 
 export const lineKind: StepKind<LineSpec> = {
   title: 'Edit lines of a file',
-  does: 'Ensures that a file contains a given line exactly once. The line replaces the lines that the pattern `match` finds, or only one of them if `occurrence` is set. Several lines are kept between two marker comments. The edit is made on a copy, which must pass the `validate` command. The file keeps its owner and mode, and `runbook rollback` restores it.',
+  does: 'Ensures that a file contains a given line exactly once. The line replaces the lines that the pattern `match` finds, or only one of them if `occurrence` is set. A text of several lines is enclosed in two marker comments. The edit is made on a copy, which must pass the `validate` command. The file keeps its owner and mode, and `runbook rollback` restores it.',
   care: 'After renaming a step with several lines, remove the old ones with `state: absent` first: their comments have the old name. Patterns need a grep with `-P`, as Debian and Red Hat have it.',
   facts: [lineFact, editedFact],
   draft: draftLineStep,

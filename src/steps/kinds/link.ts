@@ -30,12 +30,13 @@ export const linkFact: Fact<{ readonly target: string }> = {
 export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
   const path = readPath(read, spec.path, [...keyPath, 'path'])
   if (spec.target === undefined)
-    throw invalidKeys(keyPath, "a link needs 'target'", 'where it leads, as in /srv/app/releases/4')
+    throw invalidKeys(keyPath, "a link needs 'target'", 'the path it points to, as in /srv/app/releases/4')
   const target = read.text(spec.target, [...keyPath, 'target'])
-  if (!/^[^\r\n]+$/.test(target)) throw invalidValue([...keyPath, 'target'], `'${target}' is no path`)
+  if (!/^[^\r\n]+$/.test(target))
+    throw invalidValue([...keyPath, 'target'], `'${target}' is not a valid path`)
   for (const key of ['mode', 'owner', 'group'] as const)
     if (spec[key] !== undefined)
-      throw invalidKeys([...keyPath, key], `a link has no '${key}'`, 'set it where the target is made')
+      throw invalidKeys([...keyPath, key], `a link has no '${key}'`, 'set it on the target instead')
   return {
     goal: [{ fact: linkFact.name, host, args: { path }, is: { target } }],
     run: [scriptOp(SET_LINK_SCRIPT, SET_LINK_SCRIPT_NAME, [target, path], 30)],

@@ -21,7 +21,7 @@ export const mountFact: Fact = {
   about:
     'What is mounted at args {path}: {now: null|{source, type, flags, nfs?}, boot: null|{source, type, options}} (boot: /etc/fstab; nfs: the cache options in force).',
   scope: 'host',
-  // The command does not contain the path, so one call per host answers the queries for all paths.
+  // List all mounts and filter by path later, so that one command per host answers the queries for all mount points.
   probe: () => ({ argv: ['sh', '-c', LIST_MOUNTS_SCRIPT, 'runbook-step-mounts'] }),
   parse({ code, stdout }, args) {
     if (code !== 0 || !stdout.trimEnd().endsWith('# end')) return undefined
@@ -30,7 +30,7 @@ export const mountFact: Fact = {
     const [now] = parseMountTable(mounts, path).slice(-1)
     const [boot] = parseMountTable(table, path).slice(-1)
     return {
-      now: now === undefined ? null : describeActiveMount(now, boot),
+      now: now === undefined ? null : summarizeMountSettings(now, boot),
       boot: boot === undefined ? null : { ...boot, type: normalizeFsType(boot.type) },
     }
   },
@@ -42,7 +42,7 @@ interface MountEntry {
   readonly options: string
 }
 
-function describeActiveMount(mount: MountEntry, fstabEntry: MountEntry | undefined): Json {
+function summarizeMountSettings(mount: MountEntry, fstabEntry: MountEntry | undefined): Json {
   const type = normalizeFsType(mount.type)
   const flags = { ...DEFAULT_FLAGS, ...parseMountFlags(mount.options) }
   if (type !== 'nfs') return { source: mount.source, type, flags }
@@ -72,7 +72,7 @@ function normalizeFsType(type: string): string {
   return type === 'nfs4' ? 'nfs' : type.replace(/^fuse\./, '')
 }
 
-/** For a UUID, label, device symlink, folder or image file, the kernel reports the underlying device instead. */
+/** True if the kernel lists this mount source under its device name instead, as for a UUID, label, symlink or image file. */
 function isReportedUnderOtherName(source: string): boolean {
   return /^[A-Z]+=|^\/(?!\/|dev\/(mapper\/)?[^/]+$)/.test(source)
 }
@@ -130,7 +130,7 @@ function validateFstabField(text: string, keyPath: KeyPath): string {
   throw invalidValue(
     keyPath,
     `'${text}' is not a valid field of /etc/fstab`,
-    "one word without blanks and '#'",
+    "write one word without spaces or '#'",
   )
 }
 

@@ -1,4 +1,4 @@
-/** Options that can be dropped without unmounting an NFS share: generic mount options and NFS defaults. */
+/** Mount options that can be removed from a mounted NFS share without unmounting it. */
 const REMOUNTABLE =
   'defaults|r[ow]|(no)?(suid|dev|exec|auto|atime|diratime|intr)|relatime|_netdev|nofail|x-.*|[bf]g|retry=.*|hard|(proto=)?tcp|sec=sys'
 

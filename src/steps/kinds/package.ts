@@ -11,7 +11,7 @@ import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
-/** Installs packages, and retries once after refreshing the index. `--no-remove` stops apt from removing a conflicting Docker Engine. */
+/** Shell script that installs packages, retrying once with a fresh index. `--no-remove` keeps apt from removing Docker. */
 const INSTALL_SCRIPT = `${APT}
 ${RPM_INSTALL}
 if ${HAS_APT}; then
@@ -172,7 +172,7 @@ const simulatePackages: CommandSimulator = (line, host, simulation) => {
     const offered = os.archive[name] ?? { version: version ?? '1.0', unit: name }
     if (os.lacks?.includes(name)) return exit(100, '', `E: Unable to locate package ${name}\n`)
     os.packages[name] = version ?? offered.version
-    // Assume that an unknown package does not start its service, so that a later `service` step has work to do.
+    // In the simulation, only known packages start their service on install. Others need a later `service` step.
     const starts = os.archive[name] !== undefined
     if (offered.unit !== undefined) os.services[offered.unit] ??= { active: starts, enabled: starts }
   }

@@ -12,7 +12,7 @@ import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const REFRESH_SCRIPT_NAME = 'runbook-step-source'
 
-/** Fetches the index of a package repository. On failure, deletes its definition, so that the step runs again. */
+/** Fetches the index of a package repository. On failure, deletes the repository's file so that the next apply retries. */
 const REFRESH_SCRIPT = `${APT}
 file=$1 name=$2
 if ${HAS_APT}; then

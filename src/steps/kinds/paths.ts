@@ -132,7 +132,7 @@ export function readMode(read: ValueReader, text: string, keyPath: KeyPath): str
   )
 }
 
-/** Returns the path without trailing slashes. @throws StepError unless it is absolute and free of `.`, `..` and `//` */
+/** Returns the path without trailing slashes. @throws StepError if it is relative, or has `.`, `..` or a double slash */
 export function validateAbsolutePath(path: string, keyPath: KeyPath): string {
   const trimmed = path.length > 1 ? path.replace(/\/+$/, '') : path
   const isAbsolute = /^\/[^\u0000-\u001f]*$/.test(trimmed)
@@ -141,7 +141,7 @@ export function validateAbsolutePath(path: string, keyPath: KeyPath): string {
   throw invalidValue(
     keyPath,
     `'${path}' is not a plain absolute path`,
-    "begin at '/', without '..', '.' and '//'",
+    "start the path with '/', and do not use '..', '.' or '//'",
   )
 }
 
@@ -149,7 +149,7 @@ export function validateFilePath(path: string, keyPath: KeyPath): string {
   if (!path.endsWith('/')) return validateAbsolutePath(path, keyPath)
   throw invalidValue(
     keyPath,
-    `'${path}' is the path of a folder, and not that of a file`,
+    `'${path}' names a folder, but a file is required`,
     `write the whole path of the file, as in ${path}NAME`,
   )
 }
@@ -258,7 +258,7 @@ export const simulateFileCommands: CommandSimulator = (line, host, simulation) =
       return exit(1, '', `chown: cannot access '${path}': No such file or directory\n`)
     const [user = 'root', group = 'root'] = ownerOf(path)
     const [newUser = '', newGroup = ''] = ownership.split(':')
-    // Assume that installed packages create users named after them. `chown` to any other unknown user is not simulated.
+    // Accept the new owner if an installed package is named after that user, because packages usually create such users.
     const isOfPackage = Object.keys(getOsState(simulation, host).packages).some(name =>
       name.startsWith(newUser),
     )

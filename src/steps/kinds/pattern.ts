@@ -22,8 +22,8 @@ export function compilePattern(pattern: string, keyPath: KeyPath, flags = ''): P
     if (!(error instanceof RE2JSException)) throw error
     throw invalidValue(
       keyPath,
-      `'${abbreviateSource(pattern)}' is no pattern: ${error.message}`,
-      'patterns are those of RE2: no look-around, no back references',
+      `'${abbreviateSource(pattern)}' is not a valid pattern: ${error.message}`,
+      'patterns use RE2 syntax, which has no look-around or back references',
     )
   }
 }

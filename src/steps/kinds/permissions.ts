@@ -163,7 +163,7 @@ const simulatePermissions: CommandSimulator = (line, host, simulation) => {
   const top = files[`${path}/`] === undefined ? path : `${path}/`
   const below = Object.keys(files).filter(entry => isRecursive && entry.startsWith(`${path}/`))
   if (script.name === SET_SCRIPT_NAME) {
-    // Simulated hosts lack the files that packages install, so a missing file is created.
+    // Set the permissions of each entry. A missing file is created, because the simulation lacks the files of packages.
     for (const entry of [top, ...below]) {
       const permissions = { mode: entry.endsWith('/') ? folderMode : mode, owner, group }
       setSimulatedPermissions(simulation, host, entry, permissions, undoRecord)

@@ -95,7 +95,7 @@ function describeExtraPackages(
   packages: readonly Installation[] | undefined,
   requestedNames: readonly string[],
 ): string {
-  if (packages === undefined) return 'the packages that come along are known only when the step runs'
+  if (packages === undefined) return 'additional packages are known only when the step runs'
   const extraPackages = packages.filter(({ name }) => !requestedNames.includes(name))
   const added = extraPackages
     .filter(({ from: oldVersion }) => oldVersion === undefined)

@@ -12,7 +12,7 @@ import { parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const LIST_SCRIPT_NAME = 'runbook-step-others'
 
-/** More extra files than this suggest that the playbook names the wrong folder. */
+/** Limit on the files that one step deletes from a folder. A larger number suggests that the playbook names the wrong folder. */
 const MAX_PRUNED_FILES = 200
 
 /**
@@ -49,7 +49,7 @@ export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
   },
 }
 
-/** Returns the names that are not deleted from the folder: the copied files, and whatever other steps create there. */
+/** Returns the names to keep when a folder is cleaned up: the copied files, and whatever other steps create there. */
 function listAllowedNames(
   path: string,
   copiedNames: readonly string[],
@@ -79,7 +79,6 @@ function listAllowedNames(
   return [...new Set([...copiedNames, ...keptTrees.flatMap(listParentFolders), ...treeNames])]
 }
 
-/** Returns ['a', 'a/b'] for 'a/b/c'. */
 function listParentFolders(name: string): readonly string[] {
   const parts = name.split('/')
   return parts.slice(1).map((_, i) => parts.slice(0, i + 1).join('/'))
@@ -88,7 +87,7 @@ function listParentFolders(name: string): readonly string[] {
 /** Builds a step that deletes exactly the extra files found during planning. @throws StepError, UndecidedError */
 export function draftPruneStep(
   { path: rawPath, keep: copiedNames = [] }: FileSpec,
-  { host, read, facts = new Map(), puts: createdPaths }: HostContext,
+  { host, read, facts = new Map(), createdPaths }: HostContext,
   keyPath: KeyPath,
 ): StepDraft {
   const path = readPath(read, rawPath, [...keyPath, 'path'])

@@ -18,9 +18,10 @@ import { systemFact } from './system.ts'
 import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
- * Prints `yes` if the host needs a reboot. Debian and Ubuntu signal this with /run/reboot-required, or by a kernel newer than
- * the last boot. On SUSE, `zypper needs-rebooting` exits with 102 [zypper(8)]. On Red Hat, `needs-restarting -r` exits with 1
- * [needs-restarting(1)], as it does after an error.
+ * Shell script that prints `yes` if the host needs a reboot. The signs are:
+ * - Debian and Ubuntu: the file `reboot-required`, or a kernel newer than the last boot.
+ * - SUSE: `zypper needs-rebooting` exits with 102 [zypper(8)].
+ * - Red Hat: `needs-restarting -r` exits with 1 and says so, since errors give 1 too [needs-restarting(1)].
  */
 const REBOOT_NEEDED_SCRIPT = `if [ -e /run/reboot-required ]; then echo yes; exit; fi
 if command -v zypper >/dev/null; then
@@ -70,12 +71,12 @@ export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }
   },
 }
 
-/** Writes a marker file under /run and reboots. A reboot clears /run, so the marker shows that it is still pending. */
+/** Shell script that reboots the host. It first writes a file that the reboot erases, so that a missed reboot is detected. */
 const REBOOT_SCRIPT = `umask 077
 mkdir -p "${REBOOT_MARKER_FOLDER}/$1" && echo "$2" >"${REBOOT_MARKER_FOLDER}/$1/itself" && exec systemctl reboot`
 const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
 
-function draftRebootStep({ withinSeconds }: RebootSpec, { host, due: trigger }: HostContext): StepDraft {
+function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostContext): StepDraft {
   if (trigger === undefined) throw new Error('a reboot needs the name of its notes')
   const { step: marker, causes: hasOnChange } = trigger
   const isUp = { fact: systemUpFact.name, host, is: { up: true } }
@@ -101,8 +102,8 @@ function draftRebootStep({ withinSeconds }: RebootSpec, { host, due: trigger }: 
 }
 
 /**
- * Marks a rebooting host as down in its quorums, and makes the step wait until the host has rejoined them.
- * @param isLast the step runs after all products, so wait for every quorum of the host, even one that it has not joined yet
+ * Makes a reboot step count its host as down in its quorums, and wait until the host has rejoined them.
+ * @param isLast true if the reboot follows all built-in steps. It then also waits for quorums that the host is yet to join.
  */
 export function guardRebootWithQuorums(
   step: Step,

@@ -1,7 +1,7 @@
 import type { RE2JS } from 're2js'
 import { compilePattern } from './pattern.ts'
 
-/** The keys of a `replace` step. An empty `after` or `before` does not limit the range. */
+/** A search and replace in a file. The patterns `after` and `before`, unless empty, limit it to a part of the file. */
 interface Replacement {
   readonly match: string
   readonly with: string
@@ -24,7 +24,7 @@ export function replaceText(text: string, replacement: Replacement): string {
   return text.slice(0, start) + replaced + text.slice(end)
 }
 
-/** `escapeSyntax` must capture, in this order, the group number in `\g<1>`, that in `\1`, and the letter in `\n`. */
+/** Replaces every match of a pattern. `escapeSyntax` finds the group references and escaped letters in `replacement`. */
 export function replaceAllMatches(
   text: string,
   pattern: RE2JS,
@@ -42,7 +42,7 @@ export function replaceAllMatches(
   return result + text.slice(position)
 }
 
-/** The range ends at the first match of `before` that follows `after`. Without `after`, it ends at the last match. */
+/** Returns the range of text between two patterns. Without a start pattern, it extends to the last match of the end pattern. */
 function findRangeBetweenPatterns(
   text: string,
   { after: startPattern, before: endPattern }: Replacement,

@@ -7,7 +7,7 @@ import { afterSuccess, deleteSimulatedMarkers } from '../placing/markerFacts.ts'
 import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
- * Restarts or reloads a unit, unless it is running and no `onChange` trigger is pending.
+ * Shell script that restarts or reloads a systemd unit if it is stopped or a change has triggered it.
  * Runs daemon-reload first if the unit file has changed [org.freedesktop.systemd1(5), NeedDaemonReload].
  */
 const RESTART_SCRIPT = `${SET_MARKER_FOLDER}
@@ -24,7 +24,7 @@ const UNDO_VERBS = { restarted: 'try-restart', reloaded: 'reload-or-try-restart'
 export function draftRestartStep(
   name: string,
   state: keyof typeof RESTART_VERBS,
-  { host, due: trigger }: Pick<HostContext, 'host'> & { readonly due: ChangeTrigger },
+  { host, trigger }: Pick<HostContext, 'host'> & { readonly trigger: ChangeTrigger },
   running: Pick<StepDraft, 'goal' | 'run' | 'withinSeconds'>,
 ): StepDraft {
   const { step: marker, on: markerHosts } = trigger

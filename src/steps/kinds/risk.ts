@@ -9,8 +9,8 @@ import { stepFinding } from '../pages.ts'
 
 /**
  * Returns the risk level of a user-defined step.
- * A step that deletes data is always irreversible, so that setting `risk:` cannot reduce the required approvals.
- * For a command, deletion is only guessed from its text, so `risk:` or `undo:` overrides the guess.
+ * A step that deletes data is irreversible whatever its `risk:` says, so that users cannot bypass approvals.
+ * Command steps are the exception: deletion is only guessed there, so `risk:` or `undo:` overrides the guess.
  */
 export function assessRisk(
   declaredRisk: StepSpec['risk'],
@@ -64,7 +64,7 @@ function deletesNonTemporaryPath(command: string): boolean {
   return args.some(arg => arg.startsWith('/') && !isTemporaryPath(arg))
 }
 
-/** A path with `..` is never temporary: symlinks decide where it leads. */
+/** True if a path is in a temporary or cache folder. Paths with `..` never count, because they could lead anywhere. */
 function isTemporaryPath(path: string): boolean {
   return (
     !path.split('/').includes('..') && SCRATCH_FOLDERS.some(folder => isInFolder(normalizePath(path), folder))

@@ -27,7 +27,7 @@ const SET_BOOT_SCRIPT_NAME = 'runbook-step-service-boot'
 const CONFIGURATION_FOLDERS = ['/etc', '/usr', '/boot', '/opt', '/root', '/home']
 
 function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyPath): StepDraft {
-  const { host, read, due } = context
+  const { host, read, trigger } = context
   const name = read.text(spec.name, [...keyPath, 'name'])
   if (!/^[A-Za-z0-9][A-Za-z0-9@:._\\-]*$/.test(name))
     throw invalidValue(
@@ -45,13 +45,13 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
     ...(spec.enabled && { failsOn: NOT_TO_BE_ENABLED }),
   }
   if (spec.state === 'restarted' || spec.state === 'reloaded') {
-    if (due === undefined)
+    if (trigger === undefined)
       throw invalidKeys(
         [...keyPath, 'state'],
         `'${spec.state}' without 'onChange' would run on every apply`,
         "name the steps after which it is due, under 'onChange'",
       )
-    return draftRestartStep(name, spec.state, { host, due }, { goal, run: [atBoot], withinSeconds: 60 })
+    return draftRestartStep(name, spec.state, { host, trigger }, { goal, run: [atBoot], withinSeconds: 60 })
   }
   return {
     goal,

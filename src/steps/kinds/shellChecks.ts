@@ -22,14 +22,14 @@ export function pathShellCheck(expected: Json, isStatOnly: boolean): ShellCheck 
   if (!Object.entries(expected).every(isSupported)) return undefined
   const kind = expected['kind'] ?? 'any'
   const type = typeof kind === 'string' ? FILE_TYPE_GLOBS[kind] : undefined
-  const contentLine = expectedContentOutput(expected)
+  const contentLine = expectedOutputOfContentCheck(expected)
   if (type === undefined || contentLine === undefined) return undefined
-  // The quick probe runs only `stat`, so it cannot compare content. The full probe needs a regular file and content.
+  // Give up if the command cannot decide the check: `stat` alone cannot compare content, and only regular files have content.
   if (isStatOnly ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
   const mode = modeGlob(expected['mode'])
   const statGlobs = [type, mode, ...['owner', 'group'].map(name => accountGlob(expected[name]))]
   if (statGlobs.includes(undefined)) return undefined
-  // Exit code 0 guarantees that the output after the stat line (a digest or comparison result) is complete.
+  // Accept only results with exit code 0, which guarantees that the digest or comparison after the `stat` line is complete.
   const conclusive = anyStatus('same' in expected ? CONTENT_GLOBS.same : CONTENT_GLOBS.sha256)
   return buildShellCheck(
     `0|${statGlobs.join('|')}${isStatOnly ? '' : '\n'}${contentLine}|*`,
@@ -45,7 +45,7 @@ const FILE_TYPE_GLOBS: { readonly [kind: string]: string } = {
 }
 const CONTENT_GLOBS = { sha256: `${SHA256_GLOB}  -|*`, same: '[os][ta][hm]*|*' } as const
 
-function expectedContentOutput(expected: { readonly [name: string]: Json }): string | undefined {
+function expectedOutputOfContentCheck(expected: { readonly [name: string]: Json }): string | undefined {
   const { sha256, same: hasSameContent } = expected
   if (hasSameContent !== undefined) return hasSameContent === true ? 'same' : undefined
   if (sha256 === undefined) return ''
@@ -73,7 +73,7 @@ export function commandShellCheck(args: Json | undefined, expected: Json): Shell
   const anyExitCode = ['[0-9]*|*', ''] as const
   if (output === undefined) return { holds: `${exitCode}|*`, known: anyExitCode }
   const hasOutput = typeof args === 'object' && args !== null && 'output' in args
-  // Long output may be truncated, so runbook compares it instead of the host's shell.
+  // Build no shell pattern for long output, which the host may truncate. runbook then compares the output itself.
   if (typeof output !== 'string' || !hasOutput || output === '' || output.length > 1_000) return undefined
   const outputGlob = escapeGlob(output)
   return outputGlob === undefined ? undefined : { holds: `${exitCode}|${outputGlob}|*`, known: anyExitCode }

@@ -28,7 +28,7 @@ else
   printf '%s\\n\\n' '-----BEGIN PGP PUBLIC KEY BLOCK-----' && base64 -w 64 "$part" && echo '-----END PGP PUBLIC KEY BLOCK-----'
 fi >"$part.asc" && chmod 0644 "$part.asc" && mv -f -- "$part.asc" "$path"`
 
-/** Returns undefined for a package repository without a signing key. `path` is where an ASCII-armored key is stored. */
+/** Installs a package repository's signing key, at `path` if it is ASCII-armored. Returns undefined if there is no key. */
 export function draftSigningKey(
   spec: PackageSourceSpec,
   path: string,

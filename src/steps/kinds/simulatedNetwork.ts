@@ -5,7 +5,6 @@ import { exit } from '../../catalog/os/model.ts'
 import { findControllerOnHost } from '../../catalog/ucp/simulatedState.ts'
 import type { CommandSimulator } from './scripts.ts'
 
-/** Simulates the port and HTTP checks of the `waitFor` step. */
 export const simulateNetwork: CommandSimulator = ({ argv }, host, simulation) => {
   const [program] = argv
   if (program === 'curl' && argv.at(-1) === 'runbook-step') {
@@ -39,7 +38,7 @@ const UNIT_FILE = /\/systemd\/system\/([^/]+)\.service$/
 const UNIT_DEFAULTS_FILE = /^\/etc\/default\/([^/]+)$/
 const PORT_NUMBER = /(?<=[\s:=])\d{1,5}(?![^\s"])/g
 
-/** Guesses the ports of running units from the numbers in their ExecStart lines and their ARGS in /etc/default, as in `httpd -p 80`. */
+/** Guesses which ports the running systemd units listen on, from the numbers in their command lines, as in `httpd -p 80`. */
 function listPortsOfActiveSystemdUnits(host: string, simulation: Simulation): readonly number[] {
   const { services } = getOsState(simulation, host)
   return Object.entries(simulation.hosts[host]?.files ?? {}).flatMap(([path, { content }]) => {

@@ -75,7 +75,6 @@ export const simulateUserCommand: CommandSimulator = ({ argv, env, stdin }, host
   return exit(0, output)
 }
 
-/** Splits a simple shell command into words, removes quotes and expands `$NAME`. */
 function splitShellWords(text: string, env: { readonly [name: string]: string }): readonly string[] {
   return [...text.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(([, singleQuoted, doubleQuoted, unquoted]) => {
     if (singleQuoted !== undefined) return singleQuoted

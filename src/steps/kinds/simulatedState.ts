@@ -21,7 +21,7 @@ export interface SimulatedStepState {
   system?: { readonly [name: string]: string }
   readonly mounts: { [path: string]: { source: string; type: string; options?: string } }
   readonly sysctl: { [name: string]: string }
-  /** Drained HAProxy servers, as BACKEND/SERVER. */
+  /** The HAProxy servers that are drained, each named by its backend and its server name. */
   drained?: readonly string[]
   boots?: number
   /** Whether each firewall rule exists, keyed by 'PORT SOURCE'. The key `active` says whether the firewall is on. */
@@ -52,7 +52,7 @@ const INITIAL_STATE: SimulatedStepState = {
   },
 }
 
-/** Does not store the default state on the simulated host, so that read-only commands leave the host unchanged. */
+/** Returns a simulated host's state, or a default. The default is not stored, so that reading never changes the host. */
 export function readStepState(simulation: Simulation, host: string): SimulatedStepState {
   return (
     (simulation.hosts[host]?.state['steps'] as unknown as SimulatedStepState | undefined) ?? INITIAL_STATE

@@ -33,7 +33,7 @@ function draftSysctlStep(spec: SysctlSpec, { host, read }: HostContext, keyPath:
     typeof spec.value === 'number' ? String(spec.value) : read.text(spec.value, [...keyPath, 'value']),
   )
   if (!/^[^\r\n]+$/.test(value)) throw invalidValue([...keyPath, 'value'], `'${name}' needs a value`)
-  // At boot the last file in /etc/sysctl.d wins, so this name must sort after 99-sysctl.conf.
+  // The file name must sort after 99-sysctl.conf, because sysctl files are applied in name order and the last one wins.
   const path = `/etc/sysctl.d/99-z-runbook-${name}.conf`
   const content = `${name} = ${value}\n`
   const target = { path, mode: '0644' }

@@ -10,12 +10,12 @@ const PROTECTED_FOLDERS = [
   '/etc/systemd',
 ]
 
-/** True for a top-level or system folder, which no step deletes as a whole. */
+/** True for a top-level or system folder. runbook refuses to delete such a folder. */
 export function isSystemFolder(path: string): boolean {
   return /^\/[^/]*$/.test(path) || PROTECTED_FOLDERS.includes(path)
 }
 
-/** True for a system folder, such as /etc, where a recursive chown or chmod would break the host. */
+/** True for a system folder in which a recursive chown or chmod would break the host. */
 export function holdsSystemFiles(path: string): boolean {
   return (
     /^\/(|bin|boot|dev|etc|home|lib|lib64|proc|run|sbin|sys|usr|var)$/.test(path) ||

@@ -32,7 +32,7 @@ export const undoableFact: Fact<boolean> = {
   parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),
 }
 
-/** Names the folder in which a step saves the old state for a rollback. A later change by the same step replaces it. */
+/** Returns the name of the folder in which a step saves the host's old state for a rollback. */
 export function nameUndoRecord(slug: string, subject: string, wanted: Json): string {
   return `${digest([slug, subject]).slice(0, 12)}/${digest(wanted).slice(0, 8)}`
 }

@@ -17,9 +17,9 @@ const LIST_INSTALLED_SCRIPT_NAME = 'runbook-step-versions'
 const UPGRADE_SCRIPT_NAME = 'runbook-step-upgrade'
 
 /**
- * Lists the available upgrades. The package sources are read into a temporary folder, so the host's own lists stay as they are.
- * `check-update` exits with 100 when there are upgrades, and yum 3 continues a long row on indented lines. SUSE marks patches
- * as security fixes, not packages, so a dry run of these patches names their packages.
+ * Shell script that lists the available package upgrades. It uses a temporary package index, so the host is unchanged.
+ * - Red Hat: `check-update` exits with 100 if there are upgrades, and yum 3 wraps long rows onto indented lines.
+ * - SUSE: only patches are marked as security fixes, so a dry run of those patches finds their packages.
  */
 const LIST_UPGRADES_SCRIPT = `tmp=$(mktemp -d) || exit
 trap 'rm -rf -- "$tmp"' EXIT
@@ -61,8 +61,8 @@ fi
 echo end`
 
 /**
- * Upgrades packages. Each argument is `name=version`, followed by a remark for readers of the plan. Restores the `auto` mark of
- * dependencies, which `apt-get install` would mark as manually installed.
+ * Shell script that upgrades packages. Each argument is `name=version`, followed by a comment that is ignored.
+ * `apt-get install` marks dependencies as manually installed, so the script marks them as automatic again.
  */
 const UPGRADE_SCRIPT = `${APT}
 ${RPM_TOOL}
@@ -126,7 +126,7 @@ export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
     const wanted = getProperty(args, 'packages')
     if (code !== 0 || lines.at(-2) !== 'end' || !Array.isArray(wanted)) return undefined
     const installed = new Set(lines)
-    // rpm omits the epoch from versions.
+    // Also compare each version without its epoch (the `1:` prefix), because rpm does not print it.
     return {
       missing: (wanted as readonly string[]).filter(
         entry => !installed.has(entry) && !installed.has(entry.replace(/=\d+:/, '=')),

@@ -161,7 +161,7 @@ const simulateUsers: CommandSimulator = (line, host, simulation) => {
     return exit(0, user === undefined ? 'none\n' : `${script.args[0]}:${fields}\n${user.group}\n`)
   }
   const [program = '', ...rest] = line.argv
-  // The simulation does not track groups that these commands create.
+  // Simulate `groupadd` and `addgroup` as successful, without recording the new group.
   if (program === 'groupadd' || program === 'addgroup') return exit(0)
   const isUserCommand = program === 'useradd' || program === 'adduser'
   const isScript = script?.name === 'runbook-step-user-add'

@@ -8,7 +8,7 @@ interface Deferred {
   readonly value: Value
 }
 
-/** Name of the host query for playbook facts that have `after`, and so are read only during the run. */
+/** Name of the host query that reads a user-defined fact during the run, once the step that it waits for has finished. */
 export const LATER_FACT = 'step.later'
 export const CONDITION_FACT = 'step.condition'
 
@@ -61,7 +61,7 @@ export function describeType(value: Data): string {
   if (value === null) return 'empty'
   if (isDeferred(value)) return isKnownOnlyAtRunTime(value.value) ? 'known only later' : 'a secret'
   if (typeof value === 'object') return isList(value) ? 'a list' : 'a map'
-  return { string: 'a text', number: 'a number', boolean: 'a truth value' }[typeof value as 'string']
+  return { string: 'a text', number: 'a number', boolean: 'a boolean' }[typeof value as 'string']
 }
 
 /** Returns the CEL type of a value. A string that starts with `${{` is `dyn`, because it is not evaluated yet. */
@@ -115,7 +115,7 @@ export function fromCel(value: unknown, source: string, path: KeyPath): Data {
     throw new StepError(
       'RB0905',
       path,
-      `'${abbreviateSource(source)}' gives no text, number, truth value, list or map`,
+      `'${abbreviateSource(source)}' gives no text, number, boolean, list or map`,
       'take a member of it, as in host.name or vars.list[0]',
     )
   const entries: [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value)

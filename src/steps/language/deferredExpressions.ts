@@ -5,7 +5,7 @@ import { type Data, isKnownOnlyAtRunTime, isList, isDeferred, type DataMap, Defe
 import { StepError } from '../errors.ts'
 import type { Scope } from './scope.ts'
 
-/** A `when` condition that is evaluated during the run. `seen` has its inputs, with references for those not known yet. */
+/** A step's `when` condition that can be evaluated only during the run. `seen` holds the variables that it reads. */
 export type DeferredCondition = { readonly when: string; readonly seen: { readonly [name: string]: Json } }
 
 /** The variables, facts and top-level names that an expression uses. The fact name '' stands for all facts. */
@@ -33,7 +33,7 @@ export function findRuntimeInputs(
   return runtimeInputs
 }
 
-/** An expression may refer to a value that is read during the run, or to one of its fields, but not compute with it. */
+/** Resolves an expression that names a value known only at run time, or a field of it. Any computation with it is an error. */
 export function resolveRuntimeReference(
   source: string,
   runtimeInputs: ReadonlyMap<string, DeferredValue>,
@@ -77,14 +77,14 @@ export function snapshotInputs(
   return Object.fromEntries(
     Object.entries(inputs)
       .filter(([name, value]) => names.has(name) && value !== undefined)
-      .map(([name, value]) => [name, toStorableJson(value as Data)]),
+      .map(([name, value]) => [name, serializeConditionInput(value as Data)]),
   )
 }
 
-function toStorableJson(value: Data): Json {
+function serializeConditionInput(value: Data): Json {
   if (isDeferred(value)) {
     const runtimeValue = value.value
-    // Have the fact returned as JSON, so that it keeps its type.
+    // True if the value is an entire fact and not one of its fields. It can then be read as JSON, which keeps its type.
     const isWholeFact =
       typeof runtimeValue === 'object' && 'fact' in runtimeValue && runtimeValue.pick === value.reference
     if (isWholeFact && isKnownOnlyAtRunTime(runtimeValue))
@@ -96,6 +96,6 @@ function toStorableJson(value: Data): Json {
     )
   }
   if (typeof value !== 'object' || value === null) return value
-  if (isList(value)) return value.map(toStorableJson)
-  return mapValues(value, toStorableJson)
+  if (isList(value)) return value.map(serializeConditionInput)
+  return mapValues(value, serializeConditionInput)
 }

@@ -27,7 +27,7 @@ export interface ExpressionLanguage {
   /** The evaluator for use inside a `forEach` loop, where the variable `item` is defined too. */
   readonly looped: ExpressionLanguage
   listVarNames(source: string): readonly string[]
-  /** @throws StepError, or UndecidedError if the expression needs a fact that is not known yet */
+  /** Evaluates a CEL expression. @throws StepError if it is invalid, UndecidedError if it needs a fact that is not known yet */
   evaluate(source: string, scope: Scope, lookUpLocal?: (name: string) => Data | undefined): unknown
   /** Returns the condition and its inputs if it can be evaluated only during the run, else undefined. */
   later(source: string, scope: Scope): DeferredCondition | undefined
@@ -35,7 +35,7 @@ export interface ExpressionLanguage {
 
 export const MAX_EXPRESSION_CHARS = 2_000
 const SECRET_REFERENCE = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)$/
-/** Name of the RE2-based replacement for `matches`. cel-js does not allow overriding its built-in, which uses a backtracking RegExp. */
+/** Name of a variant of CEL's `matches` that runs in linear time. The built-in one can be very slow and cannot be overridden. */
 const SAFE_MATCHES = 'matches_in_bounded_time'
 
 /** Creates a CEL type checker and evaluator. Variable types are inferred from the playbook's and the hosts' `vars`. */
@@ -296,8 +296,8 @@ function matchesPattern(text: string, pattern: string): boolean {
     throw new StepError(
       'RB0905',
       [],
-      `'${abbreviateSource(pattern)}' is no pattern: ${problem}${location}`,
-      'patterns are those of RE2: no look-around, no back references',
+      `'${abbreviateSource(pattern)}' is not a valid pattern: ${problem}${location}`,
+      'patterns use RE2 syntax, which has no look-around or back references',
     )
   }
 }

@@ -12,7 +12,7 @@ import { stepFinding } from '../pages.ts'
 import { LATER_FACT } from './data.ts'
 import { listFactQueries, playbookFact, secretPlaybookFact } from './playbookFacts.ts'
 
-/** Lists the commands that were run for the plan, then those that its steps run for secret facts and facts with `after`. */
+/** Lists the commands under the playbook's `facts:`: first those run during planning, then those that run during apply. */
 export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescriber['factCommands']> {
   const queries = [...facts.keys()]
     .filter(key => key.startsWith(`${playbookFact.name}@`))
@@ -34,7 +34,7 @@ export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescr
   return queries.map(({ host, args }) => ({ host, command: playbookFact.probe(args) }))
 }
 
-/** Reports each command that has no answer from a host that answered other queries. `listFactCommands` cannot see those. */
+/** Reports each command under the playbook's `facts:` that gave no result, although its host was reachable. */
 export function findUnansweredFacts(topology: Topology, facts: Facts): readonly Finding[] {
   if (topology.facts === undefined) return []
   const answeringHosts = new Set([...facts.keys()].map(key => parseFactKey(key).host))
@@ -47,7 +47,7 @@ export function findUnansweredFacts(topology: Topology, facts: Facts): readonly 
     }
     return [...unanswered.values()].map(({ host, args }) => {
       const message = `the command of 'facts.${name}' gave no answer on ${host}: ${showCommand(playbookFact.probe(args))}`
-      return { ...stepFinding('RB0964', ['facts', name], message, 'make it end within 30 seconds'), host }
+      return { ...stepFinding('RB0964', ['facts', name], message, 'it must finish within 30 seconds'), host }
     })
   })
 }

@@ -84,7 +84,7 @@ export function printJson(value: unknown, indent?: number, depth = 0): string {
 export function compareValues(a: unknown, b: unknown): number {
   const kind = describeKind(a)
   if (kind !== describeKind(b) || (kind !== 'number' && typeof a !== 'string'))
-    throw new Error(`${kind} and ${describeKind(b)} have no order`)
+    throw new Error(`cannot compare ${kind} with ${describeKind(b)}`)
   return Number((a as string) > (b as string)) - Number((a as string) < (b as string))
 }
 

@@ -88,7 +88,7 @@ function refuse(message: string): never {
   throw new StepError('RB0962', [], message, 'change the value, or write the step that this case needs')
 }
 
-/** Unless the loop item is a plain word, a hash is appended, so that similar items get different step ids. */
+/** Returns a label for a loop item. Unless the item is a plain word, a hash is appended to keep step ids unique. */
 function buildUniqueItemLabel(item: unknown): string {
   const flattenToTexts = (value: unknown): readonly string[] => {
     if (isSecret(value)) return []

@@ -58,6 +58,6 @@ export function hasStepTools(): boolean {
 
 export function getStepTool<Name extends keyof StepTools>(name: Name): StepTools[Name] {
   const tool = loaded?.[name]
-  if (tool === undefined) throw new Error(`these steps need ${name}, and it was not loaded`)
+  if (tool === undefined) throw new Error(`the interpreter ${name} has not been loaded`)
   return tool
 }

@@ -4,7 +4,7 @@ import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { playbookFact } from './playbookFacts.ts'
 import { LATER_FACT } from './data.ts'
 
-/** Reads a playbook fact that has `after`. Such a fact is read during the run, just before it is used. */
+/** Reads a user-defined fact that is available only after a certain step. It is read during the run, just before use. */
 export const laterFact: Fact = {
   name: LATER_FACT,
   subject: (_, host) => `what a command under 'facts' says on ${host}`,

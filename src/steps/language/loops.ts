@@ -16,7 +16,7 @@ export interface StepInstance {
   /** The step's name including its loop items, such as 'Account ann'. */
   readonly name: string
   readonly items: readonly string[]
-  /** Id prefix from the enclosing `uses` steps, such as 'node-exporter.'. */
+  /** The prefix of the step's id if the step comes from an included file, such as 'node-exporter.'. */
   readonly prefix: string
   readonly scopes: ReadonlyMap<HostName, Scope>
 }
@@ -63,14 +63,14 @@ function expandSpecs(
       const { prefix, items, scopes } = itemFrame
       if (spec.steps === undefined)
         return [{ entry, name: buildLoopStepName(entry, itemFrame), items, prefix, scopes }]
-      const innerFrame = enterUsedFile(entry, itemFrame, loopContext)
+      const innerFrame = enterIncludedFile(entry, itemFrame, loopContext)
       return expandSpecs(spec.steps, entry.path, [...groups, spec], innerFrame, loopContext)
     })
   })
 }
 
-/** Returns the context for the steps of an included (`uses`) file. They see only that file's variables and no loop item. */
-function enterUsedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopContext): LoopFrame {
+/** Returns the context for the steps of an included file. They see only that file's variables, and no outer loop's `item`. */
+function enterIncludedFile(entry: StepEntry, frame: LoopFrame, loopContext: LoopContext): LoopFrame {
   const { spec, path, groups } = entry
   const { uses } = spec
   if (uses === undefined) return frame
@@ -119,7 +119,7 @@ function restrictFrameToStepHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFr
   return { ...frame, scopes }
 }
 
-/** Hosts may loop over different lists. Returns one iteration per distinct item, in order of first appearance. */
+/** Returns one loop iteration per distinct item across all hosts, because each host may have a different `forEach` list. */
 function buildItemFrames(
   entry: StepEntry,
   forEach: Json,
@@ -140,7 +140,7 @@ function buildItemFrames(
       else throw error
     }
     try {
-      if (!passesWhenConditionBeforeLoop(entry, scope, loopContext)) continue
+      if (!mayStepApplyBeforeLooping(entry, scope, loopContext)) continue
       for (const { item, itemKey } of evaluateLoopItems(forEach, scope, loopContext)) {
         const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
         const where = findSourcePathOfLoopItem(forEach, itemKey, path, pathOf)
@@ -172,7 +172,7 @@ function buildItemFrames(
 }
 
 /** A `when` that does not use `item` is evaluated before the loop, so hosts that skip the step need not define the list. */
-function passesWhenConditionBeforeLoop(
+function mayStepApplyBeforeLooping(
   { spec: { when } }: StepEntry,
   scope: Scope,
   { language }: LoopContext,
@@ -182,7 +182,7 @@ function passesWhenConditionBeforeLoop(
   return read.later(when, ['when']) !== undefined || read.condition(when, ['when'])
 }
 
-/** Expressions can use `item` only inside a loop, and are not type-checked inside an included file. */
+/** Picks the expression evaluator for a step. It defines `item` only in a loop, and skips type checks in an included file. */
 export function selectLanguage(scope: Scope, playbookLanguage: ExpressionLanguage): ExpressionLanguage {
   const isInIncludedFile = scope.pathOf !== undefined
   const isInLoop = scope.item !== undefined || scope.itemsOf !== undefined
@@ -234,7 +234,7 @@ function findSourcePathOfLoopItem(
   return [...pathOfVariable(variable), ...memberPath.split('.').slice(1), itemKey]
 }
 
-/** Returns the label that distinguishes an item in step names. If the step's name uses `item`, the label is that evaluated name. */
+/** Returns the label that tells a loop item's step from the others: the step's name if it uses `item`, else the item's name. */
 function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
   const { item = null } = scope
   if (mentionsItem(spec.name))
@@ -242,8 +242,8 @@ function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: Loo
   const label = isMap(item) ? (item['name'] ?? item['key'] ?? item['path']) : item
   if (typeof label === 'string' || typeof label === 'number' || typeof label === 'boolean')
     return String(label)
-  const help = `say in its name what does, as in '${spec.name} \${{ item.id }}'`
-  throw new StepError('RB0931', [], "this item has no 'name', 'key' or 'path' that would tell its step", help)
+  const help = `use the item in the step's name, as in '${spec.name} \${{ item.id }}'`
+  throw new StepError('RB0931', [], "this item has no 'name', 'key' or 'path' to name its step by", help)
 }
 
 function buildLoopStepName({ spec }: StepEntry, { labels }: LoopFrame): string {

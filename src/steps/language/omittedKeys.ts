@@ -2,7 +2,7 @@ import type { ActionSpec } from '../../playbook/steps.ts'
 import { StepError, UndecidedError } from '../errors.ts'
 import type { ValueReader } from './reader.ts'
 
-/** Step keys that are optional and have no default. */
+/** The keys of a playbook step that can be omitted and have no default value. */
 const OPTIONAL_KEYS: ReadonlySet<string> = new Set(
   'mode owner group uid gid shell home comment password match insertAfter insertBefore sha256'.split(' '),
 )

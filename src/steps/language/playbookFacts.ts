@@ -20,7 +20,7 @@ type FactResult = { readonly value: Json } | { readonly exit: number; readonly w
 
 function buildFactCommand(args: Json | undefined): { readonly argv: readonly string[] } {
   const argv = getProperty(args, 'argv')
-  if (!Array.isArray(argv)) throw new Error('a question of the playbook needs the argument argv')
+  if (!Array.isArray(argv)) throw new Error('a playbook fact needs the argument argv')
   return { argv: argv as readonly string[] }
 }
 
@@ -46,7 +46,7 @@ export const playbookFact: Fact<FactResult> = {
     }
     if (stdout.length > MAX_OUTPUT_CHARS)
       return { exit: 0, why: `printed ${stdout.length} characters; ${MAX_OUTPUT_CHARS} at most` }
-    // Reject output that contains a secret, because fact values are stored in plans.
+    // Reject a command's output if it contains a secret, because the output is stored in the plan file.
     if (masked(stdout) !== stdout)
       return {
         exit: 0,
@@ -160,7 +160,7 @@ export function readFactValues(topology: Topology, host: HostName, facts: Facts)
   const failed = new Map<string, Error>()
   for (const [name, queryByHost] of listFactQueries(topology)) {
     const query = queryByHost.get(host)
-    // The fact names a host that does not exist. Another validation rule reports that.
+    // Skip a fact that is to be read from an unknown host. Another validation rule reports that error.
     if (query === undefined) continue
     const value =
       query instanceof StepError ? query : resolveFactValue(name, query, topology.facts[name]?.default, facts)

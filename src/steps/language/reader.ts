@@ -74,7 +74,7 @@ export interface ValueReader {
   /** Evaluates a value. A string that is a single `${{ … }}` keeps the type of its result. */
   plain(value: Data, path: KeyPath): Data
   condition(source: string, path: KeyPath): boolean
-  /** Returns the condition with its inputs if it must be evaluated at run time, else undefined. */
+  /** Prepares a `when` condition for evaluation during the run. Returns undefined if it can be evaluated now. */
   later(source: string, path: KeyPath): DeferredCondition | undefined
   /** Stand-ins for the `machine` variables. Set only when a step is displayed without querying its host. */
   readonly unseen?: { readonly [name: string]: DeferredValue }
@@ -163,24 +163,24 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
   }
 }
 
-/** Converts an expression's result to text. For a list or a map, throws an error whose message ends with `problem`. */
+/** Converts an expression's result to text. For a list or a map, throws an error whose message ends with `whyTextIsNeeded`. */
 function toStringOrDeferredValue(
   result: Data,
   source: string,
   path: KeyPath,
-  problem: string,
+  whyTextIsNeeded: string,
 ): string | DeferredValue {
   if (result instanceof DeferredValue) return result
   if (typeof result !== 'object') return String(result)
-  const help = isList(result) ? 'join it: list.join(", ")' : 'take a member of it, as in item.name'
-  const message = `'${abbreviateSource(source)}' is ${describeType(result)}, and ${problem}`
+  const help = isList(result) ? 'join it: list.join(", ")' : 'use one of its fields, as in item.name'
+  const message = `'${abbreviateSource(source)}' is ${describeType(result)}, and ${whyTextIsNeeded}`
   throw new StepError('RB0905', path, message, help)
 }
 
 function toInteger(result: Data, source: Interpolated | number, path: KeyPath): number {
   const parsed = typeof result === 'string' && /^-?\d+$/.test(result) ? Number(result) : result
   if (typeof parsed === 'number' && Number.isInteger(parsed)) return parsed
-  const help = 'write a number, or ${{ }} that gives one'
+  const help = 'write a number, or an expression that evaluates to one'
   throw new StepError('RB0905', path, `'${String(source)}' is not a whole number`, help)
 }
 
@@ -189,8 +189,8 @@ function createDeferredValueError(path: KeyPath, value: Value): StepError {
     return new StepError(
       'RB0921',
       path,
-      `'${showValue(value)}' is known only later, and a plan has to know what stands here`,
-      "it may stand in a command's argv, env and stdin, a file's content, a template's variables, and in 'when'",
+      `'${showValue(value)}' is known only later, but this value is needed during planning`,
+      "such a value is allowed in a command's argv, env and stdin, a file's content, a template's variables, and in 'when'",
     )
   return createVisibleSecretError(path)
 }

@@ -30,7 +30,7 @@ const NONDETERMINISTIC_FILTERS = [
   'shuffle',
 ]
 
-/** Replaces a secret during rendering. Any use other than printing throws, instead of producing wrong text. */
+/** Stands in for a secret while a template is rendered. It can be printed, but comparing or filtering it throws. */
 class SecretPlaceholder {
   readonly #mark: string
   constructor(index: number) {
@@ -72,9 +72,9 @@ class SecretPlaceholder {
 /** Thrown when a template prints a map, which would render as '[object Object]'. */
 class UnprintableError extends Error {}
 
-function formatOutput(value: unknown): string {
+function formatTemplateOutput(value: unknown): string {
   if (value instanceof SecretPlaceholder) return SecretPlaceholder.mark(value)
-  if (containsMap(value)) throw new UnprintableError('gives a map, and no text')
+  if (containsMap(value)) throw new UnprintableError('is a map, which cannot be printed as text')
   return value as string
 }
 
@@ -85,8 +85,8 @@ function containsMap(value: unknown): boolean {
 }
 
 /**
- * Allows an undefined variable if its first filter is `default`. Liquid's `lenientIf` option would also allow undefined
- * variables in conditions.
+ * Lets a Liquid template use an undefined variable if the `default` filter follows it.
+ * Liquid's `lenientIf` option is not used, because it would also allow undefined variables in conditions.
  */
 function allowUndefinedBeforeDefaultFilter(templates: readonly Template[]): void {
   const { toValueSync, Value } = getStepTool('liquid')
@@ -115,7 +115,7 @@ function getLiquidEngine(): Liquid {
     memoryLimit: MAX_TEMPLATE_BYTES,
     parseLimit: MAX_TEMPLATE_BYTES,
     renderLimit: MAX_RENDER_MS,
-    outputEscape: formatOutput,
+    outputEscape: formatTemplateOutput,
   })
   for (const name of NONDETERMINISTIC_FILTERS) {
     created.registerFilter(name, () => {
@@ -183,7 +183,7 @@ export function renderTemplate(
     allowUndefinedBeforeDefaultFilter(templates)
     if (machine === undefined && mentionsMachine(template))
       throw new UndecidedError(`template '${file}' asks what ${scope.host.name} is`)
-    return restoreSecrets(
+    return replacePlaceholdersWithSecrets(
       getLiquidEngine().renderSync(templates, {
         ...baseScope,
         vars,
@@ -207,11 +207,11 @@ function toTemplateError(error: unknown, file: string, path: KeyPath): Error {
   if (cause instanceof StepError) return new StepError(cause.code, path, message, cause.help, cause.where)
   if (liquidError !== undefined && cause instanceof UnprintableError) {
     const tag = abbreviateSource(liquidError.token.getText())
-    const help = 'print a member of it, as in {{ host.name }}, or all of it as JSON, as in {{ host | json }}'
+    const help = 'print one field, as in {{ host.name }}, or the whole map as JSON, as in {{ host | json }}'
     return new StepError('RB0908', path, `template '${file}': '${tag}' ${firstLine(error)}`, help)
   }
   const help =
-    'variables and filters must exist; what may be missing has a default, as in {{ port | default: 80 }}'
+    'variables and filters must exist; give optional variables a default, as in {{ port | default: 80 }}'
   return new StepError('RB0908', path, message, help)
 }
 
@@ -241,7 +241,7 @@ function hasSecret(value: Data): boolean {
   return value instanceof DeferredValue || Object.values(value).some(child => hasSecret(child as Data))
 }
 
-/** Drops the facts read during the run that a template does not mention, so that it can be rendered during planning. */
+/** Drops the run-time facts that a template does not mention, so that they do not prevent rendering it during planning. */
 function dropUnusedRuntimeFacts(template: string, facts: DataMap): DataMap {
   const isNeeded = ([name, value]: readonly [string, Data]): boolean =>
     !(value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) || template.includes(name)
@@ -252,13 +252,14 @@ function mentionsMachine(template: string): boolean {
   return /\bmachine\b/.test(template)
 }
 
-function restoreSecrets(renderedText: string, secrets: readonly DeferredValue[]): Value {
+function replacePlaceholdersWithSecrets(renderedText: string, secrets: readonly DeferredValue[]): Value {
   if (secrets.length === 0) return renderedText
   // A rendered secret is its index between two NUL characters, so every second part is an index into `secrets`.
   const values = renderedText.split('\0').map((part, i): Value => {
-    if (i % 2 === 0) return part
+    const isLiteralText = i % 2 === 0
+    if (isLiteralText) return part
     const secret = /^\d+$/.test(part) ? secrets[Number(part)] : undefined
-    if (secret === undefined) throw new Error('a NUL cannot stand beside a secret')
+    if (secret === undefined) throw new Error('a template with a secret cannot contain a NUL character')
     return secret.value
   })
   return { join: values.filter(value => value !== '') }

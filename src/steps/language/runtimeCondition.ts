@@ -26,8 +26,8 @@ function serializeWithRuntimePlaceholders(args: Json): Value {
 }
 
 /**
- * Evaluates `when` conditions that depend on facts read during the run.
- * The host only echoes the inputs; runbook evaluates the conditions locally.
+ * A host query that evaluates `when` conditions during the run.
+ * The host echoes their inputs, and runbook computes the result.
  */
 export const conditionFact: Fact = {
   name: CONDITION_FACT,
@@ -55,9 +55,10 @@ export function addRuntimeConditions(step: Step, conditions: readonly DeferredCo
   const { host } = step
   const condition = conditions.map(({ when }) => when).join(' && ')
   const [firstQuery] = conditions.flatMap(({ seen: inputs }) => collectRuntimeFactQueries(inputs))
+  const skipCheck = { fact: conditionFact.name, host, args: { all: conditions }, is: false }
   return {
     ...step,
-    onlyFor: [{ fact: conditionFact.name, host, args: { all: conditions }, is: false }],
+    onlyFor: [skipCheck],
     ...(firstQuery !== undefined && { given: { condition, ask: firstQuery } }),
   }
 }

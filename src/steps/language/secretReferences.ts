@@ -1,8 +1,8 @@
 import { visitNestedObjects } from '../../plan/collections.ts'
 
-/** Matches references that are recognizable without a call around them, such as the value of a variable. */
+/** Matches a quoted secret reference, such as "env:TOKEN", even outside a call of `secret()`. */
 const QUOTED_REFERENCE = /(?:"|')(env:[A-Za-z_]\w*|file:(?!\/\/)[^"'\\]+|age:[^\s"'\\]+)(?:\\?"|')/g
-/** Ordinary text can begin with `cmd:` or `prompt:` too, so these count only as the argument of `secret()`. */
+/** Matches a `cmd:`, `prompt:` or `age:` reference only inside `secret()`, because ordinary text can start that way too. */
 const SECRET_CALL = /\bsecret\(\s*(["'])((?:age|cmd|prompt):[^\\\n]+?)\1\s*\)/g
 
 /** Lists the secrets that parts of a playbook may use, without evaluating their expressions. */

@@ -8,10 +8,10 @@ export type TagEvaluator = (source: string, lookUp: (name: string) => unknown) =
 export const EVALUATOR = '\0evaluate'
 
 /**
- * Adds to Liquid:
+ * Registers runbook's extensions to the Liquid template engine:
  * - `{% let NAME = EXPRESSION %}` assigns the value of a CEL expression.
- * - `{% newlines N %}` adds line ends until the text so far ends with N of them.
- * - The filter `text` does what the function of that name does in expressions.
+ * - `{% newlines N %}` appends line breaks until the output ends with N of them.
+ * - The filter `text` converts a value to a string, as `text()` does in expressions.
  */
 export function registerTags(engine: Liquid): void {
   engine.registerTag('let', {

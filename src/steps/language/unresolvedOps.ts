@@ -14,7 +14,7 @@ import { createValueReader } from './reader.ts'
 /** Drafts a step's operations for display when its host was not queried. Expressions about the host stay unevaluated. */
 export function draftUnresolvedOps(
   action: ActionSpec,
-  { host, slug, due, read: { scope } }: HostContext,
+  { host, slug, trigger, read: { scope } }: HostContext,
   language: ExpressionLanguage,
 ): readonly Op[] {
   const placeholders = new Placeholders(machineQuery(host))
@@ -25,7 +25,7 @@ export function draftUnresolvedOps(
   const context: HostContext = {
     host,
     slug,
-    ...(due && { due }),
+    ...(trigger && { trigger }),
     read: {
       ...read,
       unseen,
@@ -40,7 +40,7 @@ export function draftUnresolvedOps(
   }
   const hasMode = 'mode' in action
   return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
-    // A file with placeholders got mode 0600, as if they were secrets. Restore 0644 unless it has a real secret.
+    // Placeholders are treated like secrets, which gives a file mode 0600. Use 0644 unless the file has a real secret.
     const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
     return isPublic ? { ...op, mode: '0644' } : op
   })
@@ -124,7 +124,7 @@ class Placeholders {
     )
   }
 
-  /** Turns placeholders into references, which a printed plan asks the operator to fill in. */
+  /** Converts placeholders back to references to host facts. In a printed plan, the operator fills in their values by hand. */
   #toReferences(value: Value): Value {
     if (typeof value === 'object') {
       if ('secret' in value && this.isPlaceholder(value.secret)) return this.#toReferences(value.secret)

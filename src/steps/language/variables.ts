@@ -34,7 +34,7 @@ export function evaluateHostVars(
     : { vars: merged }
 }
 
-/** Evaluates the variables of a `uses` file: the values passed by `with`, and the defaults, which may refer to them. */
+/** Evaluates the variables of an included file. Its defaults may refer to the values that the including step passes. */
 export function evaluateFileVars(
   defaults: RawVars,
   passedValues: DataMap,

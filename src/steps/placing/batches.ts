@@ -9,7 +9,6 @@ export function splitIntoBatches({ hosts, atOnce }: StepSpec): readonly (readonl
   )
 }
 
-/** A batch size given as a percentage of the hosts is rounded down, but is at least one host. */
 function computeBatchSize(countOrPercentage: StepSpec['atOnce'], hostCount: number): number {
   if (countOrPercentage === undefined) return Math.max(1, hostCount)
   if (typeof countOrPercentage === 'number') return Math.max(1, countOrPercentage)

@@ -28,7 +28,7 @@ import type { ValueReader } from '../language/reader.ts'
 /** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
 const USER_COMMAND_SECONDS = 120
 
-/** The user's commands in a drain step are recognized by their timeout, which none of runbook's own commands has. */
+/** Returns the user-written commands of a step that drains a host. They are the only commands with this exact timeout. */
 export function listUserDrainCommands({ run }: Step): readonly Command[] {
   return run.flatMap(op => ('exec' in op && op.timeoutSeconds === USER_COMMAND_SECONDS ? [op.exec] : []))
 }
@@ -196,7 +196,7 @@ function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): St
       ...(mark === undefined ? [] : [writeMarkerFilesOp('out', [mark])]),
     ],
     leaves: [markerPresentCheck(host, undrainMarker)],
-    // The drain is skipped if all goals in the group are met. A step without a goal always runs, so it rules that out.
+    // Drain the host only if some step in the group has an unmet goal. If a step has no goal, always drain.
     ...(changingSteps.every(({ goal }) => goal.length > 0) && {
       onlyFor: changingSteps.flatMap(({ goal }) => goal),
     }),

@@ -5,7 +5,7 @@ import { exit } from '../../catalog/os/model.ts'
 import { editStepState, readStepState } from '../kinds/simulatedState.ts'
 import { scriptCommand, scriptProbe, parseScriptCall } from '../kinds/scripts.ts'
 
-/** A host in a backend of an HAProxy that runbook does not manage. The server is matched by name or address. */
+/** Identifies a server in a backend of an external HAProxy, by its name or its address. */
 export interface BackendMember {
   readonly backend: string
   readonly server: HostName

@@ -58,11 +58,11 @@ export function linkRuntimeFacts(
   })
   return {
     steps,
-    findings: [...reportFactsWithUnknownAfterTarget(topology, products, stepKinds()), ...tooEarly],
+    findings: [...reportFactsThatWaitForUnknownStep(topology, products, stepKinds()), ...tooEarly],
   }
 }
 
-function reportFactsWithUnknownAfterTarget(
+function reportFactsThatWaitForUnknownStep(
   { facts = {}, steps = [] }: Topology,
   products: readonly ProductSteps[],
   stepKinds: ReadonlySet<string>,
@@ -86,7 +86,7 @@ function indexRuntimeFactsByKey(
   const factsByKey = new Map<string, RuntimeFact>()
   for (const [name, { after }] of Object.entries(topology.facts ?? {})) {
     if (after === undefined) continue
-    const producers = findStepsByName(after, allSteps, expanded, products)
+    const producers = findStepsByNameProductOrKind(after, allSteps, expanded, products)
     for (const query of listFactQueries(topology).get(name)?.values() ?? [])
       if (!(query instanceof StepError))
         factsByKey.set(factKey(query), { name, after, steps: selectProducerIds(query.host, producers) })
@@ -94,13 +94,13 @@ function indexRuntimeFactsByKey(
   return factsByKey
 }
 
-/** A fact read during the run waits for the producing steps on its own host, or for all of them if that host has none. */
+/** Returns the steps to wait for before a fact is read on a host: those on that host, or all of them if it has none. */
 function selectProducerIds(host: HostName, producers: readonly Step[]): readonly StepId[] {
   const onHost = producers.filter(step => step.host === host)
   return (onHost.length > 0 ? onHost : producers).map(({ id }) => id)
 }
 
-function findStepsByName(
+function findStepsByNameProductOrKind(
   name: string,
   allSteps: readonly Step[],
   expanded: readonly ExpandedEntry[],

@@ -40,7 +40,7 @@ export function findLineConflicts(expanded: readonly ExpandedEntry[]): readonly 
       )
     const other = editsByFile
       .get(place)
-      ?.find(edit => edit.entry !== entry && editRemovesWantedLine(edit.check, check))
+      ?.find(edit => edit.entry !== entry && removesLineThatOtherEditWants(edit.check, check))
     if (other !== undefined)
       report(
         entry,
@@ -80,12 +80,12 @@ function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly n
     applyAllAndListChanged()
     return applyAllAndListChanged()
   } catch {
-    // An edit removed a block's end marker. Report nothing here, because that block's step fails with its own message.
+    // The edits threw because one removed a block's end marker. That step fails later with its own error, so report nothing.
     return []
   }
 }
 
-function editRemovesWantedLine({ args: edit }: Check, { args: wanted }: Check): boolean {
+function removesLineThatOtherEditWants({ args: edit }: Check, { args: wanted }: Check): boolean {
   const isPlainLine = (args: Check['args']): boolean =>
     ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)
   if (!isPlainLine(edit) || !isPlainLine(wanted)) return false

@@ -69,7 +69,7 @@ export const allMarkersFact: Fact<PendingMarkers> = {
   parse: parseMarkerList,
 }
 
-/** Finds leftover marker files when a playbook has no `onChange` handlers any more. Not part of the plan's digest. */
+/** Finds leftover `onChange` marker files when the playbook has no such steps any more. Does not affect the plan's digest. */
 export const leftoverMarkersFact: Fact<PendingMarkers> = {
   ...allMarkersFact,
   name: 'step.oldNotes',

@@ -11,15 +11,14 @@ export function applyFailureLimits(
   return expanded.map(entry => {
     const group = entry.groups.findLast(enclosing => enclosing.mayFail !== undefined)
     const limit: Step['mayFail'] =
-      mayFail === undefined ? readFailureLimit(group) : { group: '', hosts: mayFail }
+      mayFail === undefined ? computeMaxFailedHosts(group) : { group: '', hosts: mayFail }
     return limit === undefined
       ? entry
       : { ...entry, steps: entry.steps.map(step => ({ ...step, mayFail: limit })) }
   })
 }
 
-/** A `mayFail` limit given as a percentage of the group's hosts is rounded down. */
-function readFailureLimit(group: StepSpec | undefined): Step['mayFail'] {
+function computeMaxFailedHosts(group: StepSpec | undefined): Step['mayFail'] {
   if (group?.mayFail === undefined) return undefined
   const { name, hosts, mayFail } = group
   const maxHosts = typeof mayFail === 'number' ? mayFail : (hosts.length * Number.parseInt(mayFail, 10)) / 100

@@ -12,7 +12,7 @@ import { VALIDATE_SCRIPT_NAME } from '../kinds/validatedWrite.ts'
 /** Where to find the marker files that record an `onChange` handler as pending on one host. */
 export interface ChangeTrigger {
   readonly step: MarkerName
-  /** The hosts with the marker files: the handler's own host if a triggering step runs there, else those steps' hosts. */
+  /** The hosts that hold the files marking the `onChange` step as pending: its own host, or else those of its triggering steps. */
   readonly on: readonly HostName[]
   /** False for a reboot without `onChange`, which runs only when the operating system asks for it. */
   readonly causes: boolean
@@ -28,8 +28,8 @@ export function findChangeTrigger(
 ): ChangeTrigger | undefined {
   const hasOnChange = entry.spec.onChange !== undefined
   if (!hasOnChange && !isReboot(entry)) return undefined
-  const markerHosts = findTriggeringSteps(entry, entries).flatMap(cause =>
-    listHostsThatTriggerHandler(cause, entry, host),
+  const markerHosts = findTriggeringSteps(entry, entries).flatMap(triggeringEntry =>
+    listHostsThatTriggerHandler(triggeringEntry, entry, host),
   )
   return {
     step: buildMarkerName(entry, slug, host, playbookName),
@@ -59,7 +59,7 @@ function findTriggeringSteps<Entry extends StepEntry>(
   const { spec, path } = handler
   const { onChange = [] } = spec
   if (onChange.length === 0) return []
-  // A loop produces several entries for one playbook step, so compare positions by distinct playbook paths.
+  // Find the steps written before the handler. Compare playbook paths, because a loop repeats one step in several entries.
   const paths = new Set(entries.map(other => other.path.join()))
   const earlierPaths = [...paths].slice(0, [...paths].indexOf(path.join()))
   return entries.filter(
@@ -70,18 +70,21 @@ function findTriggeringSteps<Entry extends StepEntry>(
 
 /** A change on another host can trigger an `onChange` handler too, unless the handler is a reboot. */
 function listHostsThatTriggerHandler(
-  { spec: { hosts } }: StepEntry,
+  triggeringStep: StepEntry,
   handler: StepEntry,
-  host: HostName,
+  handlerHost: HostName,
 ): readonly HostName[] {
-  if (hosts.includes(host)) return [host]
-  return isReboot(handler) ? [] : hosts
+  const { hosts: triggeringHosts } = triggeringStep.spec
+  if (triggeringHosts.includes(handlerHost)) return [handlerHost]
+  return isReboot(handler) ? [] : triggeringHosts
 }
 
 /** True if both steps belong to the same iteration of every loop that they share. */
-function isInSameIteration(handler: ExpandedEntry, cause: ExpandedEntry): boolean {
-  const loops = handler.groups.filter((group, i) => group === cause.groups[i] && group.forEach !== undefined)
-  return loops.every((_, i) => handler.items[i] === cause.items[i])
+function isInSameIteration(handler: ExpandedEntry, trigger: ExpandedEntry): boolean {
+  const loops = handler.groups.filter(
+    (group, i) => group === trigger.groups[i] && group.forEach !== undefined,
+  )
+  return loops.every((_, i) => handler.items[i] === trigger.items[i])
 }
 
 /** Makes each step write a marker file for every `onChange` handler that it triggers, before it changes anything. */
@@ -91,11 +94,11 @@ export function addTriggerMarkers(
 ): readonly ExpandedEntry[] {
   const markersByCause = new Map<ExpandedEntry, Map<HostName, MarkerName[]>>()
   for (const handler of expanded)
-    for (const cause of findTriggeringSteps(handler, expanded)) {
-      if (!isInSameIteration(handler, cause)) continue
-      const markersByHost = getOrCompute(markersByCause, cause, () => new Map())
+    for (const triggeringEntry of findTriggeringSteps(handler, expanded)) {
+      if (!isInSameIteration(handler, triggeringEntry)) continue
+      const markersByHost = getOrCompute(markersByCause, triggeringEntry, () => new Map())
       for (const { host } of handler.steps)
-        for (const markerHost of listHostsThatTriggerHandler(cause, handler, host))
+        for (const markerHost of listHostsThatTriggerHandler(triggeringEntry, handler, host))
           getOrCompute(markersByHost, markerHost, () => []).push(
             buildMarkerName(handler, handler.slug, host, playbook),
           )
@@ -104,13 +107,13 @@ export function addTriggerMarkers(
     const markersByHost = markersByCause.get(entry)
     if (markersByHost === undefined) return entry
     const steps = entry.steps.map(step =>
-      addPendingMarkerOp(step, entry.slug, markersByHost.get(step.host) ?? []),
+      markHandlersPendingBeforeStep(step, entry.slug, markersByHost.get(step.host) ?? []),
     )
     return { ...entry, steps }
   })
 }
 
-function addPendingMarkerOp(step: Step, slug: string, markerNames: readonly MarkerName[]): Step {
+function markHandlersPendingBeforeStep(step: Step, slug: string, markerNames: readonly MarkerName[]): Step {
   if (markerNames.length === 0) return step
   const writeMarkersOp = writeMarkerFilesOp(slug, markerNames)
   const pendingChecks: readonly Check[] = markerNames.map(name => markerPresentCheck(step.host, name))
@@ -165,8 +168,8 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
     const report = (message: string, help: string) =>
       findings.push(stepFinding('RB0917', [...path, 'onChange', i], message, help))
     const causes = earlier.filter(other => isReferredToAs(other, name, entry))
-    const [cause] = causes
-    if (cause === undefined) {
+    const [triggeringEntry] = causes
+    if (triggeringEntry === undefined) {
       const isLater = entries.some(other => isReferredToAs(other, name, entry))
       const earlierNames = earlier.flatMap(other => [other.spec, ...other.groups]).map(step => step.name)
       const help = isLater
@@ -183,7 +186,7 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
         `'${name}' runs on other hosts, and a host is rebooted only for what was changed there`,
         'give both the same hosts',
       )
-    else if (isPlacedDifferently(spec, cause.spec))
+    else if (mayRunBeforeItsTrigger(spec, triggeringEntry.spec))
       report(
         `'${name}' has another place among the steps of products, and may come later`,
         `give both the same 'before' and 'after', or this one neither`,
@@ -192,8 +195,8 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
   return findings
 }
 
-/** True if the triggering step may run after its handler. A handler without `before` and `after` always runs last. */
-function isPlacedDifferently(spec: StepSpec, cause: StepSpec): boolean {
+/** True if an `onChange` step and its trigger have different `before` or `after` keys, so they may run in the wrong order. */
+function mayRunBeforeItsTrigger(spec: StepSpec, triggeringEntry: StepSpec): boolean {
   const isLast = spec.before === undefined && spec.after === undefined
-  return !isLast && (spec.before !== cause.before || spec.after !== cause.after)
+  return !isLast && (spec.before !== triggeringEntry.before || spec.after !== triggeringEntry.after)
 }

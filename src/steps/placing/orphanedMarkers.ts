@@ -8,7 +8,7 @@ import { expandSteps } from '../expand.ts'
 import { type PendingMarkers, allMarkersFact, leftoverMarkersFact } from './markerFacts.ts'
 import { stepFinding } from '../pages.ts'
 
-/** Queries each host for pending `onChange` handlers. The answers affect the plan's digest only if it uses `onChange`. */
+/** Returns a query per host for the `onChange` steps that an earlier run triggered but did not run. */
 export function listMarkerQueries({ name, steps = [] }: Topology): readonly TypedQuery<PendingMarkers>[] {
   const usesOnChange = listStepEntries(steps).some(({ spec }) => spec.onChange !== undefined)
   const hosts = new Set(steps.flatMap(({ hosts }) => hosts))
@@ -39,7 +39,7 @@ function findOrphanedMarkers(
 
 export function reportOrphanedMarkers(topology: Topology, facts: Facts): readonly Finding[] {
   return findOrphanedMarkers(topology, facts).map(({ host, step, run }) => {
-    const message = `'${step.replace('@', "' on ")} is owed since run ${run}, and no step of that name follows a change any more`
+    const message = `'${step.replace('@', "' on ")} has been pending since run ${run}, but the playbook no longer has an onChange step of that name`
     return { ...stepFinding('RB0918', ['steps'], message, 'restart the affected service yourself'), host }
   })
 }

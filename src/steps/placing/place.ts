@@ -14,12 +14,11 @@ export interface Placement {
 }
 
 /**
- * Inserts the playbook's steps among the products' steps by extending `needs`. X is a product or a step kind:
- * - `before: X` runs after the dependencies of X and before the first steps of X.
- * - `after: X` runs after the last steps of X and before the dependents of X.
- * - A step with neither runs last.
- * Steps at the same position keep their playbook order on each host. If the set of hosts changes from one step to the next, the
- * later step waits for all hosts.
+ * Inserts the user's steps among the built-in steps, by adding dependencies. X is a product, such as UCP, or a step kind:
+ * - `before: X` runs after the dependencies of X and before X starts.
+ * - `after: X` runs after X has finished and before the dependents of X.
+ * - A step with neither key runs last.
+ * Steps at the same position keep their playbook order. A step on other hosts than the previous step waits for all hosts.
  * @param kinds returns every step kind that a plan of this playbook can contain
  */
 export function insertPlaybookSteps(
@@ -87,7 +86,7 @@ interface InsertionWindow {
   readonly before?: readonly StepId[]
 }
 
-/** A product that has no steps in this plan still has a position: between the products before and after it. */
+/** Finds where to insert a step before or after a product such as UCP, or next to its neighbour if it has no steps. */
 function findInsertionWindowAtProduct(
   side: 'after' | 'before',
   productIndex: number,
@@ -128,7 +127,7 @@ function insertGroup(
     before !== undefined ? graph.firstOf(before) : after !== undefined ? graph.firstDependentsOf(after) : []
   /** The most recently inserted step on each host. */
   let previous = new Map<HostName, Step>()
-  for (const stage of mergeLoopItems(group)) {
+  for (const stage of mergeLoopIterationsIntoOneEntry(group)) {
     const hosts = new Set(stage.steps.map(({ host }) => host))
     const sameHosts = isSameHostList([...hosts], [...previous.keys()])
     const predecessors = previous.size === 0 ? entry : idsOf([...previous.values()])
@@ -152,13 +151,14 @@ function insertGroup(
   for (const dependent of dependents) graph.addDependencies(dependent, needs)
 }
 
-/** Merges the items of a `forEach` step into one stage, so that each host works through its list independently. */
-function mergeLoopItems(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
+/** Merges the iterations of a `forEach` step into one entry, so that hosts need not wait for each other after every item. */
+function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
   const stages: ExpandedEntry[] = []
   for (const entry of expanded) {
     const last = stages.at(-1)
-    if (last?.path.join() !== entry.path.join() || entry.spec.forEach === undefined) stages.push(entry)
-    else stages.splice(-1, 1, { ...last, steps: [...last.steps, ...entry.steps] })
+    const continuesLoop = last?.path.join() === entry.path.join() && entry.spec.forEach !== undefined
+    if (continuesLoop) stages.splice(-1, 1, { ...last, steps: [...last.steps, ...entry.steps] })
+    else stages.push(entry)
   }
   return stages
 }
@@ -211,7 +211,7 @@ class StepGraph {
   dependenciesOfFirst(ids: readonly StepId[]): readonly StepId[] {
     return [...new Set(this.firstOf(ids).flatMap(id => this.#steps.get(id)?.needs ?? []))]
   }
-  /** Returns the first steps that run after all of `ids`, skipping steps that run between two of them. */
+  /** Returns the earliest steps that depend on the given steps, except those that a given step depends on in turn. */
   firstDependentsOf(ids: readonly StepId[]): readonly StepId[] {
     const set = new Set(ids)
     const before = this.#transitiveDependencies(ids)

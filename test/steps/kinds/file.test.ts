@@ -93,7 +93,7 @@ describe('a file', () => {
     ]
     for (const spec of files)
       expect(wrong(spec)).toEqual([
-        `RB0907 steps.0.${spec.kind}.path: '/srv/new/' is the path of a folder, and not that of a file`,
+        `RB0907 steps.0.${spec.kind}.path: '/srv/new/' names a folder, but a file is required`,
       ])
     const folders: readonly ActionSpec[] = [
       file({ path, state: 'directory' }),

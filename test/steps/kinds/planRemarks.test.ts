@@ -24,7 +24,7 @@ it.each([
     'also installs nginx-common; also upgrades libssl3 3.0.1 to 3.0.2',
   ],
   ['echo "Inst nginx (1.22 Debian:12 [amd64])"', ''],
-  ['exit 100', 'the packages that come along are known only when the step runs'],
+  ['exit 100', 'additional packages are known only when the step runs'],
 ])('names the packages that come along: %s', (apt, note) => {
   const run = (exec: Command): Exit => runWithStubs([{ exec, timeoutSeconds: 5 }], { 'apt-get': apt })
   expect(readNote({ kind: 'package', names: ['nginx'], state: 'present' }, run)).toBe(note)

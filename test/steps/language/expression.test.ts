@@ -126,13 +126,13 @@ describe('expressions', () => {
   })
 
   it.each([
-    ['(a', "'(a' is no pattern: missing closing )"],
-    ['a)', "'a)' is no pattern: unexpected )"],
-    ['x*a**', "'x*a**' is no pattern: invalid nested repetition operator at '**'"],
-    ['db-[z-a]', "'db-[z-a]' is no pattern: invalid character class range at 'z-a'"],
-    ['a\\', "'a\\' is no pattern: trailing backslash"],
-    ['x(?=a)', "'x(?=a)' is no pattern: invalid or unsupported Perl syntax at '(?='"],
-    ['(a)\\1', "'(a)\\1' is no pattern: invalid escape sequence at '\\1'"],
+    ['(a', "'(a' is not a valid pattern: missing closing )"],
+    ['a)', "'a)' is not a valid pattern: unexpected )"],
+    ['x*a**', "'x*a**' is not a valid pattern: invalid nested repetition operator at '**'"],
+    ['db-[z-a]', "'db-[z-a]' is not a valid pattern: invalid character class range at 'z-a'"],
+    ['a\\', "'a\\' is not a valid pattern: trailing backslash"],
+    ['x(?=a)', "'x(?=a)' is not a valid pattern: invalid or unsupported Perl syntax at '(?='"],
+    ['(a)\\1', "'(a)\\1' is not a valid pattern: invalid escape sequence at '\\1'"],
     ['((a{99}){99}){99}', 'invalid repeat count'],
   ])('/%s/ is refused: %s', (pattern, why) => {
     expect(() => isFound(pattern, 'aaa')).toThrow(why)

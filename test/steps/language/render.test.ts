@@ -53,7 +53,7 @@ describe('render', () => {
       expect.objectContaining({
         code: 'RB0908',
         message: expect.stringContaining(
-          `template 'x.liquid': '${name}' gives a map, and no text, line:1`,
+          `template 'x.liquid': '${name}' is a map, which cannot be printed as text, line:1`,
         ) as string,
         help: expect.stringContaining('| json') as string,
       }),

@@ -194,7 +194,7 @@ describe('onChange', () => {
         code: 'RB0918',
         host: 'm1',
         message:
-          "'time-service' on m1 is owed since run R7, and no step of that name follows a change any more",
+          "'time-service' on m1 has been pending since run R7, but the playbook no longer has an onChange step of that name",
       },
     ])
     expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
