@@ -36,7 +36,7 @@ export function buildAnnotations(
     return { code, severity, message, ...(help !== undefined && { help }), ...location }
   })
   const risks = overview.buildRiskRows(report).map((row): Annotation => {
-    // A risky step is not a mistake in the playbook, so it is at most a warning.
+    // Annotate a risky step as a warning at most, because a risk is not a mistake in the playbook.
     const severity = row.severity === 'note' ? 'note' : 'warning'
     return {
       code: `risk.${row.step.opaque === true ? 'opaque' : row.step.risk === 'none' ? 'margin' : row.step.risk}`,

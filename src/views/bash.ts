@@ -10,14 +10,11 @@ import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
 import { getStepPosition } from './stepLookup.ts'
 
-/**
- * Exports the plan as an interactive script that needs only bash and ssh. Secrets come from environment variables. The
- * operator confirms each check by eye. The script writes no journal, so `runbook apply` is preferable.
- */
+/** Exports the plan as a standalone bash script, which runs the steps over ssh and asks the operator to confirm each check. */
 export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): string {
   const report = escapeReportForDisplay(rawReport)
   const pending = overview.listPendingSteps(report)
-  // The script logs in with these host names and addresses, so they must not be escaped for display.
+  // Use the raw hosts, not those escaped for display, because the exported script connects to them.
   const { hosts } = rawReport.plan
   const script = new ScriptScope(pending, hosts, facts)
   return [
@@ -100,20 +97,20 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
   const { goal, requires } = getManualChecks(step)
   const body = [
     `title ${quote(`${number}. ${step.title}`)}`,
-    ...(step.given === undefined ? [] : [`${renderConditionPrompt(step.given, script)} || return 0`]),
+    ...(step.given === undefined ? [] : [`${renderBashConditionPrompt(step.given, script)} || return 0`]),
     ...(goal.length === 0
       ? []
       : [
-          `if ${goal.map(check => renderCheckPrompt(check, script, 'held', 0)).join(' && ')}; then return 0; fi`,
+          `if ${goal.map(check => renderBashCheckPrompt(check, script, 'held', 0)).join(' && ')}; then return 0; fi`,
         ]),
     ...requires.map(check =>
-      orStop(renderCheckPrompt(check, script, 'needs', 30), `${step.id} may not begin`),
+      orStop(renderBashCheckPrompt(check, script, 'needs', 30), `${step.id} may not begin`),
     ),
     ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
     ...step.run.flatMap(op => renderOperation(op, step, script)),
     ...goal.map(check =>
       orStop(
-        renderCheckPrompt(check, script, 'until', step.withinSeconds),
+        renderBashCheckPrompt(check, script, 'until', step.withinSeconds),
         `${step.id} did not reach its goal`,
       ),
     ),
@@ -135,7 +132,7 @@ function renderOperation(op: Op, step: Step, script: ScriptScope): readonly stri
   if ('await' in op)
     return op.await.map(check =>
       orStop(
-        renderCheckPrompt(check, script, 'until', op.withinSeconds),
+        renderBashCheckPrompt(check, script, 'until', op.withinSeconds),
         `${step.id}: it did not come true in time`,
       ),
     )
@@ -189,9 +186,9 @@ function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): re
   })
 }
 
-function renderCheckPrompt(check: Check, script: ScriptScope, mode: string, waitSeconds: number): string {
+function renderBashCheckPrompt(check: Check, script: ScriptScope, mode: string, waitSeconds: number): string {
   const probeCommand = script.facts.get(check.fact)?.probe(check.args)
-  if (probeCommand === undefined) return `stop ${quote(`no question is called ${check.fact}`)}`
+  if (probeCommand === undefined) return `stop ${quote(`unknown fact ${check.fact}`)}`
   const assignments = [
     ...renderRuntimeLookups(listCommandValues(probeCommand), script),
     ...renderCommandVariables(probeCommand, script),
@@ -200,9 +197,13 @@ function renderCheckPrompt(check: Check, script: ScriptScope, mode: string, wait
 }
 
 /** Renders bash code that prints a query's output and asks the operator whether the step's condition is true. */
-function renderConditionPrompt({ ask: query, condition }: NonNullable<Step['given']>, script: ScriptScope) {
-  const probe = script.facts.get(query.fact)?.probe(query.args)
-  const assignments = probe === undefined ? '' : `${renderCommandVariables(probe, script).join('; ')}; `
+function renderBashConditionPrompt(
+  { ask: query, condition }: NonNullable<Step['given']>,
+  script: ScriptScope,
+) {
+  const probeCommand = script.facts.get(query.fact)?.probe(query.args)
+  const assignments =
+    probeCommand === undefined ? '' : `${renderCommandVariables(probeCommand, script).join('; ')}; `
   return `{ ${assignments}judge held ${quote(query.host)} 0 ${quote(condition)}; }`
 }
 

@@ -1,4 +1,4 @@
-/** Helper functions at the top of every exported bash script. They pass secrets on stdin, where `ps` cannot see them. */
+/** Helper functions at the top of every exported bash script. The helpers pass secrets on stdin, to hide them from `ps`. */
 export const BASH_HEAD = String.raw`declare -A target port jump root rootpw
 words=() vars=() input=''
 host() { target[$1]=$2 port[$1]=$3 jump[$1]=$4 root[$1]=$5 rootpw[$1]=${'$'}{6-}; }

@@ -51,7 +51,7 @@ export function measureCriticalPath(
   // Steps of zero duration can share timestamps, so track visited steps to avoid a cycle.
   const visited = new Set<StepTiming>()
   for (const holders of timingsByResource.values()) holders.sort((a, b) => a.endedMs - b.endedMs)
-  // Finds the previous step on the same host or lock. The search moves back in time, so later steps are discarded.
+  // Finds the last step that used a host or lock before the given time. Removes later steps from the resource's list.
   const findPreviousHolder = (resource: string, beforeMs: number): StepTiming | undefined => {
     const holders = timingsByResource.get(resource) ?? []
     holders.length = holders.findLastIndex(holder => !(holder.endedMs > beforeMs || visited.has(holder))) + 1
@@ -81,7 +81,7 @@ export function describeTimeSpent(plan: Plan, run: Run, tookSeconds: number): st
     criticalPath.betweenSeconds < tookSeconds / 10
       ? ''
       : `, between steps ${formatDuration(criticalPath.betweenSeconds)}`
-  return `most of the time: ${summarizePath(criticalPath.path)}${idleNote}`
+  return `most time spent on: ${summarizePath(criticalPath.path)}${idleNote}`
 }
 
 /** Lists the kinds of step that take the most time, for example 'dtr.join 6m 10s (2 steps)'. */

@@ -12,7 +12,7 @@ export function renderPlanDiffText(diff: PlanDifference, paint: Paint = noPaint)
     paint.bold(
       `plan ${diff.from.slice(0, 12)} -> ${diff.to.slice(0, 12)}: ${formatChangeCounts(diff)}, ${unchanged} the same`,
     ),
-    ...(inputs.length === 0 ? [] : [`beside the steps: ${inputs.join(', ')}`]),
+    ...(inputs.length === 0 ? [] : [`changed inputs: ${inputs.join(', ')}`]),
     ...removed.map(id => paint.red(`- ${id}`)),
     ...added.map(id => paint.green(`+ ${id}`)),
     ...changed.flatMap(change => [
@@ -56,8 +56,8 @@ function formatChangeCounts({ added, removed, changed }: PlanDifference): string
 
 /** Shows only the changed lines with two lines of context, so that a small edit in a long script stands out. */
 function diffCommands({ removed, added }: ChangedStep['commands']): readonly string[] {
-  const text = (commands: readonly string[]): string => commands.map(command => `${command}\n`).join('')
-  const { hunks } = structuredPatch('', '', text(removed), text(added), '', '', { context: 2 })
+  const joinLines = (commands: readonly string[]): string => commands.map(command => `${command}\n`).join('')
+  const { hunks } = structuredPatch('', '', joinLines(removed), joinLines(added), '', '', { context: 2 })
   return hunks.flatMap((hunk, i) => [
     ...(i === 0 ? [] : ['  …']),
     ...hunk.lines.map(line => `${line.slice(0, 1)} ${line.slice(1)}`),

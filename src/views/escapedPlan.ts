@@ -3,8 +3,8 @@ import type { PlanSelection, Plan, Step } from '../plan/step.ts'
 import type { PlanReport } from './text.ts'
 
 /**
- * Escapes invisible characters in a plan's titles, names and reasons. Commands and files are escaped later, when they
- * are formatted. The result is for display only and must never be executed.
+ * Returns a display-only copy of a plan, with invisible characters escaped in its titles, names and reasons.
+ * Commands and files are not escaped here, but when they are formatted.
  */
 export function escapePlanForDisplay(plan: Plan): Plan {
   return {
@@ -15,16 +15,20 @@ export function escapePlanForDisplay(plan: Plan): Plan {
       quorum.mayBreak === undefined ? quorum : { ...quorum, mayBreak: escapeStringsDeep(quorum.mayBreak) },
     ),
     steps: plan.steps.map(escapeStepLabels),
-    ...(plan.only && { only: escapeSelection(plan.only) }),
+    ...(plan.only && { only: escapeOnlyFlagSelection(plan.only) }),
   }
 }
 
-/** Escapes the displayed names of an `--only` selection. Its other fields are lookup keys and must stay unchanged. */
-function escapeSelection({ chosen, hosts, follow }: PlanSelection): PlanSelection {
+/** Escapes the names that are displayed for the `--only` flag. `hosts` is used for lookups, so it stays unescaped. */
+function escapeOnlyFlagSelection({
+  chosen: selectedNames,
+  hosts,
+  follow: deferredHandlers,
+}: PlanSelection): PlanSelection {
   return {
-    chosen: chosen.map(escapeToOneLine),
+    chosen: selectedNames.map(escapeToOneLine),
     hosts,
-    follow: follow.map(handler => ({ ...handler, name: escapeToOneLine(handler.name) })),
+    follow: deferredHandlers.map(handler => ({ ...handler, name: escapeToOneLine(handler.name) })),
   }
 }
 

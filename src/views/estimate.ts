@@ -20,20 +20,20 @@ interface ScheduledStep extends CriticalStep {
 }
 
 /**
- * Estimates the duration by simulating the schedule: a step starts when its dependencies have ended and its host is free.
- * Waits for cluster quorums are ignored, so the result is a lower bound. Durations measured in earlier runs take precedence.
+ * Estimates how long the steps will take by simulating their schedule, using durations from earlier runs where available.
+ * The result is a lower bound, because waits for cluster quorums are ignored.
  */
-export function estimateDuration(steps: readonly Step[], paces?: Paces): DurationEstimate {
+export function estimateDuration(steps: readonly Step[], durations?: Paces): DurationEstimate {
   return {
-    p50Seconds: scheduleSteps(steps, step => estimateStepDuration(step, paces).p50Seconds)?.end ?? 0,
-    p90Seconds: scheduleSteps(steps, step => estimateStepDuration(step, paces).p90Seconds)?.end ?? 0,
+    p50Seconds: scheduleSteps(steps, step => estimateStepDuration(step, durations).p50Seconds)?.end ?? 0,
+    p90Seconds: scheduleSteps(steps, step => estimateStepDuration(step, durations).p90Seconds)?.end ?? 0,
   }
 }
 
 /** Predicts the chain of steps that will determine the plan's duration, using median step durations. */
-export function estimateCriticalPath(steps: readonly Step[], paces?: Paces): readonly CriticalStep[] {
+export function estimateCriticalPath(steps: readonly Step[], durations?: Paces): readonly CriticalStep[] {
   const path: CriticalStep[] = []
-  let scheduled = scheduleSteps(steps, step => estimateStepDuration(step, paces).p50Seconds)
+  let scheduled = scheduleSteps(steps, step => estimateStepDuration(step, durations).p50Seconds)
   for (; scheduled !== undefined; scheduled = scheduled.after) {
     if (!scheduled.step.barrier) path.unshift({ step: scheduled.step, seconds: scheduled.seconds })
   }

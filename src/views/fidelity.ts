@@ -5,10 +5,8 @@ export function formatPlanFidelity({ planned, asPlanned, unplanned, ifNeeded, re
   const parts = [
     ...(planned > asPlanned ? [`${planned - asPlanned} not run`] : []),
     ...(unplanned.length > 0 ? [`${unplanned.length} not in the plan`] : []),
-    ...(ifNeeded.spared > 0
-      ? [`${pluralize(ifNeeded.spared, 'step')} planned for if still needed, and not needed`]
-      : []),
-    ...(repeated > 0 ? [`${repeated} begun again`] : []),
+    ...(ifNeeded.spared > 0 ? [`${pluralize(ifNeeded.spared, 'conditional step')} not needed`] : []),
+    ...(repeated > 0 ? [`${repeated} started again`] : []),
   ]
   return `Plan fidelity ${asPlanned}/${planned}${parts.length === 0 ? '' : ` (${parts.join(', ')})`}`
 }

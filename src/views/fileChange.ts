@@ -11,7 +11,7 @@ export interface FileChange {
   readonly host: string
   readonly path: string
   readonly mode?: string
-  /** The file does not exist yet, or its old content is unknown. */
+  /** True if the file does not exist yet, or if its old content is unknown. */
   readonly isNew: boolean
   readonly added: number
   readonly removed: number
@@ -24,8 +24,9 @@ export interface FileChange {
 }
 
 /**
- * Current file contents by `host:path`. Null means the file does not exist; a missing key means it was not read. For
- * steps that edit or copy a file, the key is the step id and the value is only the diff.
+ * Current contents of files on the hosts. There are two kinds of entries:
+ * - `host:path` maps to the file's text, or to null if the file does not exist
+ * - the id of a step that edits or copies a file maps to the diff of that file
  */
 export type CurrentFiles = ReadonlyMap<string, string | null>
 
@@ -33,7 +34,7 @@ export type CurrentFiles = ReadonlyMap<string, string | null>
 export function listFileChanges(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
   return [
     ...step.run.flatMap(op => ('write' in op ? [describeFileWrite(step, op, currentFiles)] : [])),
-    ...listLineEdits(step, currentFiles),
+    ...listInPlaceFileEdits(step, currentFiles),
   ]
 }
 
@@ -41,12 +42,12 @@ export function findLineEditCheck({ goal }: Step): Check | undefined {
   return goal.find(({ fact }) => fact === 'step.line')
 }
 
-function listLineEdits(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
+function listInPlaceFileEdits(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
   const editCheck = findLineEditCheck(step)
   const diff = currentFiles.get(step.id)
   const path = isObject(editCheck?.args) ? editCheck.args['path'] : undefined
   if (editCheck === undefined || typeof path !== 'string' || typeof diff !== 'string') return []
-  return [{ step: step.id, host: editCheck.host, path, ...countDiffLines(diff) }]
+  return [{ step: step.id, host: editCheck.host, path, ...summarizeDiff(diff) }]
 }
 
 /** Returns a unified diff with secrets masked. For a file that only its owner may read, context lines are omitted. */
@@ -69,18 +70,18 @@ function describeFileWrite(
   const path = op.replaces ?? op.write
   const target = { step: step.id, host, path, mode: op.mode }
   if (isOwnerOnlyMode(op.mode) && hasSecret(op.content))
-    return { ...target, ...countDiffLines(''), note: 'secret content, not shown' }
+    return { ...target, ...summarizeDiff(''), note: 'secret content, not shown' }
   if (typeof op.content === 'object' && 'file' in op.content)
     return {
       ...target,
-      ...countDiffLines(currentFiles.get(step.id) ?? ''),
+      ...summarizeDiff(currentFiles.get(step.id) ?? ''),
       source: op.content.file,
       note: escapeForDisplay(`copy of ${op.content.file}, sha256 ${op.content.sha256.slice(0, 12)}`),
     }
   const before = currentFiles.get(`${host}:${path}`)
   const after = showValue(op.content)
   if (lastPatch?.path !== path || lastPatch.before !== before || lastPatch.after !== after)
-    lastPatch = { path, before, after, patch: buildPatch(path, before, after) }
+    lastPatch = { path, before, after, patch: buildMaskedPatch(path, before, after) }
   return { ...target, ...lastPatch.patch }
 }
 
@@ -89,11 +90,11 @@ type Patch = Pick<FileChange, 'isNew' | 'added' | 'removed' | 'diff' | 'note'>
 /** Caches the last diff, because consecutive hosts often receive the same file. */
 let lastPatch: { path: string; before: string | null | undefined; after: string; patch: Patch } | undefined
 
-function buildPatch(path: string, before: string | null | undefined, after: string): Patch {
+function buildMaskedPatch(path: string, before: string | null | undefined, after: string): Patch {
   const maskedBefore = maskOldText(before ?? '', after)
   return {
     ...buildUnifiedDiff(path, before === null || before === undefined, maskedBefore, after, 3),
-    ...buildDiffNote(before, maskedBefore),
+    ...explainIncompleteDiff(before, maskedBefore),
   }
 }
 
@@ -108,10 +109,10 @@ function buildUnifiedDiff(
   const patch = createTwoFilesPatch(oldName, `b${path}`, before, maskSecrets(after), '', '', { context })
   const diff = patch.split('\n').slice(1).join('\n')
   const hasHunks = diff.includes('\n@@')
-  return countDiffLines(hasHunks ? escapeForDisplay(diff.trimEnd()) : '')
+  return summarizeDiff(hasHunks ? escapeForDisplay(diff.trimEnd()) : '')
 }
 
-function countDiffLines(diff: string): Patch {
+function summarizeDiff(diff: string): Patch {
   const body = diff.split('\n').slice(2)
   return {
     isNew: diff.startsWith('--- /dev/null'),
@@ -121,15 +122,15 @@ function countDiffLines(diff: string): Patch {
   }
 }
 
-function buildDiffNote(before: string | null | undefined, maskedBefore: string): Pick<FileChange, 'note'> {
+function explainIncompleteDiff(
+  before: string | null | undefined,
+  maskedBefore: string,
+): Pick<FileChange, 'note'> {
   if (before === undefined) return { note: 'the old content was not read' }
   const { values: secretCount, lines: lineCount } = countHiddenChanges(maskedBefore)
   const notes: string[] = []
   if (secretCount > 0) notes.push(pluralize(secretCount, 'hidden value differs', 'hidden values differ'))
-  if (lineCount > 0)
-    notes.push(
-      `${pluralize(lineCount, 'line')} that only the owner may read ${lineCount === 1 ? 'goes' : 'go'}`,
-    )
+  if (lineCount > 0) notes.push(`${pluralize(lineCount, 'line')} removed that only the owner may read`)
   return notes.length === 0 ? {} : { note: notes.join(', ') }
 }
 

@@ -22,9 +22,9 @@ interface TitleTemplate {
 }
 
 /**
- * Groups steps by kind and title. Each group stands at the position of its first step. Steps are not grouped
- * across another section or an irreversible step, because that would misrepresent their order.
- * @param distinguish returns further properties that the steps of a group must share
+ * Groups steps of the same kind and title, so that each group can be printed as one line. To keep the printed order
+ * accurate, a group never spans another section or an irreversible step.
+ * @param distinguish returns an extra grouping key for a step
  */
 export function groupSteps(
   plan: Plan,
@@ -36,7 +36,7 @@ export function groupSteps(
   const open = new Map<string, OpenGroup>()
   let section: string | undefined
   for (const step of steps) {
-    const key = JSON.stringify([step.kind, splitTitle(plan, step).parts, step.risk, distinguish(step)])
+    const key = JSON.stringify([step.kind, splitTitleAtHosts(plan, step).parts, step.risk, distinguish(step)])
     const member = `${step.host} ${step.title}`
     let group = step.section === section ? open.get(key) : undefined
     if (step.section !== section || step.risk === 'irreversible') open.clear()
@@ -52,7 +52,7 @@ export function groupSteps(
 }
 
 export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup {
-  const templates = steps.map(step => splitTitle(plan, step))
+  const templates = steps.map(step => splitTitleAtHosts(plan, step))
   const [first = '', ...parts] = templates[0]?.parts ?? []
   let title = first
   let namesOwnHost = false
@@ -73,7 +73,7 @@ export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup 
     }
     title += part
   }
-  // If the merged title lists one value per host, the hosts must be printed in the same order as those values.
+  // If the group's title lists one value per host, keep the hosts in step order so that they line up with those values.
   const hosts = (hasList ? formatHostsKeepingOrder : formatHostRanges)([
     ...new Set(steps.map(({ host }) => host)),
   ])
@@ -93,7 +93,7 @@ function formatHostsKeepingOrder(names: readonly string[]): string {
 }
 
 /** Splits a step's title at host names and hex ids, so that titles can be compared across hosts. */
-function splitTitle({ hosts }: Plan, step: Step): TitleTemplate {
+function splitTitleAtHosts({ hosts }: Plan, step: Step): TitleTemplate {
   const { title, host } = step
   if (isPlaybookAction(step))
     return title.endsWith(` on ${host}`)
@@ -119,7 +119,7 @@ export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
   return numbers.length <= 3 ? numbers.join(',') : `${first},${numbers[1] ?? ''}..${last}`
 }
 
-/** Returns the number of rounds in which a group's steps run, given their dependencies and the hosts that they share. */
+/** Counts how many of a group's steps must run one after another, because of dependencies or shared hosts. */
 export function countTurns(plan: Plan, { steps }: StepGroup): number {
   if (steps.length === 1) return 1
   const members = new Set(steps.map(({ id }) => id))

@@ -35,7 +35,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
     renderQuorumTimeline(report),
     renderHostDiagram(report),
     renderRuntimeValues(report),
-    renderPrograms(programs),
+    renderShellPrograms(programs),
   ]
   return `<!doctype html>
 <html lang="en">
@@ -99,17 +99,17 @@ function renderEntries(
       rolling === undefined ? '' : `<p><strong>${escapeHtml(rolling)}:</strong></p>`,
       `<article><span>${numbers} ${marker}</span><div><h3 class="${steps[0].risk}">${escapeHtml(entry.title)}</h3>`,
       remarks.length === 0 ? '' : `<p><em>${escapeHtml(remarks.join('; '))}</em></p>`,
-      renderVariants(changes),
+      renderStepDetailVariants(changes),
       commands.length === 0
         ? ''
-        : `<details><summary>All commands</summary>${renderVariants(commands)}</details>`,
+        : `<details><summary>All commands</summary>${renderStepDetailVariants(commands)}</details>`,
       `</div><span>${escapeHtml(hosts)}${duration === '' ? '' : ` <span class="dim">· ${duration}</span>`}</span></article>`,
     ].join('')
   })
   return articles.length === 0 ? '' : renderSection(title, articles.join('\n'))
 }
 
-function renderVariants(variants: readonly Variant[]): string {
+function renderStepDetailVariants(variants: readonly Variant[]): string {
   const renderVariant = ({ scope, details }: Variant): string =>
     (scope === undefined ? '' : `<p>${escapeHtml(scope)}:</p>`) + details.map(renderDetail).join('')
   return variants.map(renderVariant).join('')
@@ -127,11 +127,11 @@ function renderFactCommands(report: PlanReport): string {
   return blocks.length === 0 ? '' : renderSection(FACT_COMMANDS_HEADING, blocks.join('\n'))
 }
 
-function renderPrograms(programs: ShellPrograms): string {
+function renderShellPrograms(programs: ShellPrograms): string {
   const blocks = programs.list().map(({ name, text }) => {
     return `<details><summary>${escapeHtml(name)}</summary><pre>${escapeHtml(text)}</pre></details>`
   })
-  return blocks.length === 0 ? '' : renderSection('Shell programs that the commands name', blocks.join('\n'))
+  return blocks.length === 0 ? '' : renderSection('Shell programs used by the commands', blocks.join('\n'))
 }
 
 function renderQuorumTimeline(report: PlanReport): string {
@@ -198,7 +198,7 @@ function renderRuntimeValues(report: PlanReport): string {
     `${escapeHtml(describeWhenKnown(report, value))} <code>${escapeHtml(value.step)}</code>`,
   ])
   return renderSection(
-    `Known only later (${runtimeValues.length})`,
+    `Values known only at run time (${runtimeValues.length})`,
     renderHtmlTable(['value', 'known'], rows),
   )
 }

@@ -27,8 +27,8 @@ export interface ImpactLine {
 /** Returns a line such as '8 changes and 5 checks on 4 hosts, about 5 min (slow: 29 min)'. */
 export function describeHeadline(report: PlanReport): string {
   const pending = listPendingSteps(report)
-  const verdict = describeIdlePlan(report)
-  if (pending.length === 0) return `${verdict}, ${describeSatisfiedSteps(report)}`
+  const planVerdict = describeIdlePlan(report)
+  if (pending.length === 0) return `${planVerdict}, ${describeSatisfiedSteps(report)}`
   const { changes, checks } = getPlanOutline(report)
   const conditionalCount = countSteps(changes.filter(({ marker }) => marker === '?'))
   const certainChanges = pluralize(countSteps(changes) - conditionalCount, 'change')
@@ -38,26 +38,26 @@ export function describeHeadline(report: PlanReport): string {
   const { p50Seconds, p90Seconds } = estimatePlanDuration(report)
   const duration = `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (slow: ${formatMinutes(p90Seconds)})`}`
   const headline = `${certainChanges}${conditionalNote}${checksNote} on ${hosts}, ${duration}`
-  return verdict === 'no changes' ? headline : `${verdict}, ${headline}`
+  return planVerdict === 'no changes' ? headline : `${planVerdict}, ${headline}`
 }
 
 function countSteps(entries: readonly OutlineEntry[]): number {
   return entries.reduce((sum, { steps }) => sum + steps.length, 0)
 }
 
-/** Summarizes a plan's impact: interrupted services, irreversible steps, changes to quorums, and the rehearsal's result. */
+/** Summarizes a plan's impact: interrupted services, irreversible steps, quorum changes and the result of a simulated run. */
 export function listImpact(report: PlanReport): readonly ImpactLine[] {
   if (listPendingSteps(report).length === 0)
     return [...listQuorumChanges(report), ...describeRehearsal(report)]
   const { changes } = getPlanOutline(report)
-  const interruptions = listInterruptions(report, changes)
+  const interruptions = listInterruptedServices(report, changes)
   const irreversible = changes.filter(
     ({ steps: [step] }) => step.risk === 'irreversible' || report.describer?.isPermanent(step) === true,
   )
   const hasOwnCommands = changes.some(
     ({ steps: [step] }) => step.kind === 'step.command' && step.risk === 'none',
   )
-  // A step declares only its worst risk, so a user-defined step marked 'irreversible' may interrupt a service too.
+  // A user-defined step has only one risk level, so a step marked 'irreversible' might also interrupt a service.
   const mayInterrupt = irreversible.some(({ steps: [step] }) => isPlaybookAction(step))
   const harmless = [
     ...(interruptions.length === 0 && !mayInterrupt ? ['interrupts nobody'] : []),
@@ -75,7 +75,10 @@ export function listImpact(report: PlanReport): readonly ImpactLine[] {
   ]
 }
 
-function listInterruptions(report: PlanReport, changes: readonly OutlineEntry[]): readonly ImpactLine[] {
+function listInterruptedServices(
+  report: PlanReport,
+  changes: readonly OutlineEntry[],
+): readonly ImpactLine[] {
   const interrupting = changes.flatMap(entry => {
     const service = report.describer?.interruption(entry.steps[0])
     return service === undefined && entry.steps[0].risk !== 'interrupts' ? [] : [{ entry, service }]
@@ -84,7 +87,9 @@ function listInterruptions(report: PlanReport, changes: readonly OutlineEntry[])
     const [{ entry, service }] = group
     const steps = group.flatMap(member => member.entry.steps)
     const text =
-      service === undefined ? describeChange(report, entry) : `${service} (${nameSteps(report, steps)})`
+      service === undefined
+        ? describeStepGroup(report, entry)
+        : `${service} (${formatStepRefs(report, steps)})`
     return { severity: 'warning', label: 'interrupts', text }
   })
 }
@@ -101,17 +106,19 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
     const { kind, risk, undo } = first.steps[0]
     const similar = others.flatMap(({ steps }) => steps)
     const rest =
-      similar.length === 0 ? '' : `, and ${similar.length} more of this kind (${nameSteps(report, similar)})`
+      similar.length === 0
+        ? ''
+        : `, and ${similar.length} more of this kind (${formatStepRefs(report, similar)})`
     const explainHint = isPlaybookAction(first.steps[0]) ? '' : `; see runbook explain ${kind}`
     return {
       severity: risk === 'irreversible' ? 'error' : 'warning',
       label: undo === undefined ? 'cannot be undone' : 'marked irreversible, with an undo',
-      text: describeChange(report, first) + rest + explainHint,
+      text: describeStepGroup(report, first) + rest + explainHint,
     }
   })
 }
 
-function describeChange(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
+function describeStepGroup(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
   const [step] = steps
   const isUserDefined = isPlaybookAction(step)
   // A cluster-wide step runs on an arbitrary host, so naming that host would mislead the reader.
@@ -119,10 +126,10 @@ function describeChange(report: PlanReport, { title, hosts, steps }: OutlineEntr
   // The title of a user-defined step is free text and may not say what the step does, so its goal is shown too.
   const [goal] = isUserDefined ? (report.describer?.goalLines(step, report.facts, new Set()) ?? []) : []
   const goalNote = goal === undefined ? '' : `, ${escapeToOneLine(goal)}`
-  return `${title}${goalNote} (${nameSteps(report, steps)}${isHostSpecific ? ` on ${hosts}` : ''})`
+  return `${title}${goalNote} (${formatStepRefs(report, steps)}${isHostSpecific ? ` on ${hosts}` : ''})`
 }
 
-function nameSteps({ plan }: PlanReport, steps: readonly Step[]): string {
+function formatStepRefs({ plan }: PlanReport, steps: readonly Step[]): string {
   return `${steps.length === 1 ? 'step' : 'steps'} ${formatStepNumbers(plan, steps)}`
 }
 
@@ -133,23 +140,23 @@ function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
     const after = report.outlooks.at(-1)?.margins[name] ?? before
     if (before.members === 0 && after.members === 0) return []
     if (before.members === 0)
-      return [{ severity: 'note', label: name, text: `at the end ${describeMargin(after)}` }]
+      return [{ severity: 'note', label: name, text: `at the end ${describeQuorumState(after)}` }]
     const lowest = report.outlooks
       .flatMap(({ will, lowest: margins }) => (will === 'hold' ? [] : (margins[name] ?? [])))
       .reduce((min, margin) => (margin.members > 0 && margin.spare < min.spare ? margin : min), before)
     const dips = lowest.spare < Math.min(before.spare, after.spare)
-    const [from, to] = [describeMargin(before), describeMargin(after)]
+    const [from, to] = [describeQuorumState(before), describeQuorumState(after)]
     const change = from === to ? `${from}, before and after` : `${from} -> ${to}`
     const spare = Math.min(lowest.spare, after.spare)
     const severity = spare < 0 ? 'error' : spare === 0 && spare < before.spare ? 'warning' : 'note'
-    const dipNote = dips ? `; during the run only ${describeMargin(lowest)}` : ''
+    const dipNote = dips ? `; during the run only ${describeQuorumState(lowest)}` : ''
     return [{ severity, label: name, text: change + dipNote }]
   })
   const joinLabels = (group: readonly ImpactLine[]): string => group.map(({ label }) => label).join(', ')
   return groupBy(lines, ({ text }) => text).map(group => ({ ...group[0], label: joinLabels(group) }))
 }
 
-function describeMargin(quorum: Margin): string {
+function describeQuorumState(quorum: Margin): string {
   if (quorum.members === 0) return 'gone'
   const members = pluralize(quorum.members, 'member')
   return `${quorum.up === quorum.members ? members : `${quorum.up} of ${members} up`}, ${describeSpareMembers(quorum)}`

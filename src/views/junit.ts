@@ -7,7 +7,7 @@ import type { ReportOrigin } from './sarif.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
 
-/** Renders the plan as JUnit XML with two suites: findings, where errors fail, and steps, where satisfied ones are skipped. */
+/** Renders the plan as JUnit XML. Error findings become failed tests, and steps with nothing to do become skipped tests. */
 export function renderPlanJunit(rawReport: PlanReport, { playbook, places }: ReportOrigin): string {
   const report = escapeReportForDisplay(rawReport)
   const findings = buildAnnotations(report, playbook, places).filter(finding => finding.step === undefined)

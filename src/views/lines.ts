@@ -12,8 +12,8 @@ const HEARTBEAT_MS = 30_000
 
 const doneLabels: { readonly [how in StepResult]: string } = {
   changed: 'done',
-  already: 'already so',
-  assumed: 'taken as done',
+  already: 'already done',
+  assumed: 'assumed done',
 }
 
 /** Logs one plain line per event, for CI: no colours and no redrawing. Times are UTC. */
@@ -68,7 +68,7 @@ export function createLogView(
           const before = active.awaited
           active.awaited = factKey(event.for)
           active.waitsFor = describeWait(event.for, event.seen, subjects)
-          // Log only when the step starts waiting for something else. Progress within a wait appears in the heartbeat lines.
+          // Log a 'waiting' event only if the step now waits for a different condition. Heartbeat lines report the rest.
           return before === active.awaited ? undefined : logEvent(event, active.waitsFor)
         }
         case 'step-done':
@@ -99,12 +99,12 @@ export function createLogView(
 
 function describeEvent(event: Event): string | undefined {
   if (event.kind === 'run-started')
-    return `run ${event.run} ${event.resumed ? 'goes on' : 'begins'}: ${event.name}, ${pluralize(event.steps, 'step')}`
+    return `run ${event.run} ${event.resumed ? 'resumes' : 'begins'}: ${event.name}, ${pluralize(event.steps, 'step')}`
   if (event.kind === 'run-ended') return `run ended: ${event.outcome}`
   if (event.kind === 'op-started') return `$ ${abbreviateCommand(event.shown)}`
   if (event.kind === 'output') return `| ${event.line}`
   if (event.kind === 'op-ended' && event.code !== 0) return `exit code ${event.code}`
   if (event.kind === 'answered') return `answered by ${event.by}`
-  if (event.kind === 'assumed') return `${event.by} says: ${event.done ? 'done' : 'not done'}`
+  if (event.kind === 'assumed') return `${event.by} marked the step as ${event.done ? 'done' : 'not done'}`
   return undefined
 }

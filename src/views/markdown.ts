@@ -30,11 +30,11 @@ export interface MarkdownOptions {
   readonly playbook: string
   /** File name of the saved plan, shown in the suggested commands. */
   readonly saved?: string
-  /** Git commit of the plan. It is printed because the pull request comment outlives later pushes that produce no plan. */
+  /** Git commit from which the plan was made. Lets readers of a pull request see whether the comment is outdated. */
   readonly commit?: string
   /** Plan of the previous push, to compare against. */
   readonly previous?: Plan
-  /** Steps that the base branch's plan also contains, and that this change therefore did not cause. */
+  /** Steps that are also in the base branch's plan, and are therefore not caused by the pull request. */
   readonly drift?: readonly StepId[]
   /** Age of the host data, already formatted by the caller so that rendering needs no clock. */
   readonly age?: string
@@ -49,26 +49,26 @@ const severityEmojis = { error: '🔴', warning: '🟠', note: '🟡' } as const
 export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptions): string {
   const report = escapeReportForDisplay(rawReport)
   const { detail = 'changes', rows = Infinity } = options
-  const isComplete = detail === 'commands'
+  const showsAllDetails = detail === 'commands'
   const { changes, checks } = getPlanOutline(report)
   const programs = new ShellPrograms()
   const listDetails = (step: Step): readonly Detail[] =>
-    isComplete ? listAllDetails(report, step, programs) : listChangeDetails(report, step, true)
+    showsAllDetails ? listAllDetails(report, step, programs) : listChangeDetails(report, step, true)
   const entries = [...changes, ...checks].map(entry => ({
     entry,
-    variants: detail === 'titles' ? [] : mergeDetails(report.plan, entry.steps, listDetails, isComplete),
+    variants: detail === 'titles' ? [] : mergeDetails(report.plan, entry.steps, listDetails, showsAllDetails),
   }))
   const paragraphs = [
     renderImpact(report, rows),
-    renderChangeTable(entries.slice(0, changes.length), rows, !isComplete),
-    renderChecks(report, rows),
-    ...entries.map(detailed => renderEntryDetails(detailed, !isComplete)),
+    renderChangeTable(entries.slice(0, changes.length), rows, !showsAllDetails),
+    renderVerificationSteps(report, rows),
+    ...entries.map(detailed => renderEntryDetails(detailed, !showsAllDetails)),
     ...(detail === 'titles' ? [] : renderFactCommands(report)),
-    renderFindings(report, isComplete, rows),
+    renderFindings(report, showsAllDetails, rows),
     ...describeDeferredWork(report).map(line => [escapeMarkdown(line)]),
     renderChangesSinceLastPush(report, options),
     renderDrift(options),
-    ...(isComplete ? [renderQuorumTimeline(report), renderRuntimeValues(report)] : []),
+    ...(showsAllDetails ? [renderQuorumTimeline(report), renderRuntimeValues(report)] : []),
     ...programs
       .list()
       .map(({ name, text }) => renderCollapsible(`Shell program ${name}`, renderCodeBlock('sh', text))),
@@ -119,7 +119,7 @@ function renderImpact(report: PlanReport, maxRows: number): readonly string[] {
   ]
 }
 
-function renderChecks(report: PlanReport, maxRows: number): readonly string[] {
+function renderVerificationSteps(report: PlanReport, maxRows: number): readonly string[] {
   const checks = getPlanOutline(report).checks.map(({ title, hosts }) =>
     escapeMarkdown(`${title} (${hosts})`),
   )
@@ -138,11 +138,11 @@ function renderFactCommands(report: PlanReport): readonly (readonly string[])[] 
   return paragraphs.length === 0 ? [] : [[`**${FACT_COMMANDS_HEADING}**`], ...paragraphs]
 }
 
-function renderFindings(report: PlanReport, isComplete: boolean, maxRows: number): readonly string[] {
-  const findings = listFindings(report, isComplete)
+function renderFindings(report: PlanReport, showsAllDetails: boolean, maxRows: number): readonly string[] {
+  const findings = listFindings(report, showsAllDetails)
   return [
     ...findings.slice(0, maxRows).map(({ severity, code, message, where, help }) => {
-      const advice = help === undefined || (severity === 'note' && !isComplete) ? '' : `. Help: ${help}`
+      const advice = help === undefined || (severity === 'note' && !showsAllDetails) ? '' : `. Help: ${help}`
       return `- ${severityEmojis[severity]} ${severity} ${escapeMarkdown(`${code}: ${message}${where === '' ? '' : ` (${where})`}${advice}`)}`
     }),
     ...renderOmittedCount(findings.length - maxRows),
@@ -167,7 +167,7 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
     `${escapeMarkdown(overview.describePlanSource(report))}${age === undefined ? '' : `, ${age} old`}.`,
     detail === 'titles' ? 'Changes to files and commands are left out to fit.' : '',
     detail === 'commands' || !hasChanges ? '' : commandsHint,
-    // `apply` refuses an offline plan, because real hosts never match its assumptions exactly.
+    // Do not suggest `apply` for an offline plan: such a plan only assumes the hosts' state, so `apply` refuses it.
     saved === undefined || !hasChanges || report.level === 'offline'
       ? ''
       : `Apply with ${renderInlineCode(`runbook apply ${quote(saved)}`)}.`,
@@ -218,7 +218,7 @@ function renderRuntimeValues(report: PlanReport): readonly string[] {
   const items = listRuntimeValues(report).map(
     value => `- \`${formatRuntimeValueName(value)}\` ${describeWhenKnown(report, value)}, \`${value.step}\``,
   )
-  return items.length === 0 ? [] : renderCollapsible(`Known only later (${items.length})`, items)
+  return items.length === 0 ? [] : renderCollapsible(`Values known only at run time (${items.length})`, items)
 }
 
 function renderDrift({ drift, rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {

@@ -1,6 +1,6 @@
 type Cells = readonly string[]
 
-/** Escapes text for an HTML or XML element, or for an attribute in double quotes. */
+/** Escapes text for an HTML or XML element, or for a double-quoted attribute. */
 export function escapeMarkup(text: string): string {
   return text
     .replaceAll('&', '&amp;')

@@ -9,20 +9,20 @@ const HIDDEN_CHANGED = '(hidden, differs)'
 const HIDDEN_LINE = '(hidden line)'
 
 const VALUE = String.raw`("(?:[^"\\\n]|\\.)*"|"[^"\n]*"|'(?:[^'\n]|'')*'|[^\s,;#"'][^\s,;"']*)`
-/** Separates a name from its value. The value may be on the next line, unless that line is a key, list item or comment. */
+/** Matches the separator between a key and its value in a config file. The value may start on the next line. */
 const SEPARATOR = String.raw`["']?(?:[ \t]*[:=](?!//)(?:[ \t]*|\s*\n[ \t]*(?!["'\w.-]+[ \t]*:(?:\s|$)|[-#]))|[ \t]+)`
 const NAMES = [
   SECRET_WORDS,
   String.raw`requirepass|masterauth|auth_pass|bindpw|rootpw|stats +auth +[^\s:]+`,
 ].join('|')
-/** Matches the full name of a secret key, including suffixes as in secret_key_base. */
+/** Matches the name of a config key that holds a secret, including suffixes as in secret_key_base. */
 const KEY = String.raw`[\w.-]{0,60}(?:${SECRET_WORDS})(?:(?<!token)s|[_-]?(?:base|hash|data|value|\d+))?`
 
-/** Each pattern captures a prefix and the secret value that follows it. */
+/** Patterns that find secrets in text. Group 1 is the text before the secret, and group 2 is the secret itself. */
 const secretPatterns: readonly RegExp[] = [
   /(-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----)(\s[^]*?)(?=-----END |$(?![^]))/g,
   /(\bauthorization["']?(?:[ \t]*[:=,]|[ \t])(?:[ \t]*(?:\[[ \t]*)?|\s*\n[ \t]*-[ \t]+)["']?(?:(?:basic|bearer|digest|token|apikey|negotiate)[ \t]+)?)([^\s,;"'\]]+)/gi,
-  // In YAML an unquoted value goes on to the end of its line, and a block begins on the next line.
+  // Matches a secret in YAML: an unquoted value up to the end of its line, or the first line of a block scalar.
   new RegExp(String.raw`(^[ \t]*(?:- )?${KEY}:[ \t]+(?:[|>][+-]?\n[ \t]+)?)((?!["'#])\S.*)`, 'gim'),
   // In an environment file, an unquoted value may contain any character except whitespace.
   new RegExp(String.raw`(^[ \t]*(?:export )?${KEY}=)((?!["'])\S+)`, 'gim'),
@@ -33,7 +33,7 @@ const secretPatterns: readonly RegExp[] = [
   ),
   new RegExp(`((?:${NAMES})${SEPARATOR})${VALUE}`, 'gi'),
   new RegExp(String.raw`((?<![a-z])auth["']?[ \t]*[:=][ \t]*)${VALUE}`, 'gi'),
-  // The AUTH command of Redis and SMTP. Case-sensitive, because lowercase `auth` starts a line in PAM files.
+  // Matches the AUTH command of Redis and SMTP. Only in upper case, because lowercase `auth` is common in PAM files.
   new RegExp(String.raw`((?<!\w)AUTH[ \t]+(?:(?:PLAIN|LOGIN|XOAUTH2)[ \t]+)?)${VALUE}`, 'g'),
   // Matches Basic and Bearer tokens. A digit, symbol or inner capital is required, to skip prose like "basic authentication".
   /(\b(?:[Bb]asic|BASIC|[Bb]earer|BEARER)[ \t]+)((?=\S*(?:[\d=+/]|[a-z][A-Z]))[\w+/.~-]{8,}=*)/g,
@@ -76,8 +76,8 @@ function isFalsePositive(lineStart: string, prefix: string, matchedValue: string
 }
 
 /**
- * Masks the old side of a diff. Secrets are compared by hash first, so that a changed secret can be marked as changed.
- * @param isPrivate if true, lines that the new text does not contain are hidden completely
+ * Masks the secrets in the old text of a diff, and marks each secret that differs from the new text as changed.
+ * @param isPrivate if true, removed lines are hidden completely
  */
 export function maskOldText(before: string, after: string, isPrivate = false): string {
   const marked = (text: string): readonly string[] => replaceSecrets(text, toHashMarker).split('\n')

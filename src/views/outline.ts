@@ -11,19 +11,18 @@ import type { PlanReport } from './text.ts'
 
 /** One line of a printed plan, which covers a group of similar steps. */
 export interface OutlineEntry extends StepGroup {
-  /** '+' runs, '~' edits a file or has a risk, '-' removes something, and '?' may turn out to be unnecessary. */
+  /** Symbol before a step's title: '+' runs, '~' edits a file or is risky, '-' removes something, '?' runs only if needed. */
   readonly marker: '+' | '~' | '-' | '?'
   /** Remarks such as 'one by one', 'cannot be undone' or 'only if still needed after step 5'. */
   readonly remarks: readonly string[]
   /** Estimated duration, such as '3 min' or '2 x 3 min'. Empty if the steps take under 30 seconds. */
   readonly duration: string
-  /** Heading for a rolling update, in which several steps repeat for each batch of hosts. Set only on the first entry. */
+  /** Heading printed above the steps of a rolling update. Set only on the first entry of that update. */
   readonly rolling?: string
 }
 
 export interface PlanOutline {
   readonly changes: readonly OutlineEntry[]
-  /** Steps that only wait until something is true. */
   readonly checks: readonly OutlineEntry[]
 }
 
@@ -31,26 +30,26 @@ const outlineCache = new WeakMap<PlanReport, PlanOutline>()
 
 export function getPlanOutline(report: PlanReport): PlanOutline {
   const outline = outlineCache.get(report) ?? {
-    changes: buildEntries(
+    changes: buildOutlineEntries(
       report,
       listPendingSteps(report).filter(step => !isCheck(step)),
     ),
-    checks: buildEntries(report, listPendingSteps(report).filter(isCheck)),
+    checks: buildOutlineEntries(report, listPendingSteps(report).filter(isCheck)),
   }
   outlineCache.set(report, outline)
   return outline
 }
 
-/** True if the step only waits or verifies. A user-defined step counts only if it is a `waitFor`. */
+/** True if the step only waits or verifies, and changes nothing. Of the user-defined steps, only `waitFor` qualifies. */
 export function isCheck(step: Step): boolean {
   const mayBeCheck = step.risk === 'none' && (!isPlaybookAction(step) || step.kind === 'step.waitFor')
   return mayBeCheck && step.run.every(op => 'await' in op)
 }
 
-function buildEntries(report: PlanReport, steps: readonly Step[]): readonly OutlineEntry[] {
+function buildOutlineEntries(report: PlanReport, steps: readonly Step[]): readonly OutlineEntry[] {
   const { plan } = report
   const groups = groupSteps(plan, steps, step => {
-    // Run conditions name step numbers, which differ per host, so remove the numbers before comparing the conditions.
+    // Strip the step numbers from texts like 'only if step 5 runs', so that the same condition on different hosts is equal.
     const condition = describeRunCondition(report, step).replaceAll(
       /steps? \d+(?:(?:, | and | to )\d+)*/g,
       '',
@@ -58,7 +57,7 @@ function buildEntries(report: PlanReport, steps: readonly Step[]): readonly Outl
     return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
   })
   const turns = groups.map(group => countTurns(plan, group))
-  // In a rolling update the groups of steps interleave: each group begins before the previous group has ended.
+  // Detect rolling updates, in which the next group of steps begins before the current group has ended.
   const alternatesWithNext = groups.map((group, i) => {
     const next = groups[i + 1]
     if (next === undefined || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1]) return false
@@ -72,8 +71,8 @@ function buildEntries(report: PlanReport, steps: readonly Step[]): readonly Outl
     const range = [group.steps[0], lastStep].map(({ id }) => getStepPosition(plan, id)).join(' to ')
     return {
       ...group,
-      marker: chooseMarker(report, group.steps),
-      remarks: [...(groupTurns > 1 && !isRolling ? [pace] : []), ...listRemarks(report, group.steps)],
+      marker: chooseChangeSymbol(report, group.steps),
+      remarks: [...(groupTurns > 1 && !isRolling ? [pace] : []), ...listStepCaveats(report, group.steps)],
       duration: formatGroupDuration(report, group.steps[0], groupTurns),
       ...(isFirstOfRolling && { rolling: `Steps ${range} roll through the hosts ${pace}` }),
     }
@@ -88,7 +87,7 @@ function describePace(steps: number, turns: number): string {
   return steps === turns ? 'one by one' : `in ${turns} turns`
 }
 
-function chooseMarker(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
+function chooseChangeSymbol(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
   if (getForecast(report, step) === 'depend') return '?'
   const isRemoval = !isPlaybookAction(step) && /^(Remove|Delete|Uninstall) /.test(step.title)
   if (isRemoval || classifyChange(step, report.facts) === 'delete') return '-'
@@ -98,7 +97,7 @@ function chooseMarker(report: PlanReport, [step]: StepGroup['steps']): OutlineEn
   return editsFile || step.risk !== 'none' ? '~' : '+'
 }
 
-function listRemarks(report: PlanReport, [step, ...others]: StepGroup['steps']): readonly string[] {
+function listStepCaveats(report: PlanReport, [step, ...others]: StepGroup['steps']): readonly string[] {
   const condition = describeRunCondition(report, step, others)
   const isUnexplained = condition === '' && getForecast(report, step) === 'depend'
   return [
@@ -112,8 +111,8 @@ function listRemarks(report: PlanReport, [step, ...others]: StepGroup['steps']):
   ]
 }
 
-function formatGroupDuration({ paces }: PlanReport, step: Step, rounds: number): string {
-  const seconds = estimateStepDuration(step, paces).p50Seconds
+function formatGroupDuration({ paces: measuredDurations }: PlanReport, step: Step, rounds: number): string {
+  const seconds = estimateStepDuration(step, measuredDurations).p50Seconds
   if (seconds * rounds < 30) return ''
   return rounds > 1 && seconds >= 60
     ? `${rounds} x ${formatMinutes(seconds)}`

@@ -27,7 +27,7 @@ export interface RiskRow {
   readonly guard: string
 }
 
-/** Member counts of all quorums during (`low`) and after one step. */
+/** One row of the quorum table: each quorum's member counts at their lowest during a step, and after that step. */
 export interface TimelineRow {
   readonly label: string
   readonly low: { readonly [quorum: string]: Margin }
@@ -36,7 +36,7 @@ export interface TimelineRow {
 
 /** The critical path is shown only for plans estimated to take at least this long. */
 const CRITICAL_PATH_MIN_SECONDS = 300
-/** Longer lists of steps are shown as a range from first to last. */
+/** A list with more step numbers than this is shortened to a range, such as 'steps 5 to 12'. */
 const MAX_LISTED_STEPS = 3
 
 /** Returns the steps that will or may run, that is, all steps whose goal is not met yet. */
@@ -86,23 +86,30 @@ export function formatDependencies({ plan }: PlanReport, { needs }: Step, idQuot
 }
 
 /** Explains when a conditional step runs, such as 'only if still needed after step 5'. Returns '' for other steps. */
-export function describeRunCondition(report: PlanReport, step: Step, grouped: readonly Step[] = []): string {
-  const { will, after, changedBy, because, knownAfter } = mergeStepForecasts(report, [step, ...grouped])
-  const sourceSteps = knownAfter === undefined ? '' : formatStepList(report, knownAfter)
+export function describeRunCondition(report: PlanReport, step: Step, siblings: readonly Step[] = []): string {
+  const {
+    will,
+    after,
+    changedBy: invalidatingSteps,
+    because: triggeringSteps,
+    knownAfter,
+  } = mergeStepForecasts(report, [step, ...siblings])
+  const decidingStepsText = knownAfter === undefined ? '' : formatStepList(report, knownAfter)
   if (step.given !== undefined && will !== 'hold' && will !== 'run')
-    return `only if ${step.given.condition}${sourceSteps === '' ? '' : `, known after ${sourceSteps}`}`
-  const triggerRunId = will === 'hold' ? undefined : findRunThatTriggeredHandler(step, report.facts)
+    return `only if ${step.given.condition}${decidingStepsText === '' ? '' : `, known after ${decidingStepsText}`}`
+  const triggerRunId = will === 'hold' ? undefined : findRunThatLeftHandlerPending(step, report.facts)
   if (triggerRunId !== undefined)
-    return `owed since ${triggerRunId === '' ? 'an earlier run' : `run ${triggerRunId}`}`
-  if (because !== undefined) {
-    // A step that returns a drained host to its load balancer is routine, so the plan gives no reason for it.
-    if (step.kind !== 'steps.drain') return describeTriggeringSteps(report, because, will === 'run')
-    return will === 'run' ? '' : `only if ${formatStepList(report, because)} runs`
+    return `pending since ${triggerRunId === '' ? 'an earlier run' : `run ${triggerRunId}`}`
+  if (triggeringSteps !== undefined) {
+    // Name the triggering steps, except for a load balancer's drain step, which is too routine to need a reason.
+    if (step.kind !== 'steps.drain') return describeTriggeringSteps(report, triggeringSteps, will === 'run')
+    return will === 'run' ? '' : `only if ${formatStepList(report, triggeringSteps)} runs`
   }
   if (after !== undefined) return `only if still needed after ${formatStepList(report, after)}`
-  if (will === 'depend' && sourceSteps !== '') return `only if it does not hold after ${sourceSteps}`
-  if (changedBy === undefined) return ''
-  return `only if it no longer holds after ${formatStepList(report, changedBy)}`
+  if (will === 'depend' && decidingStepsText !== '')
+    return `only if its goal is not met after ${decidingStepsText}`
+  if (invalidatingSteps === undefined) return ''
+  return `only if its goal is no longer met after ${formatStepList(report, invalidatingSteps)}`
 }
 
 function mergeStepForecasts({ outlooks }: PlanReport, steps: readonly Step[]): Partial<StepForecast> {
@@ -125,24 +132,24 @@ function mergeStepForecasts({ outlooks }: PlanReport, steps: readonly Step[]): P
 
 function describeTriggeringSteps(
   report: PlanReport,
-  causes: readonly StepId[],
+  triggeringStepIds: readonly StepId[],
   willCertainlyRun: boolean,
 ): string {
-  const verb = causes.length === 1 ? 'changes' : 'change'
-  if (!willCertainlyRun) return `only if ${formatStepList(report, causes)} ${verb} something`
-  const titles = causes.map(id => {
-    const cause = report.plan.steps[getStepPosition(report.plan, id) - 1]
-    return cause?.title.replace(` on ${cause.host}`, '')
+  const verb = triggeringStepIds.length === 1 ? 'changes' : 'change'
+  if (!willCertainlyRun) return `only if ${formatStepList(report, triggeringStepIds)} ${verb} something`
+  const titles = triggeringStepIds.map(id => {
+    const triggeringStep = report.plan.steps[getStepPosition(report.plan, id) - 1]
+    return triggeringStep?.title.replace(` on ${triggeringStep.host}`, '')
   })
   const [title = 'something', ...others] = new Set(titles)
   const subject = others.length > 0 ? 'something' : title
-  return `because ${formatStepList(report, causes)} ${verb} ${subject}`
+  return `because ${formatStepList(report, triggeringStepIds)} ${verb} ${subject}`
 }
 
-/** Returns the id of the earlier run that triggered this onChange handler without running it, or '' if the id is unknown. */
-function findRunThatTriggeredHandler({ goal, run: ops }: Step, facts: Facts): string | undefined {
-  const onlyManagesMarkers = ops.every(op => 'exec' in op && stripMarkerBookkeeping(op.exec) === undefined)
-  if (onlyManagesMarkers) return undefined
+/** For an onChange handler that is still pending from an earlier run, returns that run's id ('' if the id is unknown). */
+function findRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
+  const isOnlyBookkeeping = ops.every(op => 'exec' in op && stripMarkerBookkeeping(op.exec) === undefined)
+  if (isOnlyBookkeeping) return undefined
   const runIds = goal.flatMap(check => {
     const pendingMarkers = check.fact === PENDING_MARKERS_FACT ? facts.get(factKey(check)) : undefined
     return isObject(pendingMarkers) ? Object.values(pendingMarkers) : []
@@ -165,7 +172,7 @@ export function describeSatisfiedSteps({ plan }: PlanReport): string {
   if (skippedCount === 0)
     return stepCount === 1 ? 'the one step already holds' : `all ${stepCount} steps already hold`
   const excludedHosts = listMissingHosts(plan)
-  return `${stepCount} steps already hold, ${skippedCount} left undone${excludedHosts.length === 0 ? '' : ` without ${excludedHosts.join(', ')}`}`
+  return `${stepCount} steps already hold, ${skippedCount} skipped${excludedHosts.length === 0 ? '' : ` (excluded: ${excludedHosts.join(', ')})`}`
 }
 
 /** Returns a sentence about the steps that the printed plan omits: satisfied steps, and steps on excluded hosts. */
@@ -178,7 +185,7 @@ export function describeOtherSteps(report: PlanReport): string {
   const parts: string[] = []
   if (satisfiedCount > 0) parts.push(pluralize(satisfiedCount, 'step already holds', 'steps already hold'))
   if (skippedCount > 0 && excludedHosts !== '')
-    parts.push(`${skippedCount} left undone without ${excludedHosts}`)
+    parts.push(`${skippedCount} skipped (excluded: ${excludedHosts})`)
   return pendingCount === 0 || parts.length === 0 ? '' : `${parts.join(', ')}.`
 }
 
@@ -198,7 +205,9 @@ export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
           { ...row, severity: 'warning', why: ['interrupts', quorumRisk, undo].filter(Boolean).join(', ') },
         ]
       if (quorumRisk !== undefined) return [{ ...row, severity: 'warning', why: quorumRisk }]
-      return step.opaque ? [{ ...row, severity: 'note', why: 'opaque: runs every time', guard: 'none' }] : []
+      return step.opaque
+        ? [{ ...row, severity: 'note', why: 'has no goal to check, so it runs every time', guard: 'none' }]
+        : []
     })
     .sort((a, b) => compareSeverity(a, b) || a.number - b.number)
 }
@@ -225,7 +234,7 @@ function describeQuorumRisk(report: PlanReport, step: Step): string | undefined 
   return undefined
 }
 
-/** Returns a row for the current state and one per step that changes a quorum. Empty if the plan has no quorums. */
+/** Builds the table of quorum states: one row for the current state, then one row for each step that changes a quorum. */
 export function buildQuorumTimeline(report: PlanReport): readonly TimelineRow[] {
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (names.length === 0) return []

@@ -4,12 +4,14 @@ import { formatHostRanges } from './hostRanges.ts'
 import type { PlanReport } from './text.ts'
 import { groupBy } from './lists.ts'
 
-/** Lists the onChange handlers that a partial plan (`--only`) triggers but leaves for the next full apply. */
+/** Describes the onChange handlers that a run limited by `--only` triggers but does not run. The next full apply runs them. */
 export function describeDeferredWork({ plan, outlooks }: PlanReport): readonly string[] {
   const { sure: certain, may: possible } = listPendingHandlers(plan, outlooks)
   return [
-    ...(certain.length === 0 ? [] : [`owed afterwards: ${formatHandlers(certain)}`]),
-    ...(possible.length === 0 ? [] : [`owed afterwards, if something changes: ${formatHandlers(possible)}`]),
+    ...(certain.length === 0 ? [] : [`left for the next apply: ${formatHandlers(certain)}`]),
+    ...(possible.length === 0
+      ? []
+      : [`left for the next apply, if something changes: ${formatHandlers(possible)}`]),
   ]
 }
 

@@ -42,7 +42,7 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
   ].join('\n')
 }
 
-/** Returns the checks that an operator can run by hand. 'step.decided' is an internal placeholder for unknown checks. */
+/** Returns the goal and the preconditions of a step, without the internal checks that an operator cannot run by hand. */
 export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
   const isKnown = ({ fact }: Check): boolean => fact !== 'step.decided'
   return { goal: goal.every(isKnown) ? goal : [], requires: requires.filter(isKnown) }

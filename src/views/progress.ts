@@ -31,10 +31,10 @@ type AnyTask = ListrTaskObject<unknown, typeof ListrRenderer, typeof SimpleRende
 /** Display state of a step, beyond what its task in the listr2 library records. */
 interface StepProgress {
   readonly step: Step
-  sinceMs?: number
+  startedMs?: number
   tail: string[]
   note?: string
-  how?: StepResult
+  result?: StepResult
 }
 
 type Ending = { readonly how: StepResult } | { readonly failure: string } | 'never begun'
@@ -46,9 +46,8 @@ function createDeferred<T>() {
 }
 
 /**
- * Shows a run as a listr2 task list. The tasks only mirror the engine's events; listr2 does no scheduling, retrying or
- * signal handling.
- * @param past events of the run being resumed, whose finished steps are shown as done
+ * Shows a run's progress as a task list, using the listr2 library for display only.
+ * @param past earlier events of a resumed run, so that its finished steps are shown as done
  */
 export function createProgressView(
   rawPlan: Plan,
@@ -174,8 +173,8 @@ function runTaskList(
 }
 
 function estimateTimeLeft(steps: readonly StepProgress[], nowMs: number): { readonly leftSeconds?: number } {
-  const unfinished = steps.filter(({ how: result }) => result === undefined)
-  const remainingWork = unfinished.map(({ step, sinceMs: startedMs = nowMs }) => {
+  const unfinished = steps.filter(({ result }) => result === undefined)
+  const remainingWork = unfinished.map(({ step, startedMs = nowMs }) => {
     const p50Seconds = Math.max(1, step.takes.p50Seconds - (nowMs - startedMs) / 1000)
     return { ...step, takes: { ...step.takes, p50Seconds } }
   })
@@ -183,10 +182,10 @@ function estimateTimeLeft(steps: readonly StepProgress[], nowMs: number): { read
 }
 
 function applyStepEvent(progress: StepProgress, event: Event, subjects: FactDescriptions): void {
-  if (event.kind === 'step-started') progress.sinceMs ??= Date.parse(event.at)
+  if (event.kind === 'step-started') progress.startedMs ??= Date.parse(event.at)
   if (event.kind === 'waiting') progress.note = describeWait(event.for, event.seen, subjects)
   if (event.kind === 'step-failed') progress.note = describeFailure(event.failure)
-  if (event.kind === 'step-done') progress.how = event.how
+  if (event.kind === 'step-done') progress.result = event.how
   if (event.kind === 'output') {
     progress.tail = [...progress.tail, event.line].slice(-TAIL_LINES)
     delete progress.note
@@ -204,16 +203,16 @@ function toProgressRow(task: AnyTask, stepProgress: StepProgress | undefined): P
     title: task.title ?? '',
     host: stepProgress?.step.host ?? '',
     section: stepProgress?.step.section ?? '',
-    state: getRowState(task, stepProgress?.how),
+    state: getRowState(task, stepProgress?.result),
     tail: stepProgress?.tail ?? [],
-    ...(stepProgress?.sinceMs === undefined ? {} : { sinceMs: stepProgress.sinceMs }),
+    ...(stepProgress?.startedMs === undefined ? {} : { sinceMs: stepProgress.startedMs }),
     ...(stepProgress?.note === undefined ? {} : { note: stepProgress.note }),
   }
 }
 
 /** Redraws the frame in place with a single write. Other output to stderr is buffered until the display ends. */
 function createScreen({ stream }: Terminal) {
-  // Pass stderr for both streams, so that results on stdout are never touched or buffered.
+  // Give listr2 stderr in place of stdout too, so that it never intercepts or buffers the results on stdout.
   const output = new ProcessOutput(stream, stream, { dump: ['stderr'], leaveEmptyLine: false })
   let height = 0
   let open = false

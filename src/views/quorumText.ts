@@ -1,12 +1,13 @@
 import { isMajorityLost, type Margin } from '../plan/quorum.ts'
 
-/** Formats a quorum as '3/3 (1) low 2': 3 of 3 members up, 1 more may fail, and only 2 were up during the step. */
-export function formatQuorumCell(lowest: Margin | undefined, after: Margin | undefined): string {
-  if (after === undefined || after.members === 0) return '-'
-  const cell = `${formatMembersUp(after)} (${isMajorityUnknown(after) ? '?' : after.spare})`
-  // A low member count is expected while members are still joining, so it does not count as a dip.
-  const dipsDuringStep = lowest !== undefined && lowest.members >= after.members && lowest.up < after.up
-  return dipsDuringStep ? `${cell} low ${lowest.up}` : cell
+/** Formats a quorum for a table cell: the members that are up, the failures it can tolerate, and any dip during the step. */
+export function formatQuorumCell(duringStep: Margin | undefined, afterStep: Margin | undefined): string {
+  if (afterStep === undefined || afterStep.members === 0) return '-'
+  const cell = `${formatMembersUp(afterStep)} (${isMajorityUnknown(afterStep) ? '?' : afterStep.spare})`
+  // A dip means that fewer members are up during the step than after it. A quorum that is still growing does not count.
+  const dipsDuringStep =
+    duringStep !== undefined && duringStep.members >= afterStep.members && duringStep.up < afterStep.up
+  return dipsDuringStep ? `${cell} low ${duringStep.up}` : cell
 }
 
 export function formatQuorumRow([name, margin]: readonly [string, Margin]): readonly string[] {
@@ -24,6 +25,6 @@ export function isMajorityUnknown(margin: Margin): boolean {
 /** Describes a quorum's failure tolerance, such as 'can lose 1' or 'majority is lost'. */
 export function describeSpareMembers(quorum: Margin): string {
   if (quorum.members === 0) return 'does not exist'
-  if (isMajorityUnknown(quorum)) return `could not tell of ${quorum.untold ?? 0}`
+  if (isMajorityUnknown(quorum)) return `state unknown for ${quorum.untold ?? 0}`
   return isMajorityLost(quorum) ? 'majority is lost' : `can lose ${quorum.spare}`
 }

@@ -8,13 +8,13 @@ export interface RecipeList {
     readonly when: string
     readonly ladder: readonly string[]
   }[]
-  /** Names of the recipes that match the observed state. */
+  /** Names of the recovery procedures that apply to the cluster's current state. */
   readonly fits: readonly string[]
   /** Unreachable hosts, each with its error message. */
   readonly silent: readonly { readonly host: string; readonly message: string }[]
 }
 
-/** Lists all recovery recipes, marks those that match, and prints the procedure of each matching recipe. */
+/** Lists all recovery procedures, and prints the instructions of those that apply to the cluster's current state. */
 export function renderRecipeList(
   { name, recipes, fits, silent }: RecipeList,
   paint: Paint = noPaint,

@@ -15,7 +15,7 @@ const NEXT_HEARTBEAT_MS = 240_000
 export interface ShortLogOptions {
   readonly write: (text: string) => void
   readonly subjects: FactDescriptions
-  /** Predicts which steps have nothing to do. Such steps are not logged if the prediction turns out right. */
+  /** The plan's prediction for each step. A step that had nothing to do, as predicted, is left out of the log. */
   readonly forecasts: readonly StepForecast[]
   /** Steps that ended before this run was resumed. */
   readonly endedEarlier: ReadonlySet<StepId>
@@ -58,7 +58,7 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
     logSteps(
       at,
       progress.group.steps.filter(step => steps.has(step)),
-      describeResults(ended, seconds),
+      summarizeStepResults(ended, seconds),
     )
   }
   const endStep = (event: Extract<Event, { kind: 'step-done' | 'step-failed' }>): void => {
@@ -77,7 +77,7 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
   return {
     show(event): void {
       if (event.kind === 'run-started')
-        log(event.at, `run ${event.run} ${event.resumed ? 'goes on' : 'begins'}; full log: ${fullLog}`)
+        log(event.at, `run ${event.run} ${event.resumed ? 'resumes' : 'begins'}; full log: ${fullLog}`)
       else if (event.kind === 'step-started') {
         const tracked = progressByStep.get(event.step)
         if (tracked === undefined) return
@@ -111,7 +111,7 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
   }
 }
 
-/** True for a step that usually waits for minutes. Its start is logged, since its title may tell the operator what to do. */
+/** True for a step that only waits, usually for minutes. The log announces such steps, as the operator may have to act. */
 function isLongWait({ run, takes }: Step): boolean {
   return run.length > 0 && run.every(op => 'await' in op) && takes.p50Seconds * 1000 >= FIRST_HEARTBEAT_MS
 }
@@ -135,12 +135,12 @@ function trackGroups(
   )
 }
 
-function describeResults(endedSteps: GroupProgress['ended'], seconds: number): string {
+function summarizeStepResults(endedSteps: GroupProgress['ended'], seconds: number): string {
   const count = (result: StepResult): number => endedSteps.filter(step => step.result === result).length
-  if (count('already') === endedSteps.length) return 'already so'
+  if (count('already') === endedSteps.length) return 'already done'
   return [
     formatDuration(seconds),
-    ...(count('already') > 0 ? [`${count('already')} already so`] : []),
-    ...(count('assumed') > 0 ? [`${count('assumed')} taken as done`] : []),
+    ...(count('already') > 0 ? [`${count('already')} already done`] : []),
+    ...(count('assumed') > 0 ? [`${count('assumed')} assumed done`] : []),
   ].join(', ')
 }

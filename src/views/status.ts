@@ -23,7 +23,7 @@ export interface StatusReport {
   readonly findings: readonly Pick<Finding, 'code' | 'severity' | 'message' | 'help' | 'host'>[]
   readonly unreachable: { readonly [host: string]: string }
   readonly recipes?: readonly string[]
-  /** Drills that have not run on real hosts within their required interval. */
+  /** Disaster-recovery drills that have not run on real hosts within their required interval. */
   readonly overdue?: readonly OverdueDrill[]
   /** The run that has locked the hosts. `interrupted` is true if its process died before the run ended. */
   readonly run?: {
@@ -57,8 +57,8 @@ export function getOverallState(report: Omit<StatusReport, 'next'>): OverallStat
   const isMemberDown = Object.values(quorums).some(margin => margin.up < margin.members)
   if (states.includes('unknown') || Object.keys(unreachable).length > 0) return 'unknown'
   if (states.length > 0 && states.every(state => state === 'absent')) return 'absent'
-  const refused = findings.some(({ severity }) => severity === 'error')
-  return isMemberDown || refused || states.some(state => state !== 'ok') ? 'degraded' : 'ok'
+  const hasErrorFinding = findings.some(({ severity }) => severity === 'error')
+  return isMemberDown || hasErrorFinding || states.some(state => state !== 'ok') ? 'degraded' : 'ok'
 }
 
 /** Renders the status for the terminal. Problems come first, because `--watch` may only have room for the first lines. */
@@ -71,7 +71,7 @@ export function renderStatusText(rawReport: StatusReport, paint: Paint = noPaint
   const recipeLines = (report.recipes ?? []).map(name => `  ${name}`)
   return [
     `${paint.bold(report.name)}: ${getStateColour(state, paint)(state)}`,
-    ...renderLockingRun(report, paint),
+    ...renderLockHolderNotice(report, paint),
     ...renderSection('Could not be asked', unreachableLines, paint),
     ...renderProductHealth(report.health, paint),
     ...renderSection('Quorums', alignColumns(Object.entries(report.quorums).map(formatQuorumRow)), paint),
@@ -93,22 +93,26 @@ function renderSection(title: string, lines: readonly string[], paint: Paint): r
 export function renderStatusLine(rawReport: StatusReport): string {
   const report = escapeStringsDeep(rawReport)
   const verdicts = report.health.map(product => `${product.product} ${product.verdict.join(' and ')}`)
-  const margins = Object.entries(report.quorums).map(([name, margin]) => `${name} ${formatMembersUp(margin)}`)
+  const quorumCounts = Object.entries(report.quorums).map(
+    ([name, margin]) => `${name} ${formatMembersUp(margin)}`,
+  )
   const drift =
-    report.drift.length === 0 ? [] : [pluralize(report.drift.length, 'change') + ' to the playbook']
+    report.drift.length === 0
+      ? []
+      : [pluralize(report.drift.length, 'change') + ' needed to match the playbook']
   const headline = `${report.at} ${report.name}: ${getOverallState(report)}`
-  return [headline, ...verdicts, ...margins, ...drift].join('; ')
+  return [headline, ...verdicts, ...quorumCounts, ...drift].join('; ')
 }
 
 export function renderStatusJson(report: StatusReport): string {
   return `${escapeInvisibleInJson(canonicalJson({ format: 'runbook.status/1', state: getOverallState(report), ...report }))}\n`
 }
 
-function renderLockingRun({ run }: StatusReport, paint: Paint): readonly string[] {
+function renderLockHolderNotice({ run }: StatusReport, paint: Paint): readonly string[] {
   if (run === undefined) return []
   const text = run.interrupted
-    ? `Run ${run.id} (${run.by}, ${run.since}) broke off and still holds the hosts. Resume it, or give it up with \`runbook abandon ${run.id}\`.`
-    : `Run ${run.id} (${run.by}, ${run.since}) is at work, so what follows may be its doing.`
+    ? `Run ${run.id} (${run.by}, ${run.since}) was interrupted and still locks the hosts. Resume it, or abandon it with \`runbook abandon ${run.id}\`.`
+    : `Run ${run.id} (${run.by}, ${run.since}) is in progress and may be the cause of the problems below.`
   return ['', ...wrapText(text, paint.columns, '')]
 }
 
@@ -122,10 +126,10 @@ function renderProductHealth(health: readonly ProductHealth[], paint: Paint): re
   if (health.length === 0) return []
   const lines = alignColumns([
     ['PRODUCT', 'VERDICT', 'VERSION', 'ALLOWED NOW'],
-    ...health.map(({ product, verdict, versions, wanted, allows }) => [
+    ...health.map(({ product, verdict, versions, wanted: desired, allows }) => [
       product,
       verdict.join(', '),
-      formatVersions(versions, wanted),
+      formatRunningVersions(versions, desired),
       allows?.join(', ') ?? '',
     ]),
   ])
@@ -143,11 +147,11 @@ function renderProductHealth(health: readonly ProductHealth[], paint: Paint): re
   ]
 }
 
-function formatVersions(versions: readonly string[], wanted: string): string {
-  if (versions.length === 0) return `wants ${wanted}`
+function formatRunningVersions(versions: readonly string[], desired: string): string {
+  if (versions.length === 0) return `wants ${desired}`
   const mixed = versions.length > 1 ? ' (mixed)' : ''
-  const isWanted = versions.every(version => version === wanted || version.startsWith(`${wanted}.`))
-  return `${versions.join(', ')}${mixed}${isWanted ? '' : `, wants ${wanted}`}`
+  const isDesired = versions.every(version => version === desired || version.startsWith(`${desired}.`))
+  return `${versions.join(', ')}${mixed}${isDesired ? '' : `, wants ${desired}`}`
 }
 
 function renderStatusRows(unsortedRows: readonly StatusRow[], paint: Paint): readonly string[] {
@@ -174,10 +178,10 @@ function renderStatusRows(unsortedRows: readonly StatusRow[], paint: Paint): rea
 }
 
 function renderDrift(drift: StatusReport['drift'], paint: Paint): readonly string[] {
-  if (drift.length === 0) return ['', `${paint.bold('Drift')}: none, all is as the playbook says`]
+  if (drift.length === 0) return ['', `${paint.bold('Drift')}: none, the hosts match the playbook`]
   const certainCount = drift.filter(step => step.will === 'run').length
   const uncertainNote =
-    certainCount < drift.length ? `, ${drift.length - certainCount} that could not be seen` : ''
+    certainCount < drift.length ? `, ${drift.length - certainCount} that could not be checked` : ''
   const lines = drift.map(({ step, title, will }) =>
     truncate(`  ${will === 'run' ? '+' : '?'} ${title}  [${step}]`, paint.columns),
   )

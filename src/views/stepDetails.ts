@@ -29,15 +29,15 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
     : files.filter(file => file.isNew || (file.diff === '' && file.note !== undefined))
   const goal = report.describer?.goalLines(step, report.facts, diffed) ?? []
   return [
-    ...goal.map(line => note(escapeToOneLine(line))),
+    ...goal.map(line => createNote(escapeToOneLine(line))),
     ...listHostNotes(report, step),
     ...commands,
     ...(generated.length === 0
       ? []
-      : [note(`writes ${generated.map(file => nameWrittenFile(report, step, file)).join(', ')}`)]),
+      : [createNote(`writes ${generated.map(file => describeWrittenFile(report, step, file)).join(', ')}`)]),
     ...files
       .filter(file => !generated.includes(file))
-      .flatMap(file => describeFile(report, step, file, withContext)),
+      .flatMap(file => describeFileChange(report, step, file, withContext)),
   ]
 }
 
@@ -45,8 +45,11 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
 const BOOKKEEPING_FOLDER = '/var/lib/runbook/'
 
 /** Keeps only the last write of each file. A step may write a file twice, for example to drain and then re-enable a host. */
-function listFinalFileChanges({ present = new Map() }: PlanReport, step: Step): readonly FileChange[] {
-  const files = listFileChanges(step, present)
+function listFinalFileChanges(
+  { present: currentFiles = new Map() }: PlanReport,
+  step: Step,
+): readonly FileChange[] {
+  const files = listFileChanges(step, currentFiles)
   if (isPlaybookAction(step)) return files
   const lastByName = new Map(files.map(file => [`${file.host}:${file.path}`, file]))
   return [...lastByName.values()].filter(({ path }) => !path.startsWith(BOOKKEEPING_FOLDER))
@@ -58,33 +61,33 @@ export function listAllDetails(report: PlanReport, step: Step, programs: ShellPr
     ...step.run.map((op): Detail => {
       const host = 'on' in op && op.on !== step.host ? `(on ${op.on}) ` : ''
       const shown = host + showOp(programs.replaceByName(op))
-      return 'exec' in op ? { type: 'command', text: shown } : note(shown)
+      return 'exec' in op ? { type: 'command', text: shown } : createNote(shown)
     }),
     ...listHostNotes(report, step),
     ...listFileChanges(step, report.present ?? new Map()).flatMap(file =>
-      describeFile(report, step, file, true),
+      describeFileChange(report, step, file, true),
     ),
   ]
 }
 
-function listHostNotes({ present }: PlanReport, step: Step): readonly Detail[] {
-  const text = present?.get(getRemarkKey(step))
-  return typeof text === 'string' ? [note(escapeToOneLine(text))] : []
+function listHostNotes({ present: currentFiles }: PlanReport, step: Step): readonly Detail[] {
+  const text = currentFiles?.get(getRemarkKey(step))
+  return typeof text === 'string' ? [createNote(escapeToOneLine(text))] : []
 }
 
-function note(text: string): Detail {
+function createNote(text: string): Detail {
   return { type: 'note', text }
 }
 
-function nameFile(step: Step, { path, host }: FileChange): string {
+function formatFileName(step: Step, { path, host }: FileChange): string {
   return escapeToOneLine(host === step.host ? path : `${path} on ${host}`)
 }
 
-function nameWrittenFile(report: PlanReport, step: Step, file: FileChange): string {
-  if (file.source !== undefined) return `${nameFile(step, file)} (from ${escapeToOneLine(file.source)})`
+function describeWrittenFile(report: PlanReport, step: Step, file: FileChange): string {
+  if (file.source !== undefined) return `${formatFileName(step, file)} (from ${escapeToOneLine(file.source)})`
   if (file.isNew && file.note !== undefined && !isAssumedNew(report, file))
-    return `${nameFile(step, file)} (${file.note})`
-  return `${nameFile(step, file)}${file.added > 1 ? ` (${file.added} lines)` : ''}`
+    return `${formatFileName(step, file)} (${file.note})`
+  return `${formatFileName(step, file)}${file.added > 1 ? ` (${file.added} lines)` : ''}`
 }
 
 /** True if a file appears to be new only because the plan was made offline and assumes freshly installed hosts. */
@@ -92,7 +95,7 @@ function isAssumedNew({ level, after }: PlanReport, { isNew }: FileChange): bool
   return isNew && level === 'offline' && after === undefined
 }
 
-function describeFile(
+function describeFileChange(
   report: PlanReport,
   step: Step,
   file: FileChange,
@@ -105,12 +108,14 @@ function describeFile(
   const remarks = [...size, ...(file.note === undefined || isAssumedNew(report, file) ? [] : [file.note])]
   // A built-in step rewrites all its files even if only one changed, so its unchanged files are not shown.
   if (remarks.length === 0 && !isPlaybookAction(step)) return []
-  const heading = note(`${nameFile(step, file)}: ${remarks.join(', ') || 'same text'}`)
-  return file.diff === '' ? [heading] : [heading, { type: 'diff', text: trimDiff(file.diff, withContext) }]
+  const heading = createNote(`${formatFileName(step, file)}: ${remarks.join(', ') || 'same text'}`)
+  return file.diff === ''
+    ? [heading]
+    : [heading, { type: 'diff', text: stripDiffHeaders(file.diff, withContext) }]
 }
 
-/** Removes the headers of a unified diff. With context, a line of dots separates the hunks. */
-function trimDiff(diff: string, withContext: boolean): string {
+/** Removes the headers of a unified diff. If context lines are shown, separates the hunks with '...'. */
+function stripDiffHeaders(diff: string, withContext: boolean): string {
   const lines = diff.split('\n').slice(3)
   return withContext
     ? lines.map(line => (line.startsWith('@@') ? ' ...' : line)).join('\n')
@@ -123,12 +128,12 @@ interface ShellProgram {
   readonly text: string
 }
 
-/** Collects runbook's shell programs, so that a plan prints each program once and commands refer to it by name. */
+/** Collects the built-in shell scripts, so that a printed plan shows each script once and otherwise only its name. */
 export class ShellPrograms {
   readonly #programs = new Map<string, ShellProgram>()
   readonly #countsByName = new Map<string, number>()
 
-  /** Replaces each `sh -c TEXT runbook-NAME` in a command with the name alone. */
+  /** Shortens a command for display by replacing each inline shell script with the script's name. */
   replaceByName(op: Op): Op {
     if (!('exec' in op)) return op
     const argv: Value[] = []

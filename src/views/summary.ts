@@ -18,7 +18,7 @@ export interface RunReport {
   readonly tookSeconds: number
   /** Current state of each quorum. Undefined if the hosts were not, or could not be, queried. */
   readonly quorums?: { readonly [name: string]: Margin }
-  /** Returns the usual cause of a failure, if one is known. */
+  /** Returns the likely cause of a step's failure, if one is known. */
   readonly meaning?: (failure: Failure, step: Step) => string | undefined
   readonly fidelity?: Fidelity
   readonly next: string
@@ -37,7 +37,7 @@ function tallySteps(run: Run): Record<StepResult | 'failed' | 'in-doubt' | 'left
 export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
   const { run, plan, fidelity } = report
-  // After a failure some planned steps never ran, so the run is compared with the plan only if it ran unplanned commands.
+  // Compare the run with its plan. A failed run always omits commands, so compare it only if it ran unplanned ones.
   const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
   const outcome = [...renderHeadline(report, paint), ...(showsFidelity ? [formatPlanFidelity(fidelity)] : [])]
   const remarks = [
@@ -79,11 +79,11 @@ function listFailedSteps({ plan, run }: RunReport): readonly FailedStep[] {
 /** Builds a GitHub Actions annotation for each failed step, with the reason, the last output lines and the likely cause. */
 export function annotateFailures(report: RunReport): readonly WorkflowCommand[] {
   return listFailedSteps(report).map(({ step, failure }) => {
-    const meaning = report.meaning?.(failure, step)
+    const likelyCause = report.meaning?.(failure, step)
     const lines = [
       describeFailure(failure),
       ...getFailureOutputTail(failure).slice(-3),
-      ...(meaning === undefined ? [] : [`usually means: ${meaning}`]),
+      ...(likelyCause === undefined ? [] : [`usually means: ${likelyCause}`]),
     ]
     return { level: 'error', properties: { title: step.title }, message: lines.join('\n') }
   })
@@ -110,7 +110,7 @@ function renderExcludedHosts(plan: Plan, paint: Paint): readonly string[] {
   const skippedNote =
     skippedSteps.length === 0
       ? 'no step was skipped'
-      : `${pluralize(skippedSteps.length, 'step')} skipped; an apply without --without does the rest`
+      : `${pluralize(skippedSteps.length, 'step')} skipped; to finish, apply again and omit --without`
   return wrapText(`left out: ${hosts.join(', ')}; ${skippedNote}`, paint.columns, '  ').map(paint.yellow)
 }
 
@@ -121,8 +121,8 @@ function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
   ).length
   const parts = [
     `${pluralize(changed, 'change')}${opaque > 0 ? ` (${opaque} opaque)` : ''}`,
-    ...(already > 0 ? [`${already} already so`] : []),
-    ...(assumed > 0 ? [`${assumed} taken as done`] : []),
+    ...(already > 0 ? [`${already} already done`] : []),
+    ...(assumed > 0 ? [`${assumed} assumed done`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),
     ...(doubt > 0 ? [`${doubt} in doubt`] : []),
     ...(left > 0 ? [`${left} not begun`] : []),
@@ -142,7 +142,7 @@ function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
 }
 
 function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunReport, paint: Paint): string[] {
-  const meaning = report.meaning?.(failure, step)
+  const likelyCause = report.meaning?.(failure, step)
   const output = getFailureOutputTail(failure)
   return [
     '',
@@ -152,7 +152,7 @@ function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunRepo
     ...(output.length === 0
       ? []
       : [`  last ${pluralize(output.length, 'line')}:`, ...output.map(line => paint.dim(`  | ${line}`))]),
-    ...(meaning === undefined ? [] : wrapText(`  usually means: ${meaning}`, paint.columns, '    ')),
+    ...(likelyCause === undefined ? [] : wrapText(`  usually means: ${likelyCause}`, paint.columns, '    ')),
   ]
 }
 
@@ -168,7 +168,7 @@ function renderQuorumSafety(report: RunReport, paint: Paint): readonly string[] 
   const [lost, unknown] = [namesWhere(isMajorityLost), namesWhere(isMajorityUnknown)]
   let verdict = paint.green('yes, every group has its majority')
   if (unknown !== '')
-    verdict = paint.yellow(`Nobody could tell of ${unknown}; \`runbook status\` asks again.`)
+    verdict = paint.yellow(`The state of ${unknown} is unknown; check with \`runbook status\`.`)
   if (lost !== '') verdict = paint.red(`NO, majority lost: ${lost}`)
   const degradedGroups = groups.filter(([, margin]) => margin.up < margin.members)
   return [`Is the cluster safe? ${verdict}`, ...alignColumns(degradedGroups.map(formatQuorumRow))]

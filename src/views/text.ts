@@ -87,7 +87,9 @@ export function renderPlanText(
     [
       ...wrap([describeOtherSteps(report), commands ? '' : countInheritedFindings(report)].join(' ').trim()),
       ...wrap(commands ? describeCriticalPath(report) : ''),
-      ...wrap(`${formatDigestAndSource(report)}${report.level === 'live' ? ', nothing was changed' : ''}`),
+      ...wrap(
+        `${formatPlanIdAndDataSource(report)}${report.level === 'live' ? ', nothing was changed' : ''}`,
+      ),
       ...wrap(commands || changes.length === 0 ? '' : (hint ?? '')),
     ].map(paint.dim),
   ])
@@ -100,7 +102,7 @@ export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint):
     ...renderImpact(report, paint),
     ...renderFindings(listFindings(report, false), paint),
     ...describeDeferredWork(report).flatMap(line => wrapText(line, paint.columns, '  ').map(paint.yellow)),
-    ...wrapText(formatDigestAndSource(report), paint.columns, '  ').map(paint.dim),
+    ...wrapText(formatPlanIdAndDataSource(report), paint.columns, '  ').map(paint.dim),
   ].join('\n')
 }
 
@@ -138,10 +140,10 @@ function renderFactCommands(report: PlanReport, paint: Paint): readonly string[]
   return lines.length === 0 ? [] : [paint.bold(FACT_COMMANDS_HEADING), ...lines]
 }
 
-function formatDigestAndSource(report: PlanReport): string {
+function formatPlanIdAndDataSource(report: PlanReport): string {
   const prefix = `plan ${report.digest.slice(0, 12)}, ${formatOnlyFlag(report)}`
-  const assumedState = report.after === undefined ? 'bare' : `${report.after} leaves them`
-  if (report.level === 'offline') return `${prefix}no host was asked (taken as ${assumedState})`
+  const assumedState = report.after === undefined ? 'fresh hosts' : `${report.after} was applied`
+  if (report.level === 'offline') return `${prefix}no host was asked (assumes ${assumedState})`
   if (report.level === 'snapshot') return `${prefix}no host was asked (as seen ${report.seenAt ?? 'earlier'})`
   return `${prefix}${pluralize(countQueriedHosts(report), 'host')} asked`
 }

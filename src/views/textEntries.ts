@@ -13,12 +13,12 @@ interface EntryLayout {
   readonly plan: Plan
   readonly paint: Paint
   readonly listDetails: (step: Step) => readonly Detail[]
-  /** True to print exact commands, even if placeholders would make the plan shorter. */
+  /** True to print each host's commands in full, instead of merging similar commands with placeholders. */
   readonly isExact: boolean
   readonly areChecks?: true
 }
 
-/** Section headings are printed only from this many entries on. In a shorter plan they would only add clutter. */
+/** A printed plan gets section headings only if it has at least this many entries. */
 const MIN_ENTRIES_FOR_HEADINGS = 12
 
 export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLayout): readonly string[] {
@@ -33,7 +33,7 @@ export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLay
     return [
       ...(hasHeadings && section !== entries[i - 1]?.steps[0].section ? [paint.bold(section)] : []),
       ...(entry.rolling === undefined ? [] : wrapText(`${entry.rolling}:`, paint.columns)),
-      ...renderTitle(entry, prefix, paint.columns).map(chooseColour(entry, layout)),
+      ...renderStepTitleLines(entry, prefix, paint.columns).map(getRiskColour(entry, layout)),
       ...variants.flatMap(({ scope, details }) => [
         ...(scope === undefined ? [] : wrapText(`${margin}${scope}:`, paint.columns, margin)),
         ...details.flatMap(detail =>
@@ -44,14 +44,14 @@ export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLay
   })
 }
 
-function chooseColour({ marker, steps }: OutlineEntry, { paint, areChecks }: EntryLayout): Paint['red'] {
+function getRiskColour({ marker, steps }: OutlineEntry, { paint, areChecks }: EntryLayout): Paint['red'] {
   if (areChecks || marker === '?') return line => line
   if (steps[0].risk === 'irreversible') return paint.red
   return steps[0].risk === 'interrupts' ? paint.yellow : paint.green
 }
 
 /** Wraps a step's title, and right-aligns its hosts and duration on the last line, or below if they do not fit. */
-function renderTitle(entry: OutlineEntry, prefix: string, columns: number): readonly string[] {
+function renderStepTitleLines(entry: OutlineEntry, prefix: string, columns: number): readonly string[] {
   const margin = ' '.repeat(prefix.length)
   const remarks = entry.remarks.length === 0 ? '' : ` [${entry.remarks.join('; ')}]`
   const lines = wrapText(entry.title + remarks, columns - prefix.length).map(
@@ -77,7 +77,7 @@ export function renderPrograms(programs: ShellPrograms, paint: Paint): readonly 
   return programs
     .list()
     .map(({ name, text }) => [
-      paint.bold(`${name} is sh -c with this program:`),
+      paint.bold(`${name} stands for this shell script (sh -c):`),
       ...text.split('\n').map(line => paint.dim(`  ${line}`.trimEnd())),
     ])
 }

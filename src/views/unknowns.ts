@@ -30,6 +30,6 @@ export function renderRuntimeValues(report: PlanReport, paint: Paint): readonly 
   const shown = lines.every(line => line.length <= paint.columns)
     ? lines
     : rows.flatMap(row => wrapText(row.join('  '), paint.columns, '    '))
-  const heading = `Known only later (${values.length}): asked just before use, and never stored`
+  const heading = `Values known only at run time (${values.length}): read just before use, never stored`
   return [...wrapText(heading, paint.columns, '  ').map(paint.bold), ...shown]
 }

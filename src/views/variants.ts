@@ -16,14 +16,14 @@ interface DetailedStep {
   readonly details: readonly Detail[]
 }
 
-/** Matches a name, number or address that may differ between hosts. The capture group makes `split` keep each match. */
+/** Matches one word of a command, such as a name, number or address. The capture group makes `split` keep the words. */
 const WORD = /(\w+(?:[.-]\w+)*)/
 const PLACEHOLDERS = ['«A»', '«B»', '«C»', '«D»', '«E»', '«F»']
 
 /**
- * Shows the details of a group's steps with as little repetition as possible, and without losing any.
- * Details that differ only in a few words are shown once, with placeholders and the values of each host.
- * @param isExact uses placeholders only if there are many variants, so that commands can be copied
+ * Merges the commands and diffs of similar steps for display. Texts that differ only in a few words are shown once, with
+ * placeholders for those words.
+ * @param isExact if true, avoids placeholders unless there are many variants, so that commands can be copied
  */
 export function mergeDetails(
   plan: Plan,

@@ -1,17 +1,14 @@
 import type { Event } from '../run/event.ts'
 
-/**
- * Displays a run while it executes. A view receives events in order and a clock tick about ten times per second. It is
- * passive: it schedules nothing, handles no signals and reads no clock.
- */
+/** Displays the progress of a run. A view is passive: it only reacts to the run's events and to ten clock ticks per second. */
 export interface View {
   show(event: Event): void
-  /** @param nowMs milliseconds since the epoch, from the same clock as `event.at` */
+  /** Reports the current time in milliseconds since the epoch, from the same clock as the events' timestamps. */
   tick(nowMs: number): void
   say(text: string): void
   /** Releases the terminal immediately, for a prompt or an abrupt exit. */
   drop(): void
-  /** Takes over the terminal again after `drop`. */
+  /** Resumes drawing after the terminal was released. */
   take(): void
   /** Leaves the last frame on screen and restores the terminal. Safe to call twice. */
   end(): Promise<void>

@@ -13,11 +13,12 @@ export function describeWait(check: Check, actual: Json, descriptions: FactDescr
     descriptions.get(check.fact)?.subject?.(check.args, check.host) ?? `${check.fact} on ${check.host}`
   // A reason reported by the host is more useful than a list of differing fields.
   const reason = descriptions.get(check.fact)?.reason?.(actual, check.host)
-  const problem = reason ?? listMismatches(check.is, actual, '').slice(0, MAX_MISMATCHES).join(', ')
+  const problem =
+    reason ?? describeUnmetExpectations(check.is, actual, '').slice(0, MAX_MISMATCHES).join(', ')
   return `waits for ${subject}: ${problem}`
 }
 
-function listMismatches(expected: Json, actual: Json, field: string): readonly string[] {
+function describeUnmetExpectations(expected: Json, actual: Json, field: string): readonly string[] {
   const prefix = field === '' ? '' : `${field} `
   if (expected === null) return [`${prefix}still there`]
   if (actual === null) return [field === '' ? 'nothing seen yet' : `no ${field} yet`]
@@ -31,7 +32,7 @@ function listMismatches(expected: Json, actual: Json, field: string): readonly s
     const current = Object.hasOwn(actual, name) ? (actual[name] ?? null) : null
     if (matchesSubset(value, current)) return []
     if (typeof value === 'boolean') return [`${prefix}${value ? 'not yet' : 'still'} ${name}`]
-    return listMismatches(value, current, name)
+    return describeUnmetExpectations(value, current, name)
   })
 }
 

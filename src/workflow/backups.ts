@@ -154,7 +154,7 @@ export async function verifySetForRestore(
   }
 }
 
-/** Returns the named backup set. Without a name, prefers this cluster's newest complete set, then the newest of any. */
+/** Returns the backup with the given name. The default is this cluster's newest complete backup, or else the newest backup. */
 export async function chooseBackupSet(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
@@ -174,8 +174,8 @@ export async function chooseBackupSet(
 }
 
 /**
- * Throws if the backup that an irreversible plan relies on is missing or incomplete in the backup store.
- * If the store cannot be read from this machine, only prints a warning.
+ * Throws if the backup that a plan's irreversible steps rely on is missing or incomplete. Only warns if the backup store is
+ * unreadable from this machine.
  */
 export async function requireSetInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
   const { store } = requireBackupSpec(playbook)
@@ -205,8 +205,10 @@ async function findMissingBackupParts(
   try {
     const names = await store.folders()
     if (names.length === 0 && 'directory' in spec.store)
-      return { unreadable: `${showStore(spec.store)} holds no set` }
-    return names.includes(setName) ? (await readSetSummary(store, setName)).missing : ['it is not there']
+      return { unreadable: `${showStore(spec.store)} contains no backup set` }
+    return names.includes(setName)
+      ? (await readSetSummary(store, setName)).missing
+      : ['it is not in the backup store']
   } finally {
     await sessions.closeAll()
   }

@@ -62,10 +62,10 @@ const GONE_HOST_HELP = '; if a host is gone for good, remove it from `hosts` and
 export interface PlanRequest {
   readonly playbook: ValidPlaybook
   readonly of: readonly Product[]
-  /** The command that makes the plan, stored for `resume --replan`. Absent for `apply`. */
+  /** The command that requested the plan, stored so that a resume can plan again. Undefined means `runbook apply`. */
   readonly by?: PlanCommand
   readonly pins?: PinnedHostKeys
-  /** Hosts that may be unreachable. If absent, all hosts must respond and `--without` is not suggested. */
+  /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
   readonly maySilent?: readonly string[]
   /** If true, unreachable hosts are skipped, provided that no step needs them. */
   readonly withoutIdle?: true
@@ -93,7 +93,7 @@ function hasLockTimeout({ lockTimeout }: RunArgs): boolean {
 }
 
 /**
- * Main flow of every command that changes hosts.
+ * Builds a plan, shows it, asks for approval and runs it. Used by every command that changes hosts.
  * @returns the exit code, and the number of steps that were due to run (0 if the plan was only shown)
  */
 export async function planAndRun(
@@ -104,7 +104,7 @@ export async function planAndRun(
   const hosts = await readRequiredHosts(request, args, io)
   try {
     if (request.defer?.(hosts.seen) === true) return { code: exits.ok, steps: 0 }
-    const { saved, report } = await makePlan(request, hosts, args, io)
+    const { saved, report } = await buildLivePlan(request, hosts, args, io)
     choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
     io.simulation?.onPlan(report)
     if (request.out !== undefined) saveDocument(request.out, serializeSavedPlan(saved), io)
@@ -128,7 +128,7 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   const { playbook, maySilent } = request
   const hosts = await readHosts(playbook, request.of, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
-    // Like `apply`, these commands check the backup store first: on empty storage they would hide a loss of data.
+    // Check the backup store for lost data first, as `apply` does. Running these commands on empty storage would hide the loss.
     const surveyed = ['recover', 'collect', 'backup'].includes(request.by?.verb ?? '')
       ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
       : hosts.seen
@@ -152,7 +152,7 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   }
 }
 
-async function makePlan({ playbook }: PlanRequest, hosts: HostsRead, { runsDir }: RunArgs, io: Io) {
+async function buildLivePlan({ playbook }: PlanRequest, hosts: HostsRead, { runsDir }: RunArgs, io: Io) {
   const { seen: survey, world, sessions, hostKeys } = hosts
   const currentFiles = await readCurrentFiles(survey, world, sessions)
   const now = new Date(io.clock.now()).toISOString()
@@ -209,13 +209,13 @@ async function requireReadableBackups(
 
 /** Fails before asking for approval if the hosts are locked, the bundle is incomplete, or a required backup is gone. */
 async function requireReadyToRun(
-  { playbook, by }: PlanRequest,
+  { playbook, by: command }: PlanRequest,
   { seen: survey }: HostsRead,
   report: PlanReport,
   args: RunArgs,
   io: Io,
 ): Promise<void> {
-  const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: by?.verb === 'backup' })
+  const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: command?.verb === 'backup' })
   const willPrompt = io.interactive && countPendingSteps(report) > 0
   if (willPrompt && survey.before !== undefined && !hasLockTimeout(args))
     requireUnlockedInSnapshot(listHostsToLock(survey.plan), survey.before, args.continues, mayIgnoreFreeze)
@@ -227,7 +227,7 @@ async function requireReadyToRun(
 }
 
 function createRun(
-  { playbook, by }: PlanRequest,
+  { playbook, by: command }: PlanRequest,
   { seen, world, hostKeys }: HostsRead,
   { plan }: PlanReport,
   args: RunArgs,
@@ -241,12 +241,12 @@ function createRun(
     ...(playbook.topology.prune && { prune: playbook.topology.prune }),
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
-    ...(by && { by }),
+    ...(command && { by: command }),
     ...(args.continues && { winds: args.continues }),
   }
-  // A migration is planned from two playbooks, so the digest of one playbook cannot describe its inputs.
+  // Record the plan's inputs, to detect later edits. Skip this for a migration, which has two playbooks instead of one.
   const inputs =
-    by?.verb === 'migrate'
+    command?.verb === 'migrate'
       ? undefined
       : { playbook: playbook.digest, branches: listPinnedBranches(seen.refs, seen.facts) }
   const runFolder = createRunFolder(resolve(io.cwd, args.runsDir), plan, origin, world.clock.now(), inputs)

@@ -4,18 +4,15 @@ import type { Survey } from './reach/survey.ts'
 import { exits } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
-/** Findings that a stopped cluster causes, and that may disappear once the cluster runs. */
+/** Codes of the findings that may be caused merely by the cluster being stopped. */
 const STOPPED_CLUSTER_CODES = ['RB1101', 'RB1102', 'RB0884', 'RB0885', 'RB0888', 'RB0893']
 
-/**
- * Plans and runs a request, and returns the exit code. A stopped cluster is first started with a separate plan, which
- * needs its own approval. A dry run ends after showing that plan.
- */
+/** Plans and runs a request, and returns the exit code. If the cluster is stopped, first runs a separate plan to start it. */
 export async function startClusterThenRun(request: PlanRequest, args: RunArgs, io: Io): Promise<number> {
   const { topology, without: lost } = request.playbook
   const cluster = { isStopped: false }
   const defer = ({ findings, facts, plan }: Survey): boolean => {
-    // Before a DTR replica joins, the stopped cluster must run, because a dead replica that nobody noticed would block the join.
+    // Start the stopped cluster before a DTR replica joins: only then can dead replicas, which block the join, be detected.
     const needsRunningCluster =
       findings.some(({ code }) => STOPPED_CLUSTER_CODES.includes(code)) ||
       plan.steps.some(({ kind }) => kind === 'dtr.join')

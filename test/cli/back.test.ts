@@ -95,7 +95,7 @@ it('builds a cluster with one worker', async () => {
   expect([inSwarm('w1'), inSwarm('w2')]).toEqual([true, false])
   // It is done: nothing could be resumed.
   await expect(rollback({ ...running, yes: true }, cluster.io)).rejects.toMatchObject({
-    message: expect.stringMatching(/can only go forward/) as string,
+    message: expect.stringMatching(/cannot be rolled back/) as string,
     help: expect.stringMatching(/edit the playbook/) as string,
   })
 })

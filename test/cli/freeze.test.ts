@@ -43,7 +43,7 @@ it('tells how long the freeze lasts, and lets backups go on where it says so', a
   await cluster.run(io => lock({ what: 'release', file, json: false }, io))
   await cluster.run(io => lock({ ...freeze, allow: 'backup' }, io))
   expect((await cluster.run(create)).code).toBe(0)
-  expect(await says()).toMatch(/frozen by .*, for another .*, but for: backup: holidays\n$/)
+  expect(await says()).toMatch(/frozen by .*, for another .*, except for: backup: holidays\n$/)
 })
 
 it('lets one run through with a reason, and holds again afterwards', async () => {

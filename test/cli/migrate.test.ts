@@ -33,7 +33,7 @@ it.each([
   ['--to https://127.0.0.1:1 --credential-helper ../x', 'docker-credential-'],
   ['--to https://127.0.0.1:1 --map a/*=b', "--map 'a/*=b' is not a valid renaming rule"],
   ['--to https://127.0.0.1:1 --map a/b', "--map 'a/b' is not a valid renaming rule"],
-  ['--to https://127.0.0.1:1 --ca dtr.yml', 'holds no certificate'],
+  ['--to https://127.0.0.1:1 --ca dtr.yml', 'contains no certificate'],
   ['--to https://127.0.0.1:1/team --keep-name --cutover', 'cannot be renamed'],
   ['--to https://127.0.0.1:1 --cutover --back', '--cutover and --back cannot be combined'],
   ['--to https://127.0.0.1:1 --export-settings dtr.yml', 'exists already'],

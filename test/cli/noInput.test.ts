@@ -67,5 +67,5 @@ it.runIf(hasTerminal)(
 
 it('password managers are not given the terminal either', () => {
   const env = { PATH: '/usr/bin:/bin', RUNBOOK_SECRET_COMMANDS: 'cat', RUNBOOK_NO_INPUT: '1' }
-  expect(readSecretCommand('cat', { env, folder })).toEqual({ wrong: "'cat' printed nothing" })
+  expect(readSecretCommand('cat', { env, folder })).toEqual({ error: "'cat' printed nothing" })
 })

@@ -136,23 +136,23 @@ it('names a chosen host that does not answer, and how to go on without it', asyn
 it('a step: what follows it is owed, in this plan and in later ones, until a whole apply does it', async () => {
   expect(await planning('Release', { out: 'saved.json' })).toBe(2)
   expect(out).toContain('2 hosts asked')
-  expect(out).toMatch(/\nowed afterwards: Application on w1, w2\n/)
+  expect(out).toMatch(/\nleft for the next apply: Application on w1, w2\n/)
   await expect(applying('w1', 'saved.json')).rejects.toMatchObject({
     exit: 'stale',
-    message: expect.stringContaining('chosen with --only: Release then, w1 now') as string,
+    message: expect.stringContaining('--only changed from Release to w1') as string,
   })
   expect(await applying(undefined, 'saved.json')).toBe(0)
   expect(has('/srv/release')).toEqual(['w1', 'w2'])
   expect(has('/srv/data')).toEqual([])
   expect(await planning('w1,Release')).toBe(0)
-  expect(out).toMatch(/\nowed afterwards: Application on w1\n/)
+  expect(out).toMatch(/\nleft for the next apply: Application on w1\n/)
   expect(await planning('step:data')).toBe(2)
   expect(await planning()).toBe(2)
-  expect(out).toContain('owed since run')
-  expect(out).not.toContain('owed afterwards')
+  expect(out).toContain('pending since run')
+  expect(out).not.toContain('left for the next apply')
   expect(await applying('Shop')).toBe(0)
   expect(await planning('Shop')).toBe(0)
-  expect(out).not.toContain('owed afterwards')
+  expect(out).not.toContain('left for the next apply')
 })
 
 it('a run keeps the choice when it is gone on with by a new plan', async () => {
@@ -202,11 +202,11 @@ it('a host that is chosen leaves its balancer for its steps, and comes back', as
   Reflect.deleteProperty(hosts['w1']?.files ?? {}, '/srv/rolled')
   up('w2', true)
   expect(await applying('Release', 'roll.yml')).toBe(0)
-  expect(out).toContain('owed afterwards: Application on w1, w2')
+  expect(out).toContain('left for the next apply: Application on w1, w2')
   expect(err).toMatch(/Take each host out of app on db2 \[w1, w2\]/)
   up('db1', true)
   expect(await applying(undefined, 'roll.yml')).toBe(0)
-  expect(fullLog()).toMatch(/Application \[owed since run/)
+  expect(fullLog()).toMatch(/Application \[pending since run/)
   expect(JSON.stringify(hosts)).not.toContain('owed/roll')
 })
 
@@ -226,14 +226,14 @@ it('what follows a change on another host is told from both sides', async () => 
   )
   up('w1', false)
   expect(await applying('db1', 'far.yml')).toBe(0)
-  expect(out).toContain('owed afterwards: Reload on w1')
+  expect(out).toContain('left for the next apply: Reload on w1')
   up('w1', true)
   up('db1', false)
   expect(await applying('w1', 'far.yml')).toBe(0)
   expect(out.replaceAll(/\s+/g, ' ')).toMatch(/left undone, as other hosts were not chosen: \S+reload \(\S+ /)
   up('db1', true)
   expect(await applying('Reload', 'far.yml')).toBe(0)
-  expect(fullLog()).toMatch(/Reload \[owed since run/)
+  expect(fullLog()).toMatch(/Reload \[pending since run/)
   expect(JSON.stringify(cluster.simulation.hosts)).not.toContain('owed/far')
 })
 
@@ -294,7 +294,7 @@ it('forms for reviewers say what was chosen and what stays owed, and a part can 
     out = ''
     expect(await plan({ ...args, format }, cluster.io)).toBe(2)
     expect(out).toMatch(/only Release\b/)
-    expect(out).toContain('owed afterwards: Application on w1, w2')
+    expect(out).toContain('left for the next apply: Application on w1, w2')
   }
   out = ''
   await plan({ ...args, format: 'json' }, cluster.io)

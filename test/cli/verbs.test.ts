@@ -93,7 +93,7 @@ const runArgs = { output: 'plain' as const, parallel: 4, runsDir: 'runs' }
 describe('on bare hosts', () => {
   it('does not write a plan or a snapshot over the playbook', async () => {
     const text = readFileSync(join(folder, file), 'utf8')
-    const refused = { exit: 'usage', message: expect.stringContaining(`${file} is there already`) as string }
+    const refused = { exit: 'usage', message: expect.stringContaining(`${file} already exists`) as string }
     await expect(run(io => plan({ ...planArgs, offline: true, out: file }, io))).rejects.toMatchObject(
       refused,
     )
@@ -208,7 +208,7 @@ describe('on what was built', () => {
     for (const args of [{ plan: 'saved.json' }, { file: 'saved.json' }]) {
       await expect(run(io => apply({ ...applyArgs, yes: true, ...args }, io))).rejects.toMatchObject({
         exit: 'stale',
-        message: expect.stringMatching(/moved since: d1, m1\n {2}\S+@d1.* was .*, is /) as string,
+        message: expect.stringMatching(/hosts that changed: d1, m1\n {2}\S+@d1.* was .*, is /) as string,
       })
     }
     expect(normalizeSimulation(cluster.simulation)).toBe(before)
@@ -218,7 +218,7 @@ describe('on what was built', () => {
     const before = normalizeSimulation(cluster.simulation)
     const args = { ...applyArgs, file: 'saved.json', yes: true, replan: true }
     await expect(run(io => apply(args, io), ['no'])).rejects.toMatchObject({ exit: 'unanswered' })
-    expect(out).toMatch(/moved since: d1, m1/)
+    expect(out).toMatch(/hosts that changed: d1, m1/)
     expect(normalizeSimulation(cluster.simulation)).toBe(before)
   })
 

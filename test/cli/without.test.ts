@@ -78,7 +78,7 @@ it('the command to type next says the same, and can be typed where a name has a 
 it('an unknown host has a nearest name', async () => {
   await expect(plan({ ...planning, without: 'w9' }, cluster.io)).rejects.toMatchObject({
     exit: 'usage',
-    message: expect.stringContaining("no host and no site 'w9'") as string,
+    message: expect.stringContaining("no host or site named 'w9'") as string,
   })
 })
 

@@ -265,7 +265,7 @@ setsid sh /root/ask </dev/null >/dev/null 2>&1 &`,
     test('only the release: the restarts stay owed, and the next apply does them one at a time', async () => {
       const before = await Promise.all(web.map(starts))
       const words = ['apply', 'rolling.yml', '--yes', '--set', 'release=r7']
-      expect(await done(...words, '--only', 'Release')).toMatch(/owed afterwards: Application on w1/)
+      expect(await done(...words, '--only', 'Release')).toMatch(/left for the next apply: Application on w1/)
       expect(await Promise.all(web.map(starts))).toEqual(before)
       await done(...words)
       expect(await Promise.all(web.map(starts))).toEqual(before.map(count => String(Number(count) + 1)))

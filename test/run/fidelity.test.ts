@@ -55,14 +55,12 @@ describe('fidelity', () => {
       step: step.id,
       how: 'already',
     }))
-    expect(line(held, after)).toBe(
-      `Plan fidelity 0/0 (${after.length} steps planned for if still needed, and not needed)`,
-    )
+    expect(line(held, after)).toBe(`Plan fidelity 0/0 (${after.length} conditional steps not needed)`)
     // A run that ended before it came to them says nothing of them.
     expect(line([], after)).toBe('Plan fidelity 0/0')
   })
 
   it('says what was begun again', () => {
-    expect(line([...all, ...all.slice(0, 1)], will('run'))).toBe('Plan fidelity 6/6 (1 begun again)')
+    expect(line([...all, ...all.slice(0, 1)], will('run'))).toBe('Plan fidelity 6/6 (1 started again)')
   })
 })

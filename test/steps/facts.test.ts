@@ -105,7 +105,7 @@ describe('facts of a playbook', () => {
     }).toThrow(
       expect.objectContaining({
         exit: 'stale',
-        message: expect.stringMatching(/moved since: a\n.*cat.*r3.*r2/) as string,
+        message: expect.stringMatching(/hosts that changed: a\n.*cat.*r3.*r2/) as string,
       }) as Error,
     )
   })

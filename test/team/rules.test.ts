@@ -92,7 +92,7 @@ describe('team approve', () => {
       'nothing was signed',
     )
     expect(said.err).toMatch(
-      new RegExp(`has replaced plan ${first.digest.slice(0, 12)}:\nmoved since: gate, node-1`),
+      new RegExp(`has replaced plan ${first.digest.slice(0, 12)}:\nhosts that changed: gate, node-1`),
     )
     await requirePlanSeen(replaced, second, 'ann', undefined, said.io)
     expect(answers).toEqual([])

@@ -72,7 +72,7 @@ describe('where the time of a run went', () => {
     expect(ids(spent?.path ?? [])).toEqual(['b', 'c'])
     expect(spent?.betweenSeconds).toBe(30)
     expect(describeTimeSpent(whole, run, 200)).toBe(
-      'most of the time: Do b 1m 40s, Do c 1m 10s, between steps 30s',
+      'most time spent on: Do b 1m 40s, Do c 1m 10s, between steps 30s',
     )
   })
 

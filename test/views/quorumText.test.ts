@@ -3,9 +3,9 @@ import { formatQuorumCell, describeSpareMembers } from '../../src/views/quorumTe
 
 it('calls a majority lost only where somebody said so', () => {
   const silent = { up: 0, members: 3, spare: -2, untold: 3 }
-  expect(describeSpareMembers(silent)).toBe('could not tell of 3')
+  expect(describeSpareMembers(silent)).toBe('state unknown for 3')
   expect(formatQuorumCell(silent, silent)).toBe('0/3 (?)')
-  expect(describeSpareMembers({ up: 1, members: 3, spare: -1, untold: 1 })).toBe('could not tell of 1')
+  expect(describeSpareMembers({ up: 1, members: 3, spare: -1, untold: 1 })).toBe('state unknown for 1')
   expect(describeSpareMembers({ up: 0, members: 3, spare: -2, untold: 1 })).toBe('majority is lost')
   expect(describeSpareMembers({ up: 1, members: 3, spare: -1 })).toBe('majority is lost')
   expect(describeSpareMembers({ up: 2, members: 3, spare: 0, untold: 1 })).toBe('can lose 0')

@@ -28,7 +28,7 @@ describe('the short log', () => {
     for (const event of events) view.show(event)
     expect(lines).toEqual([
       '15:04:00 run 01RUN begins; full log: runs/01RUN/output.log',
-      '15:04:00 1     Install group 3.2 [node-1] already so',
+      '15:04:00 1     Install group 3.2 [node-1] already done',
       '15:05:15 2     Start the group [node-1] 1m 14s',
       '15:05:21 3     Join node-2 to the group [node-2] FAILED after 5s',
     ])
@@ -46,7 +46,7 @@ describe('the short log', () => {
     view.show(done('group.join@node-3', 'changed'))
     expect(lines).toEqual([])
     view.show(done('group.join@node-2', 'already'))
-    expect(lines).toEqual(['15:04:00 3,4   Join each host to the group [node-2, node-3] 0s, 1 already so'])
+    expect(lines).toEqual(['15:04:00 3,4   Join each host to the group [node-2, node-3] 0s, 1 already done'])
   })
 
   it('names the steps of a group that ended before the run was stopped, and the others after a resume', () => {

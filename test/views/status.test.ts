@@ -91,7 +91,7 @@ describe('status', () => {
 
   it('says it on one line where nothing may be drawn', () => {
     expect(renderStatusLine(well)).toBe(
-      '2026-01-01T00:00:00.000Z site: degraded; group ghost and even; group 2/3; 2 changes to the playbook',
+      '2026-01-01T00:00:00.000Z site: degraded; group ghost and even; group 2/3; 2 changes needed to match the playbook',
     )
   })
 

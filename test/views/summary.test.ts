@@ -53,7 +53,9 @@ describe('summaryText', () => {
   it('does not call a majority lost of which nobody could tell', () => {
     const quorums = { 'UCP etcd': { up: 0, members: 3, spare: -2, untold: 3 } }
     const text = renderRunSummary({ plan, run: runOf(events), tookSeconds: 1, quorums, meaning, next: '' })
-    expect(text).toContain('Is the cluster safe? Nobody could tell of UCP etcd; `runbook status` asks again.')
+    expect(text).toContain(
+      'Is the cluster safe? The state of UCP etcd is unknown; check with `runbook status`.',
+    )
     expect(text).not.toContain('lost')
   })
 

@@ -115,7 +115,7 @@ describe('planText', () => {
     const text = renderPlanText(shown, noPaint, everything)
     expect(text.match(/set -u/g)).toHaveLength(1)
     expect(text).toMatch(/runbook-say a\n[^]*runbook-say b\n[^]*runbook-say\.2 c\n[^]*\nrunbook-say is sh -c/)
-    expect(text).toContain('runbook-say.2 is sh -c with this program:\n  reboot\n')
+    expect(text).toContain('runbook-say.2 stands for this shell script (sh -c):\n  reboot\n')
   })
 
   it('tells a new file from a file whose old content could not be read', () => {

@@ -13,7 +13,7 @@ export async function hashFile(path: string): Promise<string> {
 
 export interface SavedImages {
   readonly names: readonly string[]
-  /** Disk space that the images take once loaded. A compressed layer counts twice: containerd keeps it beside its unpacked form. */
+  /** Disk space that the images need after `docker load`. containerd stores both the compressed and the unpacked layers. */
   readonly unpackedBytes: number
 }
 

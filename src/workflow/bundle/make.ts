@@ -28,8 +28,8 @@ type Archive = BundleList['archives'][number]
 type Package = BundleList['packages'][number]
 
 /**
- * Fills a folder with the image archives of the releases, and writes a list of its files with their digests. Existing archives,
- * including the vendor's, are reused. Missing ones are pulled with the local Docker Engine.
+ * Builds an offline bundle: a folder with one image archive per release, and a list of checksums. Archives that are not in
+ * the folder yet are pulled with the local Docker Engine.
  * @throws Quit if an archive cannot be fetched
  */
 export async function makeBundle(
@@ -48,13 +48,15 @@ export async function makeBundle(
       const file = `${release.product}_images_${release.version}.tar.gz`
       io.err(`${file}: pulling the images of ${productDisplayNames[release.product]} ${release.version}\n`)
       await pullAndSaveImages(release, ucp, join(folder, file), io)
-      archive = await describeArchive(release, folder, file)
+      archive = await buildArchiveEntry(release, folder, file)
     }
     archives.push(archive)
     io.err(`${archive.file}: ${formatBytes(archive.bytes)}, sha256 ${archive.sha256.slice(0, 12)}\n`)
   }
   const engines = [docker.version, ...(docker.through ?? []).map(hop => hop.version)]
-  const packages = (await Promise.all(engines.map(engine => listEnginePackages(folder, engine)))).flat()
+  const packages = (
+    await Promise.all(engines.map(engineVersion => listEnginePackages(folder, engineVersion)))
+  ).flat()
   // Other playbooks may share this bundle folder, so their archives stay in the list.
   const isUnlisted = (archive: Archive): boolean => !archives.some(({ file }) => file === archive.file)
   const others = (previousList?.archives ?? []).filter(
@@ -88,7 +90,7 @@ function createArchiveFinder(
     const listed = previousList?.archives.find(
       entry => entry.product === product && entry.version === version,
     )
-    // Older versions of runbook recorded the compressed size as `unpackedBytes`, so such archives are measured again.
+    // Reuse the listed size only if it exceeds the file size: older versions wrongly stored the compressed size as unpacked.
     const isReusable = listed && listed.unpackedBytes > 1.1 * listed.bytes && files.includes(listed.file)
     if (isReusable && (await hashFile(join(folder, listed.file))) === listed.sha256) return listed
     for (const file of files) {
@@ -101,7 +103,7 @@ function createArchiveFinder(
         )
       imagesByFile.set(file, saved)
       if (findInstallerImage(release, saved) !== undefined)
-        return describeArchive(release, folder, file, saved)
+        return buildArchiveEntry(release, folder, file, saved)
     }
     return undefined
   }
@@ -111,7 +113,7 @@ function findInstallerImage({ product, version }: Release, images: SavedImages):
   return images.names.find(name => name.endsWith(`/${product}:${version}`))
 }
 
-async function describeArchive(
+async function buildArchiveEntry(
   release: Release,
   folder: string,
   file: string,
@@ -120,22 +122,23 @@ async function describeArchive(
   const { product, version } = release
   const path = join(folder, file)
   const images = knownImages ?? (await readImageArchive(path))
-  const image = images && findInstallerImage(release, images)
-  if (!images || image === undefined) throw createFetchFailedError(release, `${path} does not hold them`)
+  const installerImage = images && findInstallerImage(release, images)
+  if (!images || installerImage === undefined)
+    throw createFetchFailedError(release, `${path} does not contain the images`)
   const [sha256, { size: bytes }] = [await hashFile(path), statSync(path)]
-  return { file, product, version, image, sha256, bytes, unpackedBytes: images.unpackedBytes }
+  return { file, product, version, image: installerImage, sha256, bytes, unpackedBytes: images.unpackedBytes }
 }
 
 /** Lists the Docker Engine packages (.deb, .rpm) that the user has put into the bundle's `engine-VERSION` folder. */
-async function listEnginePackages(folder: string, engine: string): Promise<readonly Package[]> {
-  const subfolder = `engine-${engine}`
+async function listEnginePackages(folder: string, engineVersion: string): Promise<readonly Package[]> {
+  const subfolder = `engine-${engineVersion}`
   if (!existsSync(join(folder, subfolder))) return []
   const files = readdirSync(join(folder, subfolder)).filter(name => /\.(deb|rpm)$/.test(name))
   return Promise.all(
     files.sort().map(async name => {
       const path = join(folder, subfolder, name)
       const sha256 = await hashFile(path)
-      return { file: `${subfolder}/${name}`, engine, sha256, bytes: statSync(path).size }
+      return { file: `${subfolder}/${name}`, engine: engineVersion, sha256, bytes: statSync(path).size }
     }),
   )
 }
@@ -149,9 +152,9 @@ async function pullAndSaveImages(
 ): Promise<void> {
   const list = listImagesCommand(release, ucp)
   const pull = ['sh', '-c', pullScript, 'runbook-images-pull', release.image, release.mirror ?? '', ...list]
-  await runLocally(release, pull, line => io.err(`  ${line}\n`))
+  await runImageFetchCommand(release, pull, line => io.err(`  ${line}\n`))
   const listedNames: string[] = []
-  await runLocally(release, list, line => listedNames.push(line.trim()))
+  await runImageFetchCommand(release, list, line => listedNames.push(line.trim()))
   const images = new Set([
     ...listedNames.filter(name => /^[^ =]+\/[^ =]+:[^ /=]+$/.test(name)),
     release.image,
@@ -166,7 +169,7 @@ async function pullAndSaveImages(
   renameSync(`${path}.part`, path)
 }
 
-async function runLocally(
+async function runImageFetchCommand(
   release: Release,
   [program = '', ...args]: readonly string[],
   onLine: (text: string) => void,
@@ -187,6 +190,6 @@ function createFetchFailedError({ product, version }: Release, reason: string): 
   return new Quit(
     'failed',
     `the images of ${productDisplayNames[product]} ${version} could not be fetched: ${reason}`,
-    `this needs a Docker Engine that reaches the registry; or put the vendor's archive into the folder as ${product}_images_${version}.tar.gz, and run this again`,
+    `use a Docker Engine that can reach the registry, or put the vendor's archive into the folder as ${product}_images_${version}.tar.gz; then try again`,
   )
 }

@@ -82,6 +82,6 @@ export async function openBucket(
 
 async function openBundleStore(store: StoreAddress, folder: string, { env }: Pick<Io, 'env'>) {
   const secret = await fetchSecrets(listSecretReferences([store]), { env, folder })
-  const sessions = openSessions({}, () => Promise.reject(new Error('a bucket is on no host')))
+  const sessions = openSessions({}, () => Promise.reject(new Error('an S3 store needs no SSH connection')))
   return openStore(store, { folder, secret, sessions, env })
 }

@@ -18,7 +18,7 @@ export interface RegistryRequest {
   readonly isUnsafeToRetry?: true
   /** Timeout for receiving the response headers. */
   readonly timeoutMs?: number
-  /** Lowers the total time spent waiting between retries for this request. */
+  /** Maximum total time that this request waits between retries. It can only shorten the connection's limit. */
   readonly waitMs?: number
 }
 
@@ -47,12 +47,12 @@ const HEADERS_TIMEOUT_MS = 60_000
 /** Timeout for an open connection on which no body data arrives. */
 const BODY_TIMEOUT_MS = 120_000
 const DEFAULT_RETRY_WAIT_MS = 60_000
-/** A rate-limited request (status 429) is retried this many times longer than a failed request: 15 minutes by default. */
+/** Factor by which the total retry time grows if the registry answers 429 (rate limit). Gives 15 minutes by default. */
 const RATE_LIMIT_PATIENCE = 15
 
 /**
- * Opens a pool that connects directly to the registry's replicas, bypassing its DNS name and skipping replicas that are
- * down. A registry without members, and redirect targets such as object stores, are reached by name and through the proxy.
+ * Opens a connection pool to a registry. If its replicas are known, connects to them directly and skips those that are down.
+ * Any other server is reached through DNS and the HTTP proxy.
  */
 export async function connectToRegistry(
   registry: OpenImageRegistry,

@@ -54,37 +54,38 @@ export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
     return withRegistry(request.copy, connection, async source => {
       if (request.last) await waitForMode('read-only', request.copy, source, connection)
       return withRegistry(request.into, connection, async target => {
-        // On the way back, the target registry was read-only until a moment ago.
+        // When a migration is reversed, the target registry has just left read-only mode, so wait until it accepts pushes.
         if (request.reverse && !options.look) await waitForMode('writable', request.into, target, connection)
         const pass = (): Promise<CopyResult> => copyAllImages(source, target, request, options)
         return request.quietSeconds === undefined
           ? pass()
-          : copyUntilQuiet(pass, request.quietSeconds, clock, signal)
+          : copyUntilNoNewImages(pass, request.quietSeconds, clock, signal)
       })
     })
   }
 }
 
 /** Repeats the copy until the source registry has received no new image for a while, or until an image fails. */
-async function copyUntilQuiet(
+async function copyUntilNoNewImages(
   pass: () => Promise<CopyResult>,
   quietSeconds: number,
   clock: Clock,
   signal?: AbortSignal,
 ): Promise<CopyResult> {
-  const sum = { copied: 0, bytes: 0 }
+  const allPasses = { copied: 0, bytes: 0 }
   for (let quietAtMs = monotonicMs(clock) + quietSeconds * 1000; ;) {
     const isQuietTimeOver = monotonicMs(clock) >= quietAtMs
     const result = await pass()
-    sum.copied += result.copied
-    sum.bytes += result.bytes
-    if (result.failed.length > 0 || (isQuietTimeOver && result.copied === 0)) return { ...result, ...sum }
+    allPasses.copied += result.copied
+    allPasses.bytes += result.bytes
+    if (result.failed.length > 0 || (isQuietTimeOver && result.copied === 0))
+      return { ...result, ...allPasses }
     if (result.copied > 0) quietAtMs = monotonicMs(clock) + quietSeconds * 1000
     else await sleepUnlessAborted(clock, quietAtMs - monotonicMs(clock), signal)
   }
 }
 
-/** Lists the repositories to copy with their names in the target. */
+/** Lists the repositories to copy, each with its name in the source registry and in the target registry. */
 async function listRepositoryPairs(
   source: Registry,
   request: OpenImageCopy,
@@ -195,16 +196,16 @@ async function copyImage(job: ImageJob, pass: Pass): Promise<void> {
   const { from: source, into: target, totals } = pass
   const sourceDigest = await source.getDigest(names.source, reference)
   if (sourceDigest === null) {
-    // A tag may be deleted after it was listed.
+    // Skip a tag that was deleted from the source registry after the tags were listed.
     if (!reference.includes(':')) return
     throw new IncompleteImageError('the source registry no longer has this image')
   }
-  // While clients push to the target, a tag may appear there after its tags were listed.
+  // If clients already push to the target registry, its earlier tag list may be outdated, so look the tag up again.
   const mayExistInTarget =
     job.mayExistInTarget || (pass.keepsNewer && (await target.repositories.mayExist(names.target)))
   const targetDigest = mayExistInTarget ? await target.getDigest(names.target, reference) : null
-  // If the source does not have the tag's current image, a client pushed it to the target.
-  // Keep that tag, and copy the source's image untagged.
+  // If the tag in the target registry points to an image that the source lacks, a client has pushed a newer image. Do not
+  // overwrite that tag; copy the source's image by digest only.
   if (
     pass.keepsNewer &&
     targetDigest !== null &&

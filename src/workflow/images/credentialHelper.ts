@@ -24,7 +24,7 @@ export function askCredentialHelper(
         resolve({ username: stringOrEmpty(username), password })
         return
       }
-      // Helpers print their errors on standard output. After a success, that output may hold a secret.
+      // Credential helpers report errors on stdout. Use stdout only after a failure, because otherwise it may hold a secret.
       const output = error === null || answer !== undefined ? stderr : `${stderr}\n${stdout}`
       const reason = output.trim().split('\n').at(-1)?.slice(0, 200) ?? ''
       const [message, help] =

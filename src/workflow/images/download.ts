@@ -25,7 +25,7 @@ export async function downloadBlob(
   async function* readChunks(): AsyncIterable<Buffer> {
     let received = 0
     for (let attemptsLeft = MAX_CONTINUATIONS; ; attemptsLeft--) {
-      // A server that ignores `Range` starts at the first byte again.
+      // Status 206 means that the download resumes. A server that ignores the `Range` header restarts at byte 0.
       let position = reply.status === 206 ? received : 0
       try {
         for await (const chunk of reply.body as AsyncIterable<Buffer>) {
@@ -64,7 +64,7 @@ async function requestBlob(
     const expected = [200, 206, 404, ...REDIRECTS]
     const reply = await request(`${repository} pull`, { method: 'GET', at, headers }, expected)
     if (reply.status === 200 || reply.status === 206) {
-      // The reader sees the error later. Without a listener, an early error would end the process.
+      // Add a no-op listener, so that a stream error cannot crash the process before the caller starts reading the body.
       reply.body.on('error', () => undefined)
       return reply
     }

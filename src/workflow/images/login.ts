@@ -8,13 +8,13 @@ import {
 } from './connection.ts'
 import { askCredentialHelper } from './credentialHelper.ts'
 
-/** Marks requests to a vendor's own API, which uses basic authentication instead of tokens. */
+/** Marks a request to the management API of DTR or Harbor, which uses basic authentication instead of tokens. */
 export const VENDOR_API = 'own'
 
 /** Minimum token lifetime, also assumed for tokens without `expires_in`. */
 const MIN_TOKEN_SECONDS = 60
 
-/** User name with which a credential helper marks its secret as an OAuth refresh token. */
+/** A Docker credential helper returns this user name if its secret is an OAuth refresh token. */
 const REFRESH_TOKEN_USER = '<token>'
 
 type Login = OpenImageRegistry['login']
@@ -51,14 +51,14 @@ export function parseAuthChallenge(header: string | null): Challenge | undefined
 export interface AuthenticatedClient {
   /**
    * Sends an authenticated request. Throws `RegistryError` if the login is rejected.
-   * @param purpose cache key for the token, such as 'team/app pull'
+   * @param purpose the repository and the action (pull or push), used as the key of the token cache
    */
   readonly call: (purpose: string, request: RegistryRequest) => Promise<RegistryResponse>
 }
 
 /**
- * Creates a client that uses basic authentication or bearer tokens, as the registry demands. A streamed upload cannot
- * be retried, so an earlier request must have fetched its token.
+ * Creates a registry client that logs in with basic authentication or bearer tokens, whichever the registry asks for.
+ * A streamed upload cannot be repeated after a 401, so callers must obtain its token with an earlier request.
  */
 export async function createAuthenticatedClient(
   connection: RegistryConnection,
@@ -106,7 +106,7 @@ export async function createAuthenticatedClient(
     async call(purpose, request) {
       if (new URL(request.at, registryUrl).origin !== registryUrl.origin) return connection.call(request)
       if (helper === undefined) return sendWithToken(purpose, request)
-      // Cloud registries' logins expire within hours. Amazon's registry reports an expired login with status 403.
+      // Credential helper logins expire within hours, so renew a rejected login and retry. Amazon ECR rejects with 403.
       const usedLogin = login
       const result = await sendWithToken(purpose, request).catch((error: unknown) => {
         if (error instanceof RegistryError && [400, 401, 403].includes(error.status ?? 0)) return error
@@ -202,13 +202,13 @@ function createLoginRejectedError(
   body: string,
 ): RegistryError {
   const isAnonymous = login === undefined && token === undefined
-  const subject = login ? `'${login.username}' in` : isAnonymous ? 'us in without a login' : 'this token in'
+  const subject = login ? `the login of '${login.username}'` : isAnonymous ? 'anonymous access' : 'the token'
   const loginHelp =
     members.length > 0
-      ? 'its playbook has to name a user'
+      ? "add a user to the registry's playbook"
       : 'add --username NAME --password env:NAME, --token env:NAME or --credential-helper NAME'
   return new RegistryError(
-    `${new URL(url).host} does not let ${subject}: it answers ${String(status)} ${extractErrorMessage(body)}`.trimEnd(),
+    `${new URL(url).host} rejected ${subject} with status ${String(status)} ${extractErrorMessage(body)}`.trimEnd(),
     isAnonymous ? loginHelp : "check the password or token, and the account's permissions",
     { isGeneral: true, status },
   )
@@ -228,7 +228,7 @@ export function extractErrorMessage(body: string): string {
     if (first?.code !== undefined)
       return `${first.code}${first.message === undefined ? '' : `: ${first.message}`}`.slice(0, 300)
   } catch {
-    // The body is not a JSON error document, so fall back to its plain text.
+    // The body is not JSON, so fall back to its plain text.
   }
   return body
     .replaceAll(/<[^>]*>|\s+/g, ' ')

@@ -21,10 +21,7 @@ export interface Parts {
   readonly blobs: readonly Part[]
 }
 
-/**
- * All manifest media types, most preferred first. A registry converts manifests of unlisted types, which changes their
- * digest.
- */
+/** Accepted manifest types, best first. The list must be complete, or a registry converts the manifest and changes its digest. */
 export const MANIFEST_TYPES = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
@@ -48,10 +45,7 @@ export function computeManifestDigest(bytes: Buffer): string {
     .digest('hex')}`
 }
 
-/**
- * Returns a signed schema 1 manifest without its signatures, or undefined for other manifests. The signature's
- * protected header gives the payload's length and its closing bytes.
- */
+/** Returns a signed Docker schema 1 manifest without its signatures. Returns undefined for any other manifest. */
 function extractSignedPayload(bytes: Buffer): Buffer | undefined {
   const manifest = parseJsonObject(bytes)
   if (manifest?.['schemaVersion'] !== 1) return undefined
@@ -63,7 +57,7 @@ function extractSignedPayload(bytes: Buffer): Buffer | undefined {
   return Buffer.concat([bytes.subarray(0, formatLength), Buffer.from(formatTail, 'base64url')])
 }
 
-/** Returns advice for manifest types that a registry may reject, or undefined for ordinary manifests. */
+/** Returns a help text if the manifest is of a kind that registries often reject (schema 1, or with foreign layers). */
 export function getManifestRejectionAdvice({ bytes }: Pick<Manifest, 'bytes'>): string | undefined {
   if (parseJsonObject(bytes)?.['schemaVersion'] === 1)
     return 'the image has a manifest of schema 1, which registry 3 refuses: apply the new playbook with version 2.8, or pull the image and push it again'

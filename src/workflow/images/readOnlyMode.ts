@@ -25,20 +25,22 @@ export async function waitForMode(
   const deadlineMs = monotonicMs(options.clock) + MODE_CHANGE_TIMEOUT_MS
   for (const member of registry.members) {
     for (;;) {
-      const mode = await detectMode({ ...registry, members: [member] }, testRepository, options)
+      const mode = await detectReadOnlyMode({ ...registry, members: [member] }, testRepository, options)
       if (mode === wantedMode || mode === 'down') break
       options.signal?.throwIfAborted()
       if (monotonicMs(options.clock) > deadlineMs)
-        throw mode instanceof RegistryError ? mode : createWrongModeError(wantedMode, client.host, member)
+        throw mode instanceof RegistryError
+          ? mode
+          : createModeChangeTimeoutError(wantedMode, client.host, member)
       await options.clock.sleep(POLL_INTERVAL_MS)
     }
   }
 }
 
-function createWrongModeError(wantedMode: Mode, host: string, member: string): RegistryError {
+function createModeChangeTimeoutError(wantedMode: Mode, host: string, member: string): RegistryError {
   return new RegistryError(
     wantedMode === 'read-only'
-      ? `${host} still takes pushes through ${member}, two minutes after it was made read-only`
+      ? `${host} still accepts pushes through ${member}, two minutes after it was made read-only`
       : `${host} has refused pushes through ${member} for two minutes`,
     'check that its replicas run and reach their database, then run the same command again; no image was lost',
     { isGeneral: true },
@@ -46,7 +48,7 @@ function createWrongModeError(wantedMode: Mode, host: string, member: string): R
 }
 
 /** Returns the error, instead of throwing it, if the replica may just be restarting. */
-async function detectMode(
+async function detectReadOnlyMode(
   replica: OpenImageRegistry,
   repository: string,
   options: RegistryConnectionOptions,

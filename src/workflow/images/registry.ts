@@ -52,8 +52,8 @@ async function openRegistry(
     await connection.close()
     throw error
   }
-  // Use chunked uploads only for external registries.
-  // In a replicated registry, the chunks of one upload could reach replicas that do not see each other's data.
+  // Upload in chunks only to external registries. With runbook's replicated registries, chunks could reach different
+  // replicas.
   const chunkBytes = config.members.length === 0 ? CHUNK_BYTES : undefined
   return {
     host,
@@ -80,7 +80,6 @@ async function openRegistry(
   }
 }
 
-/** Opens a registry for the duration of `work`. */
 export async function withRegistry<T>(
   config: OpenImageRegistry,
   options: RegistryConnectionOptions,
@@ -130,7 +129,7 @@ function createManifestApi(request: CheckedRequest): Pick<Registry, 'getDigest' 
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { 'content-type': type },
         body: bytes,
-        // Shorten the retries: registry 2 rejects these manifest types with 500, which would cost a minute per image.
+        // Retry only briefly, because Docker Registry 2 rejects unsupported manifests with status 500.
         ...(getManifestRejectionAdvice({ bytes }) !== undefined && { waitMs: 2000 }),
       }
       const reply = await request(`${repository} push`, call, [201])

@@ -4,12 +4,12 @@ import type { RegistryConnection } from './connection.ts'
 import { VENDOR_API } from './login.ts'
 import { type CheckedRequest, discardBody, hasStatus, listEntries } from './requests.ts'
 
-/** Listing and creating repositories, which the distribution specification leaves to each vendor. */
+/** Lists and creates repositories. Each registry vendor has its own API for this. */
 export interface RepositoryApi {
   readonly vendor: 'DTR' | 'Harbor' | 'other'
   /** Lists all repository names, such as 'team/app'. */
   readonly list: () => AsyncIterable<string>
-  /** False if the repository is known to be missing. DTR and Harbor answer 401, not 404, for its tags. */
+  /** Returns false if the repository is known to be missing. Needed because DTR and Harbor answer 401 instead of 404 then. */
   readonly mayExist: (repository: string) => Promise<boolean>
   /** Creates what the registry requires before the first push, such as a repository or project, with private visibility. */
   readonly prepare: (repository: string) => Promise<void>
@@ -20,10 +20,7 @@ export const HARBOR_API = '/api/v2.0'
 /** Requests the largest page size that Harbor's API allows. */
 export const HARBOR_PAGE = 'page_size=100'
 
-/**
- * Chooses the API for listing and creating repositories: the one named in the plan, or else by detecting whether
- * the registry is Harbor.
- */
+/** Chooses the API for listing and creating a registry's repositories: DTR's, Harbor's or the standard catalog API. */
 export async function chooseRepositoryApi(
   { repositories, members }: OpenImageRegistry,
   connection: RegistryConnection,

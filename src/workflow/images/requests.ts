@@ -29,9 +29,10 @@ export function createCheckedRequest(client: AuthenticatedClient, host: string):
 }
 
 function helpForHttpStatus(status: number): string {
-  if (status === 401 || status === 403) return 'give the account that runbook logs in with this permission'
+  if (status === 401 || status === 403)
+    return 'grant this permission to the account that runbook logs in with'
   if (status === 405) return 'the registry is read-only and refuses pushes'
-  return "the registry's log says why; then run the same command again"
+  return "find the cause in the registry's log, then run the same command again"
 }
 
 /** Frees the connection of a response whose body is not needed. */
@@ -62,7 +63,7 @@ export async function* fetchAllPages(
   }
 }
 
-/** Follows the `Link` header, DTR's `X-Next-Page-Start` header, or `nextPageStart` in the body of UCP's account API. */
+/** Returns the path of a list's next page, from the standard `Link` header or from the paging fields of DTR and UCP. */
 function getNextPagePath(headers: Headers, body: Json | undefined, currentPath: string): string | undefined {
   const [, link] = /<([^>]+)>\s*;[^,]*\brel="?next\b/i.exec(headers.get('link') ?? '') ?? []
   const url = new URL(currentPath, PATH_BASE)
@@ -80,8 +81,8 @@ function getNextPagePath(headers: Headers, body: Json | undefined, currentPath: 
 }
 
 /**
- * Lists the entries of a paginated JSON list.
- * @param member the member of each page that holds the list; absent if the page is the list
+ * Yields the entries of a paginated JSON list.
+ * @param member the JSON key that holds the entries of a page; omit it if each page is a plain array
  */
 export async function* listEntries(
   request: CheckedRequest,

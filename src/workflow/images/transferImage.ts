@@ -14,7 +14,7 @@ import type { Registry } from './registry.ts'
 
 const PARALLEL_LAYERS = 3
 const MAX_UPLOAD_ATTEMPTS = 4
-/** Number of layer locations to cache for cross-repository mounts. */
+/** Maximum number of uploaded layers to remember, so that other repositories can mount them instead of uploading them again. */
 const MAX_CACHED_LAYERS = 50_000
 const MAX_MANIFEST_DEPTH = 4
 

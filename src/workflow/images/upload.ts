@@ -28,8 +28,8 @@ interface Session {
 }
 
 /**
- * @param chunkBytes size of the chunks, which are held in memory so that they can be sent again; without it, each blob is
- * streamed in one request
+ * Creates the functions that upload blobs to a registry.
+ * @param chunkBytes if given, blobs are uploaded in chunks of this size; otherwise each blob is sent in one request
  */
 export function createUploadApi(request: CheckedRequest, url: string, chunkBytes?: number): UploadApi {
   let acceptsChunks = true
@@ -38,7 +38,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
     const at = `/v2/${repository}/blobs/uploads/${query}`
     const reply = await discardBody(request(purpose, { method: 'POST', at }, [201, 202]))
     const minChunkBytes = Number(reply.headers.get('oci-chunk-min-length')) || 0
-    const location = resolveLocation(reply, at, chunkBytes === undefined ? undefined : url)
+    const location = resolveUploadLocation(reply, at, chunkBytes === undefined ? undefined : url)
     return { purpose, location, minChunkBytes, status: reply.status }
   }
   /** Failures are ignored, because the registry purges stale uploads itself. */
@@ -93,7 +93,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
         await cancelUpload(session)
         if (!hasStatus(error, ...CHUNKS_UNSUPPORTED_STATUSES)) throw error
         acceptsChunks = false
-        // Rethrow without an HTTP status, which makes the caller upload this blob again in a single request.
+        // Rethrow without the HTTP status, so that the caller retries the upload, this time without chunks.
         throw new RegistryError(error.message, error.help)
       }
       return finishUpload(session, digest, Buffer.alloc(0))
@@ -123,7 +123,7 @@ async function sendChunk(
         timeoutMs: UPLOAD_TIMEOUT_MS,
         isUnsafeToRetry: true,
       } as const
-      session.location = resolveLocation(await discardBody(request(purpose, call, [202, 204])), at, url)
+      session.location = resolveUploadLocation(await discardBody(request(purpose, call, [202, 204])), at, url)
       return
     } catch (error) {
       if (attemptsLeft === 0 || !(error instanceof RegistryError)) throw error
@@ -132,21 +132,21 @@ async function sendChunk(
       // The registry reports an upload without any data as the range '0-0'.
       start = lastByte === 0 ? 0 : lastByte + 1
       if (state === undefined || !(start >= offset && start <= end)) throw error
-      session.location = resolveLocation(state, at, url)
+      session.location = resolveUploadLocation(state, at, url)
     }
   }
 }
 
 /**
- * Returns the `Location` of an upload as a path, because a registry behind a TLS proxy reports the wrong scheme
- * or host.
+ * Returns where to send an upload's next request. Uses only the path of the `Location` header, because a registry behind a
+ * TLS proxy reports the wrong scheme or host.
  * @param url the registry's URL; if given, a location on a different HTTPS server is returned as a full URL
  */
-function resolveLocation({ headers }: RegistryResponse, requested: string, url?: string): string {
-  const location = new URL(headers.get('location') ?? requested, new URL(requested, url ?? PATH_BASE))
-  const isElsewhere =
+function resolveUploadLocation({ headers }: RegistryResponse, requestedPath: string, url?: string): string {
+  const location = new URL(headers.get('location') ?? requestedPath, new URL(requestedPath, url ?? PATH_BASE))
+  const isOnOtherServer =
     url !== undefined && location.protocol === 'https:' && location.hostname !== new URL(url).hostname
-  return isElsewhere ? location.href : `${location.pathname}${location.search}`
+  return isOnOtherServer ? location.href : `${location.pathname}${location.search}`
 }
 
 async function* splitIntoChunks(body: AsyncIterable<Buffer>, size: number): AsyncIterable<Buffer> {

@@ -20,15 +20,15 @@ export function requireDtr({ file, topology }: ValidPlaybook): DtrTopology {
   if (dtrTopology) return dtrTopology
   throw new Quit(
     'usage',
-    `${file} has no 'dtr'`,
+    `${file} has no 'dtr' section`,
     'give the playbook that declares DTR; `runbook init` generates one from a running cluster',
   )
 }
 
 /**
- * Reads from the hosts how to reach DTR, and changes nothing.
- * @returns `used`: images that swarm services name by digest, or undefined if the manager could not list them
- * @throws Quit if a rule of `products` refuses, for example because clients push to the new registry already
+ * Queries the hosts for the connection details of Docker Trusted Registry (DTR). Changes nothing.
+ * @returns also the images that swarm services reference by digest, if a manager could list them
+ * @throws Quit if a safety rule fails, for example because clients already push to the new registry
  */
 export async function accessDtr(
   playbook: ValidPlaybook,
@@ -79,7 +79,11 @@ export async function quitOnRegistryError<T>(operation: Promise<T>): Promise<T> 
     if (error instanceof RegistryError)
       throw new Quit('unreachable', sanitizeOutput(error.message), error.help)
     if (error instanceof UnboundValueError)
-      throw new Quit('unreachable', error.message, 'a replica of DTR has to be up: `runbook status FILE`')
+      throw new Quit(
+        'unreachable',
+        error.message,
+        'at least one DTR replica must be running; check with `runbook status FILE`',
+      )
     throw error
   }
 }

@@ -36,7 +36,7 @@ export interface ClientsArgs {
 /** Playbook sections with connection settings. They are copied into the generated playbook. */
 const HOST_SECTIONS = ['ssh', 'hosts']
 
-/** Reports who still uses DTR's name. With `--out`, also writes a playbook that moves them to the destination. */
+/** Lists the clients that still use DTR's host name. With `--out`, writes a playbook that points them to the new registry. */
 export async function reportClients(
   playbook: ValidPlaybook,
   destination: Destination | undefined,

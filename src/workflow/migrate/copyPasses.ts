@@ -23,7 +23,7 @@ export interface CopyArgs {
 
 /**
  * Compares two registries, asks for confirmation, and copies the missing images.
- * @param behind the data that the copy does not migrate, as JSON and as text
+ * @param behind a report of the data that will not be migrated, to show to the user
  * @throws Quit if an image could not be copied
  */
 export async function compareAndCopy(

@@ -8,24 +8,23 @@ const MAX_NAMES_SHOWN = 12
 
 /** Summarizes the comparison of two registries before anything is copied. */
 export function formatComparison(
-  { repositories, images, same, copied, broken, others, failed }: CopyResult,
+  { repositories, images, same: identicalCount, copied, broken, others: onlyInTarget, failed }: CopyResult,
   names: { readonly from: string; readonly into: string },
 ): string {
   return formatLines([
-    `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${same} are in ${names.into} already, ${copied} are missing there or differ`,
+    `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${identicalCount} are in ${names.into} already, ${copied} are missing there or differ`,
     ...formatTitledList(`could not be compared`, failed.map(formatImageFailure)),
     ...formatBrokenImages(broken, names.from),
-    ...formatTitledList(`only in ${names.into}, and left there`, others),
+    ...formatTitledList(`only in ${names.into}, and left there`, onlyInTarget),
   ])
 }
 
-/** Summarizes the result of copying the images. */
 export function formatCopyResult(
   { images, copied, compared, bytes, failed, broken, kept = [] }: CopyResult,
   names: { readonly from: string; readonly into: string },
 ): string {
   return formatLines([
-    `${pluralize(copied, 'image')} copied (${formatBytes(bytes)}), ${compared} of ${images} digests compared and the same`,
+    `${pluralize(copied, 'image')} copied (${formatBytes(bytes)}), ${compared} of ${images} digests verified`,
     ...formatTitledList('not copied', failed.map(formatImageFailure)),
     ...formatTitledList(`pushed to ${names.into} since, so these tags were left as they are`, kept),
     ...formatBrokenImages(broken, names.from),
@@ -45,7 +44,7 @@ export function formatTitledList(heading: string, lines: readonly string[]): rea
   return [
     `${heading}:`,
     ...lines.slice(0, MAX_NAMES_SHOWN).map(line => `  ${line}`),
-    ...(omitted > 0 ? [`  and ${omitted} more; --json names all`] : []),
+    ...(omitted > 0 ? [`  and ${omitted} more; --json lists them all`] : []),
   ]
 }
 

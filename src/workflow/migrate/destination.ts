@@ -18,16 +18,13 @@ import {
 } from './options.ts'
 import { type MigrationPlaybooks, mergeMigrationPlaybooks } from './playbooks.ts'
 
-/** The registry that `--to` names, by URL or by its playbook. */
+/** The registry to migrate to. The `--to` flag gives either its URL or its playbook. */
 export interface Destination {
-  /** DTR's playbook, with the hosts of the open registry if that is the destination. */
+  /** The playbook of the old DTR registry. If the new registry has a playbook too, its hosts are merged in. */
   readonly dtrPlaybook: ValidPlaybook
   readonly target: ImageRegistry
   readonly selection: Selection
-  /**
-   * Addresses of the servers that take over DTR's host name, by server name.
-   * Absent if clients switch to the new registry's own name.
-   */
+  /** Maps each server that will answer for DTR's host name to its address. Absent if clients switch to a new host name. */
   readonly servers?: Handover['servers']
   readonly openRegistry?: Omit<MigrationPlaybooks, 'dtrPlaybook'>
   readonly products: (way: Handover['way']) => readonly Product[]

@@ -22,7 +22,7 @@ import { type CheckedRequest, discardBody, listEntries } from '../images/request
 export interface HarborChange {
   readonly title: string
   readonly apply?: () => Promise<unknown>
-  /** True for the creation of a project, after which its other changes are planned again. */
+  /** True if this change creates a Harbor project. The project's remaining changes are planned again once it exists. */
   readonly createsProject?: true
 }
 
@@ -38,7 +38,7 @@ interface Project extends ProjectSettings {
   /** Undefined if Harbor does not have the project. */
   readonly current: Json | undefined
   readonly path: string
-  /** Lists a collection below the project; empty if the project is missing. */
+  /** Lists the project's resources of one kind, such as its members. Empty if the project does not exist in Harbor. */
   readonly list: (collection: string) => Promise<readonly Json[]>
 }
 
@@ -89,11 +89,11 @@ export async function planHarborChanges(
     const projectChanges = [
       ...planProject(harbor, project, repositories),
       ...planDescriptions(harbor, project, repositories),
-      ...(await planImmutability(harbor, project)),
+      ...(await planTagImmutabilityRule(harbor, project)),
       ...(await planRetention(harbor, project)),
       ...(await planWebhooks(harbor, project)),
       ...(settings.mirrors ?? []).flatMap(mirror => planMirror(harbor, name, mirror, policies)),
-      // Members come last, because the file may lower the role of the account that makes these changes.
+      // Change the project's members last, because that may reduce the permissions of the account that runbook is using.
       ...(await planMembers(harbor, project)),
     ]
     changes.push(...projectChanges.map(change => ({ ...change, title: `${name}: ${change.title}` })))
@@ -155,7 +155,7 @@ function planDescriptions(
   })
 }
 
-async function planImmutability(harbor: Harbor, project: Project): Promise<readonly HarborChange[]> {
+async function planTagImmutabilityRule(harbor: Harbor, project: Project): Promise<readonly HarborChange[]> {
   const immutableRepositories = Object.entries(project.repositories ?? {}).flatMap(([name, { immutable }]) =>
     immutable ? [name] : [],
   )
@@ -172,8 +172,8 @@ async function planImmutability(harbor: Harbor, project: Project): Promise<reado
 }
 
 /**
- * Plans the tag retention policy, without a schedule: Harbor sees the time of the copy as the push time and would
- * keep the wrong tags.
+ * Plans Harbor's tag retention policy, but does not schedule it. Copied images have lost their original push dates, so the
+ * policy would delete the wrong tags.
  */
 async function planRetention(
   harbor: Harbor,
@@ -232,7 +232,7 @@ async function planWebhooks(
   })
 }
 
-/** Plans a replication rule. It is created disabled, because DTR does not reveal the password for the other registry. */
+/** Plans a Harbor replication rule. The rule starts disabled, because the remote registry's password cannot be read from DTR. */
 function planMirror(
   harbor: Harbor,
   project: string,

@@ -66,9 +66,9 @@ export async function listUnmigratedData(source: OpenImageRegistry, clock: Clock
 }
 
 /**
- * Lists the data that copying the images leaves behind.
- * @param used images that swarm services name by digest; undefined if they could not be listed
- * @param openRegistry set if the images go to the open registry
+ * Describes the DTR data that is not migrated along with the images.
+ * @param used images that swarm services reference by digest; undefined if they could not be listed
+ * @param openRegistry set if the destination is the open-source registry
  */
 export function describeUnmigratedData(
   { left, untold }: UnmigratedData,

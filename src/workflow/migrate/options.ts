@@ -7,7 +7,7 @@ import { readText } from '../../playbook/read.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 
-/** The flags of `migrate` that select images and give the login. They are saved with a run for `resume --replan`. */
+/** The image filters and login flags of `runbook migrate`. They are saved with the run, so that it can be planned again. */
 export interface MigrationOptions {
   readonly map?: string
   readonly only?: string
@@ -28,12 +28,11 @@ const OPTIONS = ['map', 'only', 'except', ...LOGIN_OPTIONS, 'keepName', 'quietTi
 export const formatFlagName = (option: string): string =>
   `--${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
 
-/** Returns only the options that were given. */
 export function pickOptions(args: MigrationOptions): MigrationOptions {
   return Object.fromEntries(OPTIONS.flatMap(name => (args[name] ? [[name, args[name]]] : [])))
 }
 
-/** Formats the options for a suggested command, with a leading blank. */
+/** Formats the migration options as command-line flags, each with a leading space. */
 export function formatOptions(args: MigrationOptions): string {
   return Object.entries(pickOptions(args))
     .map(([name, value]) => ` ${formatFlagName(name)}${value === true ? '' : ` ${quote(String(value))}`}`)
@@ -45,7 +44,7 @@ export const isUrl = (text: string): boolean => text.includes('://')
 /** A registry given by its URL rather than by a playbook. */
 export interface RemoteRegistry {
   readonly registry: ImageRegistry
-  /** The path of its URL, such as 'team', or ''. */
+  /** The path in the registry's URL, such as 'team'. Empty if the URL has no path. */
   readonly prefix: string
 }
 
@@ -110,9 +109,8 @@ function parseLogin(
 }
 
 /**
- * Parses a flag with a secret reference.
- * Makes paths absolute, because a plan would resolve them against the playbook's folder.
- * Errors never quote the value, which might be a password.
+ * Parses a flag whose value refers to a secret, such as 'env:NAME', and makes file paths absolute. Errors never quote the
+ * value, in case the user typed the password itself.
  */
 function parseSecretFlag(flag: string, text: string, cwd: string): { readonly secret: string } {
   const [, kind, rest = ''] = /^(env|file|age|cmd|prompt):(.+)$/s.exec(text) ?? []
@@ -133,7 +131,7 @@ function readCertificate(file: string, cwd: string): string {
   const certificates = text
     .replaceAll('\r', '')
     .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)
-  if (certificates === null) throw new Quit('usage', `--ca: ${file} holds no certificate`, help)
+  if (certificates === null) throw new Quit('usage', `--ca: ${file} contains no certificate`, help)
   return `${certificates.join('\n')}\n`
 }
 
@@ -143,7 +141,7 @@ const splitList = (text = ''): readonly string[] =>
     .map(item => item.trim())
     .filter(Boolean)
 
-/** @param lastRule renames the repositories that `--map` does not name; by default they keep their names */
+/** Parses the flags that select and rename repositories. `lastRule` renames those that `--map` does not match. */
 export function parseSelection(options: MigrationOptions, lastRule?: string): Selection {
   const [rules, only] = [splitList(options.map), splitList(options.only)]
   const wrongRule = rules.find(rule => !isMapRule(rule))
@@ -173,7 +171,7 @@ export function requireNewFile(file: string, force: boolean, io: Io): void {
     throw new Quit('usage', `${file} exists already`, 'name another file, or add --force to overwrite it')
 }
 
-/** Asks for confirmation. @param action the question without its question mark */
+/** Asks the user a yes-or-no question about the action, and throws unless the answer is yes. */
 export async function confirmAction(action: string, io: Io): Promise<void> {
   if (!io.interactive)
     throw new Quit(

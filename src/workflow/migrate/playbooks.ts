@@ -8,12 +8,12 @@ import { Quit } from '../terminal/exit.ts'
 export interface MigrationPlaybooks {
   /** The DTR playbook, with the hosts of both playbooks. */
   readonly dtrPlaybook: ValidPlaybook
-  /** The registry playbook, with the same hosts. Its file paths are relative to the DTR playbook's folder. */
+  /** The new registry's topology, with the hosts of both playbooks. File paths are relative to the DTR playbook's folder. */
   readonly registryTopology: Topology
   readonly spec: RegistrySpec
 }
 
-/** Merges the two playbooks of a migration. @throws Quit if either is of the wrong kind, or their hosts conflict */
+/** Merges the playbooks of the old DTR registry and of the new registry. Throws if their hosts conflict. */
 export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlaybook): MigrationPlaybooks {
   const rebasedTarget = rebasePaths(target.topology, target.folder, source.folder)
   const spec = requireOpenRegistry({ ...target, topology: rebasedTarget })
@@ -40,19 +40,19 @@ export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlay
   }
 }
 
-/** @throws Quit unless the playbook declares an open registry that takes pushes */
+/** Returns the playbook's `registry` section. Throws if it is missing or declares a read-only mirror. */
 export function requireOpenRegistry({ file, topology: { registry: spec } }: ValidPlaybook): RegistrySpec {
   if (spec === undefined)
     throw new Quit(
       'usage',
-      `${file} has no 'registry'`,
+      `${file} has no 'registry' section`,
       'write a playbook for the open registry, and apply it: docs/registry.md',
     )
   if (spec.mirrorOf !== undefined)
     throw new Quit(
       'usage',
       `${file} declares a registry mirror, and images cannot be pushed to a mirror`,
-      "delete 'mirrorOf'",
+      "remove 'mirrorOf' from the playbook",
     )
   return spec
 }
@@ -65,7 +65,7 @@ function mergeHosts(source: ValidPlaybook, target: ValidPlaybook): Topology['hos
   if (conflicting === undefined) return { ...targetHosts, ...sourceHosts }
   throw new Quit(
     'usage',
-    `'${conflicting}' is ${sourceHosts[conflicting]?.address ?? '?'} in ${source.file}, and ${targetHosts[conflicting]?.address ?? '?'} in ${target.file}`,
+    `host '${conflicting}' has the address ${sourceHosts[conflicting]?.address ?? '?'} in ${source.file}, but ${targetHosts[conflicting]?.address ?? '?'} in ${target.file}`,
     'rename the host in one of the two playbooks',
   )
 }

@@ -14,21 +14,18 @@ import { type CheckedRequest, hasStatus, listEntries } from '../images/requests.
 
 const PARALLEL = 8
 
-/**
- * Reads a list from the first of several API paths that exists.
- * If DTR refuses the request, records that and returns an empty list.
- */
+/** Reads a list from DTR's API, trying each path in turn. A refused request is recorded and yields an empty list. */
 type ReadList = (subject: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
 
-const textAt = (value: Json | undefined, ...path: readonly string[]): string =>
+const getString = (value: Json | undefined, ...path: readonly string[]): string =>
   stringOrEmpty(path.reduce<Json | undefined>((inner, name) => getProperty(inner, name), value))
 
-const listAt = (value: Json | undefined, name: string): readonly Json[] => {
+const getArray = (value: Json | undefined, name: string): readonly Json[] => {
   const list = getProperty(value, name)
   return Array.isArray(list) ? (list as readonly Json[]) : []
 }
 
-/** Reads repositories, rights and policies through DTR's API, and the accounts through UCP's, which DTR forwards under /enzi. */
+/** Reads DTR's repositories, permissions and policies, and the user accounts, which DTR serves on behalf of UCP. */
 export async function readDtrSettings(request: CheckedRequest): Promise<DtrSettings> {
   const unread = new Set<string>()
   const readList: ReadList = async (subject, [path = '', ...otherPaths], member) => {
@@ -45,10 +42,10 @@ export async function readDtrSettings(request: CheckedRequest): Promise<DtrSetti
     return entries
   }
   const entries = await readList('repositories', ['/api/v0/repositories'], 'repositories')
-  const organizations = entries.filter(entry => textAt(entry, 'namespaceType') === 'organization')
+  const organizations = entries.filter(entry => getString(entry, 'namespaceType') === 'organization')
   const grants = new Map<string, Grant[]>()
   await forEachConcurrently(
-    new Set(organizations.map(entry => textAt(entry, 'namespace'))),
+    new Set(organizations.map(entry => getString(entry, 'namespace'))),
     PARALLEL,
     organization =>
       readGrants(organization, readList, (scope, grant) =>
@@ -57,18 +54,18 @@ export async function readDtrSettings(request: CheckedRequest): Promise<DtrSetti
   )
   const repositories: DtrRepository[] = []
   await forEachConcurrently(entries, PARALLEL, async entry => {
-    const namespace = textAt(entry, 'namespace')
-    const name = `${namespace}/${textAt(entry, 'name')}`
+    const namespace = getString(entry, 'namespace')
+    const name = `${namespace}/${getString(entry, 'name')}`
     const owner: Grant = { user: namespace, level: 'admin', through: `owner of ${namespace}` }
     repositories.push({
       name,
-      description: textAt(entry, 'shortDescription'),
-      isPublic: textAt(entry, 'visibility') === 'public',
+      description: getString(entry, 'shortDescription'),
+      isPublic: getString(entry, 'visibility') === 'public',
       scansOnPush: getProperty(entry, 'scanOnPush') === true,
       isImmutable: getProperty(entry, 'immutableTags') === true,
       tagLimit: Number(getProperty(entry, 'tagLimit') ?? 0),
       grants:
-        textAt(entry, 'namespaceType') === 'user'
+        getString(entry, 'namespaceType') === 'user'
           ? [owner]
           : [namespace, name].flatMap(scope => grants.get(scope) ?? []),
       ...(await readPolicies(name, readList)),
@@ -76,14 +73,15 @@ export async function readDtrSettings(request: CheckedRequest): Promise<DtrSetti
   })
   const webhooks = (await readList('webhooks', ['/api/v0/webhooks']))
     .filter(hook => getProperty(hook, 'inactive') !== true)
-    .map(hook => ({ event: textAt(hook, 'type'), scope: textAt(hook, 'key'), url: textAt(hook, 'endpoint') }))
+    .map(hook => ({
+      event: getString(hook, 'type'),
+      scope: getString(hook, 'key'),
+      url: getString(hook, 'endpoint'),
+    }))
   return { repositories, webhooks, unread: [...unread].sort() }
 }
 
-/**
- * Reports each access right in an organization.
- * `scope` is a repository, or the organization itself for all its repositories.
- */
+/** Calls `add` for each permission granted in a DTR organization, whether on one repository or on the whole organization. */
 async function readGrants(
   organization: string,
   readList: ReadList,
@@ -97,7 +95,7 @@ async function readGrants(
   for (const entry of await readMembers('owners of organizations', account))
     if (getProperty(entry, 'isAdmin') === true)
       add(organization, {
-        user: textAt(entry, 'member', 'name'),
+        user: getString(entry, 'member', 'name'),
         level: 'admin',
         through: `owner of ${organization}`,
       })
@@ -108,7 +106,7 @@ async function readGrants(
     'teamAccessList',
   )
   for (const team of await readList('teams', [`/enzi/v0${account}/teams`], 'teams')) {
-    const teamPath = `${account}/teams/${encodeURIComponent(textAt(team, 'name'))}`
+    const teamPath = `${account}/teams/${encodeURIComponent(getString(team, 'name'))}`
     const members = await readMembers('members of teams', teamPath)
     const rights = [
       ...namespaceRights.filter(
@@ -117,13 +115,14 @@ async function readGrants(
       ...(await readList('rights of teams', [`/api/v0${teamPath}/repositoryAccess`], 'repositoryAccessList')),
     ]
     for (const right of rights) {
-      const level = ACCESS_LEVELS.find(name => name === textAt(right, 'accessLevel'))
+      const level = ACCESS_LEVELS.find(name => name === getString(right, 'accessLevel'))
       const repository = getProperty(right, 'repository')
-      const scope = repository === undefined ? organization : `${organization}/${textAt(repository, 'name')}`
-      const origin = `team ${organization}/${textAt(team, 'name')}`
+      const scope =
+        repository === undefined ? organization : `${organization}/${getString(repository, 'name')}`
+      const origin = `team ${organization}/${getString(team, 'name')}`
       if (level)
         for (const entry of members)
-          add(scope, { user: textAt(entry, 'member', 'name'), level, through: origin })
+          add(scope, { user: getString(entry, 'member', 'name'), level, through: origin })
     }
   }
 }
@@ -141,16 +140,17 @@ async function readPolicies(
     ).filter(policy => getProperty(policy, 'enabled') !== false)
   const toMirror = (direction: DtrMirror['direction'], policy: Json): DtrMirror => ({
     direction,
-    url: textAt(policy, 'remoteHost').replace(/\/+$/, ''),
-    remoteRepository: textAt(policy, 'remoteRepository'),
-    isSelective: listAt(policy, 'rules').length > 0 || !['', '%n'].includes(textAt(policy, 'tagTemplate')),
+    url: getString(policy, 'remoteHost').replace(/\/+$/, ''),
+    remoteRepository: getString(policy, 'remoteRepository'),
+    isSelective:
+      getArray(policy, 'rules').length > 0 || !['', '%n'].includes(getString(policy, 'tagTemplate')),
   })
   return {
     pruning: (await readEnabled('pruning policies', 'pruningPolicies')).map(policy =>
-      listAt(policy, 'rules').map(rule => ({
-        field: textAt(rule, 'field'),
-        operator: textAt(rule, 'operator'),
-        values: listAt(rule, 'values').map(value => stringOrEmpty(value)),
+      getArray(policy, 'rules').map(rule => ({
+        field: getString(rule, 'field'),
+        operator: getString(rule, 'operator'),
+        values: getArray(rule, 'values').map(value => stringOrEmpty(value)),
       })),
     ),
     mirrors: [
@@ -160,7 +160,7 @@ async function readPolicies(
       ),
     ],
     promotions: (await readEnabled('promotion policies', 'promotionPolicies')).map(policy =>
-      textAt(policy, 'targetRepository'),
+      getString(policy, 'targetRepository'),
     ),
   }
 }

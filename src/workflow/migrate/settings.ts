@@ -17,10 +17,7 @@ import { renderSettingsFile } from './settingsFile.ts'
 
 const CONNECTIONS = 8
 
-/**
- * Exports DTR's settings, converted for Harbor.
- * Only the owner can read the file, because webhook URLs may contain secrets.
- */
+/** Writes DTR's settings to a file for import into Harbor. The file is private, because webhook URLs may contain secrets. */
 export async function exportSettings(
   dtr: OpenImageRegistry,
   selection: Selection,
@@ -49,7 +46,7 @@ export async function exportSettings(
   io.out(formatLines(settings.unread.map(reason => `not read: ${reason}`)))
 }
 
-/** Shows how Harbor differs from the file, asks, and makes the changes. One failed change does not stop the others. */
+/** Applies a settings file to Harbor, after showing the changes and asking for confirmation. Continues if one change fails. */
 export function importSettings(
   harbor: OpenImageRegistry,
   projects: HarborProjects,
@@ -77,11 +74,11 @@ export function importSettings(
       if (dryRun || count === 0) return exits.ok
       if (!yes) await confirmAction(`Make ${pluralize(count, 'change')} in ${host}`, io)
       const creations = planned.filter(({ createsProject }) => createsProject)
-      const failures = await applyChanges(creations)
+      const failures = await applyHarborChanges(creations)
       // Plan the remaining changes only now: they depend on the id and first member that Harbor gives a new project.
       if (failures.length === 0)
         failures.push(
-          ...(await applyChanges(
+          ...(await applyHarborChanges(
             creations.length > 0 ? await planHarborChanges(request, projects) : planned,
           )),
         )
@@ -101,8 +98,8 @@ export function importSettings(
   return quitOnRegistryError(work)
 }
 
-/** Returns a line for each change that failed. */
-async function applyChanges(changes: readonly HarborChange[]): Promise<string[]> {
+/** Applies the changes to Harbor, and returns an error message for each change that failed. */
+async function applyHarborChanges(changes: readonly HarborChange[]): Promise<string[]> {
   const failures: string[] = []
   for (const { title, apply } of changes) {
     try {

@@ -32,7 +32,7 @@ export function renderSettingsFile({ projects, reasons, notMigrated }: Conversio
   return document.toString({ lineWidth: 0 })
 }
 
-/** A schema for a value in the settings file. A mapping has either fixed `keys`, or user-chosen `names`. */
+/** The schema of a value in the Harbor settings file: a scalar, a list, or a mapping with fixed or user-chosen keys. */
 type Shape =
   | { readonly expected: string; readonly test: (value: unknown) => boolean }
   | { readonly items: Shape }
@@ -98,7 +98,7 @@ const FILE: Shape = {
 
 type Report = (range: Range, message: string) => void
 
-/** Returns a YAML node's value if it matches the schema. A key without a value counts as absent, or as an empty mapping. */
+/** Converts a YAML node to a plain value, and reports every place where it does not match the schema. */
 function readNode(node: LocatedNode, shape: Shape, report: Report): unknown {
   if ('test' in shape) {
     if (!shape.test(node.value)) report(node.range, `expected ${shape.expected}`)
@@ -128,7 +128,7 @@ function readNode(node: LocatedNode, shape: Shape, report: Report): unknown {
   return Object.fromEntries(entries)
 }
 
-/** @throws Quit with the line of each mistake */
+/** Reads and validates a Harbor settings file. Throws an error that lists each mistake with its line number. */
 export function loadSettingsFile(file: string, cwd: string): HarborProjects {
   const help = 'nothing was changed; --export-settings FILE writes a valid file'
   const source = readText(resolve(cwd, file))

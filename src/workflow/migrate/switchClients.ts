@@ -69,7 +69,7 @@ function describeRemainingWork(
     : `DTR stays read-only; clients have to use the new name now. To find and change them:\n  ${report} --to ${quote(args.to)}${formatOptions(args)} --out clients.yml\n`
 }
 
-/** Checks that the registry has a certificate for DTR's name, and answers requests for that name. */
+/** Checks that the new registry can serve DTR's host name: it must have a matching certificate and answer requests. */
 async function requireServesDtrName(
   { dtrPlaybook, target, servers = {} }: Destination,
   io: Io,

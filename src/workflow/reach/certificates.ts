@@ -31,8 +31,8 @@ export function checkCustomCertificates(
 }
 
 /**
- * Adds certificate problems to the plan's findings. An error is downgraded to a warning if no step installs the
- * certificate, so that it does not block a repair. A new UCP manager that the certificate does not cover stays an error.
+ * Adds certificate problems to the plan's findings. A problem blocks the plan only if the plan installs that certificate or
+ * adds a UCP manager that the certificate does not cover.
  */
 export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,

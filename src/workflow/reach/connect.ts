@@ -88,16 +88,17 @@ function readPinnedFile(path: string, displayName: string, sha256: Digest): stri
 
 /** Prompts the operator, and repeats the prompt until the answer is one of the choices that the JSON schema allows. */
 async function promptOperator(question: string, schema: Json, io: Io): ReturnType<World['ask']> {
-  const by = localUserName()
+  const userName = localUserName()
   const isBoolean = getProperty(schema, 'type') === 'boolean'
   const enumValues = getProperty(schema, 'enum')
   const booleanChoices = isBoolean ? ['yes', 'no'] : undefined
   const choices = Array.isArray(enumValues) ? enumValues.map(String) : booleanChoices
   const choicesHint = choices === undefined ? '' : ` (${choices.join(' / ')})`
   for (;;) {
-    const given = (await io.question(`${question}${choicesHint} `)).trim()
-    if (choices === undefined) return { by, answer: given }
-    if (choices.includes(given)) return { by, answer: isBoolean ? given === 'yes' : given }
+    const typedAnswer = (await io.question(`${question}${choicesHint} `)).trim()
+    if (choices === undefined) return { by: userName, answer: typedAnswer }
+    if (choices.includes(typedAnswer))
+      return { by: userName, answer: isBoolean ? typedAnswer === 'yes' : typedAnswer }
     io.err(`answer with ${choices.join(' or ')}, or press Ctrl-C to stop; the run can be resumed later\n`)
   }
 }

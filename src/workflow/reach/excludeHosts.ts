@@ -18,11 +18,17 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
     if (siteHosts.length > 0) return siteHosts.map(host => host.name)
     const suggestion = findClosestMatch(name, [...Object.keys(hosts), ...sites])
     const help =
-      suggestion === undefined ? `its hosts: ${Object.keys(hosts).join(', ')}` : `did you mean ${suggestion}?`
-    throw new Quit('usage', `--without: the playbook has no host and no site '${name}'`, help)
+      suggestion === undefined
+        ? `known hosts: ${Object.keys(hosts).join(', ')}`
+        : `did you mean ${suggestion}?`
+    throw new Quit('usage', `--without: the playbook has no host or site named '${name}'`, help)
   })
   if (Object.keys(hosts).every(name => excluded.includes(name)))
-    throw new Quit('usage', '--without leaves no host', 'remove at least one host or site from --without')
+    throw new Quit(
+      'usage',
+      '--without excludes every host',
+      'remove at least one host or site from --without',
+    )
   return [...new Set(excluded)].sort()
 }
 

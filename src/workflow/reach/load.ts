@@ -47,7 +47,7 @@ export async function loadValidPlaybook(
   const path = resolve(io.cwd, file)
   const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetValues(path)
   rememberSetValues(path, file, set)
-  // Certificates are checked later, with the plan, because only the plan shows whether a certificate gets installed.
+  // Certificates are not checked here, because their severity depends on whether the plan installs them.
   const loaded = await loadWithAllRules(rules =>
     loadPlaybook(io.cwd === workingFolder() ? file : path, rules, set),
   )

@@ -14,7 +14,7 @@ export function applyMayFail(playbook: ValidPlaybook, mayFail: number | undefine
   return { ...playbook, topology: { ...playbook.topology, mayFail } }
 }
 
-/** Excludes the unreachable hosts from the plan, provided that `mayFail` allows all their pending steps to fail. */
+/** Removes the unreachable hosts from the plan if the playbook's `mayFail` setting tolerates the failure of all their steps. */
 export function excludeTolerableUnreachable(surveyed: Survey): Survey {
   const unreachable = [...surveyed.unreachable.keys()].sort()
   const failing = new FailedHosts()

@@ -6,7 +6,7 @@ import type { StepSpec } from '../../playbook/steps.ts'
 import type { SelectedScope, Topology } from '../../playbook/topology.ts'
 import { Quit } from '../terminal/exit.ts'
 
-/** The parsed `--only` flag. `out` lists the hosts that need not be contacted. */
+/** The parsed `--only` flag: the selected hosts and steps, and the hosts that can be left out of the run. */
 export interface OnlySelection {
   readonly only: SelectedScope
   readonly out: readonly HostName[]
@@ -18,10 +18,7 @@ type OnlyTerm = { readonly word: string } & (
   | { readonly step: string }
 )
 
-/**
- * Parses `--only`, such as 'web,db1' or 'Time service'. Hosts and roles select where to run; step names select what to run.
- * Hosts that the selected steps depend on, such as load balancers, are still contacted.
- */
+/** Parses the `--only` flag, a comma-separated list of host, role and step names that limits a run. */
 export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
   const terms = splitOnlyFlagIntoTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
   if (terms.length === 0)
@@ -59,7 +56,7 @@ async function findSupportingHosts(
   const expansion = expandSteps({ ...topology, only }, new Map())
   const allSteps = expansion.made.flatMap(({ steps }) => steps)
   const steps = isDrainOnly ? allSteps.filter(({ kind }) => kind === 'steps.drain') : allSteps
-  // A reboot needs the other members of the host's quorums, to check that the host can be spared.
+  // Include the quorums of hosts that reboot, because their other members must be checked before the reboot.
   const rebooting = new Set(allSteps.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))
   const quorums =
     rebooting.size === 0
@@ -70,7 +67,7 @@ async function findSupportingHosts(
           .filter(quorum =>
             listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => rebooting.has(host)),
           )
-  // Also include the hosts that are queried on behalf of steps that run on other hosts.
+  // Also include each host that must be queried to plan a step of another host.
   return [...listInvolvedHosts({ hosts, steps, quorums }), ...expansion.undecided.map(({ asked }) => asked)]
 }
 
@@ -83,7 +80,7 @@ export function getScopeFlags(plan: Plan): { readonly without?: string; readonly
   }
 }
 
-/** Builds an `--only` value that selects these hosts and the steps that were selected before. */
+/** Builds a value for the `--only` flag that selects the given hosts and keeps the current selection of steps. */
 export function formatOnlyFlag(names: readonly HostName[], topology: Topology): string {
   const steps = collectStepNames(topology.steps ?? [])
   return [
@@ -140,7 +137,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
   const subject =
     kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'
   const name = kind === undefined ? word : rest.trim()
-  // The user may have copied a title from a plan, where the item or host follows the step's name, so also match by prefix.
+  // Also suggest a step whose name is a prefix of the input, in case the user pasted a full title such as 'Reload on w1'.
   const suggestion =
     findClosestMatch(name, candidates) ?? candidates.find(candidate => name.startsWith(`${candidate} `))
   throw new Quit(

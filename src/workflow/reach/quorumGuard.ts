@@ -8,8 +8,8 @@ import { excludeHosts } from './excludeHosts.ts'
 import type { Survey } from './survey.ts'
 
 /**
- * Excludes hosts from a plan, then adds findings for steps that would break a quorum and for irreversible steps
- * without a recent backup. These findings block the plan unless the playbook accepts them.
+ * Adds a blocking finding for each step that would break a quorum, or is irreversible and lacks a recent backup.
+ * Excluded hosts are removed from the plan first.
  * @param needsBackup false for plans that are themselves a recovery or a reset
  */
 export function addSafetyFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(

@@ -28,7 +28,7 @@ export interface HostsRead {
 
 /**
  * Connects to the hosts, reads their state and compiles the plan. Changes nothing.
- * @param access 'look' opens read-only sessions; 'change' also reads the steps' secrets, so that none is missing midway
+ * @param access 'look' opens read-only sessions; 'change' also loads the secrets that the run will need
  */
 export async function readHosts(
   playbook: ValidPlaybook,
@@ -82,7 +82,7 @@ async function collectHostKeys({ refs, unreachable }: Survey, sessions: Sessions
   return Object.fromEntries(keys.flatMap(([host, key]) => (key === undefined ? [] : [[host, key]])))
 }
 
-/** Throws an error that lists the unreachable hosts, except the tolerated ones. Suggests `--without` if a host would remain. */
+/** Throws if a required host is unreachable. The error lists those hosts and may suggest excluding them with `--without`. */
 export function requireReachable(
   seen: Pick<Survey, 'unreachable'>,
   tolerated: readonly string[] = [],

@@ -28,7 +28,7 @@ import { openStore } from './store/open.ts'
 import { listCompleteBackupsOwnHostsFirst, type SetSummary, listSetSummaries } from './store/sets.ts'
 import type { Survey } from './survey.ts'
 
-/** Result of checking the backup store for a part of the cluster that is missing on the hosts. */
+/** Advice for a cluster whose data is missing on the hosts but may be available in a backup. */
 export interface Restorable {
   readonly finding: Finding
   /** The command to suggest. Set only if the finding blocks the plan. */
@@ -50,7 +50,7 @@ async function findRestorable(
   io: Io,
 ): Promise<Restorable | undefined> {
   const { topology, without } = playbook
-  // RB1210 means that the cluster still runs on managers that the playbook no longer lists, so no data is lost.
+  // Error RB1210 means that the cluster still runs on managers that were removed from the playbook, so nothing is lost.
   const runsElsewhere = survey.findings.some(
     ({ code, severity }) => code === 'RB1210' && severity === 'error',
   )
@@ -114,13 +114,13 @@ async function listSets(
   }
 }
 
-/** Returns the errors for which a restore of the set would refuse the playbook. */
-function findMismatches(topology: Topology, set: BackupSet, facts: Facts): readonly Finding[] {
-  if (!set.parts.includes('swarm')) return []
-  // Without facts, only the playbook is compared with the set.
+/** Returns the mismatches between the playbook and a backup that would prevent restoring that backup. */
+function findRestoreBlockers(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
+  if (!backupSet.parts.includes('swarm')) return []
+  // The swarm check gets no host facts, so that it compares only the playbook with the backup.
   const findings = [
-    ...checkSwarmRestore(topology, set, new Map()),
-    ...checkRestoreStorage(topology, set, facts),
+    ...checkSwarmRestore(topology, backupSet, new Map()),
+    ...checkRestoreStorage(topology, backupSet, facts),
   ]
   return findings.filter(({ severity }) => severity === 'error')
 }
@@ -144,12 +144,12 @@ function judgeLoss(
     return unlessAccepted({ finding: reportUnreadableBackupStore(loss, sets.unreadable, next), next })
   }
   const newest = listCompleteBackupsOwnHostsFirst(topology, sets).find(
-    ({ set }) => set && loss.isRestorableFrom(set),
+    ({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet),
   )
   if (newest === undefined) return undefined
   if (loss.code === 'RB1122') return { finding: warnOfWipedStorage(loss, newest.name) }
   const restore = `runbook restore ${quote(file)} --set ${quote(newest.name)}`
-  const mismatches = newest.set ? findMismatches(topology, newest.set, facts) : []
+  const mismatches = newest.set ? findRestoreBlockers(topology, newest.set, facts) : []
   const next = mismatches[0] ? `runbook explain ${mismatches[0].code}` : restore
   return unlessAccepted({
     finding: reportRestorableBackup(loss, newest, restore, mismatches),

@@ -18,13 +18,13 @@ export async function readSecretAge(path: string, { env, folder }: SecretSources
   const file = isAbsolute(path) ? path : join(folder, path)
   let bytes: Buffer
   try {
-    if (statSync(file).size > MAX_SECRET_BYTES) return { wrong: `${file} is too big for a secret` }
+    if (statSync(file).size > MAX_SECRET_BYTES) return { error: `${file} is too big for a secret` }
     bytes = toUtf8(readFileSync(file))
   } catch (error) {
-    return { wrong: describeReadError(file, error) }
+    return { error: describeReadError(file, error) }
   }
   const identities = readIdentities(env)
-  if ('wrong' in identities) return identities
+  if ('error' in identities) return identities
   // Import lazily, because the cryptography is slow to load and most playbooks do not need it.
   const { armor, Decrypter } = await import('age-encryption')
   try {
@@ -33,9 +33,9 @@ export async function readSecretAge(path: string, { env, folder }: SecretSources
     const text = bytes.toString('latin1').trimStart()
     const plain = await decrypter.decrypt(text.startsWith(ARMOR) ? armor.decode(text) : bytes)
     const value = decodeText(plain).replace(/\r?\n$/, '')
-    return value === '' ? { wrong: `${file} holds nothing` } : { value }
+    return value === '' ? { error: `${file} holds nothing` } : { value }
   } catch (error) {
-    return { wrong: `${file} cannot be decrypted: ${describeDecryptError(error)}` }
+    return { error: `${file} cannot be decrypted: ${describeDecryptError(error)}` }
   }
 }
 
@@ -48,12 +48,12 @@ function describeDecryptError(error: unknown): string {
 
 function readIdentities(
   env: NodeJS.ProcessEnv,
-): { readonly found: readonly string[] } | { readonly wrong: string } {
+): { readonly found: readonly string[] } | { readonly error: string } {
   const config = userFolder('config', env)
   const configuredPaths = env[IDENTITIES_VARIABLE] ?? ''
   if (configuredPaths === '' && config === undefined)
     return {
-      wrong: `there is no home folder to look for identities in; name their file in ${IDENTITIES_VARIABLE}`,
+      error: `there is no home folder to look for identities in; name their file in ${IDENTITIES_VARIABLE}`,
     }
   const paths =
     configuredPaths === '' ? [join(config ?? '', 'runbook', 'identities.txt')] : configuredPaths.split(':')
@@ -61,17 +61,17 @@ function readIdentities(
   for (const path of paths) {
     try {
       const modeError = checkSecretFileMode(path)
-      if (modeError !== undefined) return { wrong: modeError }
+      if (modeError !== undefined) return { error: modeError }
       const lines = decodeText(readFileSync(path)).split('\n')
       found.push(...lines.map(line => line.trim()).filter(line => /^AGE-SECRET-KEY-/.test(line)))
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code ?? String(error)
       return {
-        wrong: `the identities in ${path} cannot be read (${code}); name another file in ${IDENTITIES_VARIABLE}`,
+        error: `the identities in ${path} cannot be read (${code}); name another file in ${IDENTITIES_VARIABLE}`,
       }
     }
   }
   if (found.length === 0)
-    return { wrong: `there is no identity (AGE-SECRET-KEY-1…) in ${paths.join(', ')}; age-keygen makes one` }
+    return { error: `there is no identity (AGE-SECRET-KEY-1…) in ${paths.join(', ')}; age-keygen makes one` }
   return { found }
 }

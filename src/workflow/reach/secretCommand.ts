@@ -12,7 +12,7 @@ const MAX_SECRET_BYTES = 1024 * 1024
 /** Runs a password manager without a shell, and returns its output without the final newline. */
 export function readSecretCommand(text: string, { env, folder }: SecretSources): SecretResult {
   const words = splitWords(text)
-  if (words === undefined) return { wrong: 'a quote is not closed' }
+  if (words === undefined) return { error: 'a quote is not closed' }
   const [program = '', ...args] = words
   const allowed = [
     ...PASSWORD_MANAGERS,
@@ -20,7 +20,7 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
   ].filter(name => name !== '')
   if (!allowed.includes(program))
     return {
-      wrong: `'${program}' is not one of ${allowed.join(', ')}; allow it with ${EXTRA_COMMANDS_VARIABLE}=${program}`,
+      error: `'${program}' is not one of ${allowed.join(', ')}; allow it with ${EXTRA_COMMANDS_VARIABLE}=${program}`,
     }
   const { status, stdout, stderr, error } = spawnSync(program, args, {
     cwd: folder,
@@ -32,32 +32,32 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
   })
   if (error) {
     const code = (error as NodeJS.ErrnoException).code ?? ''
-    if (code === 'ENOENT') return { wrong: `there is no program '${program}' on this machine` }
+    if (code === 'ENOENT') return { error: `there is no program '${program}' on this machine` }
     return {
-      wrong:
+      error:
         code === 'ETIMEDOUT' ? `'${program}' gave no answer within 60 s` : `'${program}' failed (${code})`,
     }
   }
   const lastError = stderr.trim().split('\n').at(-1) ?? ''
   if (status !== 0)
     return {
-      wrong: `'${program}' ended with ${String(status)}${lastError === '' ? '' : `: ${lastError.slice(0, 200)}`}`,
+      error: `'${program}' ended with ${String(status)}${lastError === '' ? '' : `: ${lastError.slice(0, 200)}`}`,
     }
   const value = stdout.replace(/\r?\n$/, '')
-  return value === '' ? { wrong: `'${program}' printed nothing` } : { value }
+  return value === '' ? { error: `'${program}' printed nothing` } : { value }
 }
 
 /** Prompts for a secret without echoing the input. Fails if the session is not interactive. */
 export function readSecretPrompt(question: string, env: NodeJS.ProcessEnv): SecretResult {
-  if (isInputDisabled(env)) return { wrong: 'cannot prompt for it: --no-input was given' }
+  if (isInputDisabled(env)) return { error: 'cannot prompt for it: --no-input was given' }
   if (!canPrompt(env))
-    return { wrong: 'cannot prompt for it: stdin or stderr is not a terminal, or CI is set' }
+    return { error: 'cannot prompt for it: stdin or stderr is not a terminal, or CI is set' }
   const script = `printf '%s: ' "$1" >&2; stty -echo; trap 'stty echo' EXIT; IFS= read -r answer; echo >&2; printf %s "$answer"`
   const { status, stdout } = spawnSync('sh', ['-c', script, 'sh', question], {
     stdio: ['inherit', 'pipe', 'inherit'],
     encoding: 'utf8',
   })
-  return status !== 0 || stdout === '' ? { wrong: 'no answer was typed' } : { value: stdout }
+  return status !== 0 || stdout === '' ? { error: 'no answer was typed' } : { value: stdout }
 }
 
 /** Splits text into words with shell-style quoting but no expansion. Returns undefined for an unclosed quote. */

@@ -9,12 +9,12 @@ export function checkSecretFileMode(path: string, chmod: typeof chmodSync = chmo
   const mode = statSync(path).mode & 0o777
   if ((mode & 0o077) === 0) return undefined
   try {
-    // Setting the current mode again is harmless, and reveals a read-only file system by failing with EROFS.
+    // Detect a read-only mount: a chmod to the file's current mode changes nothing, but fails with EROFS there.
     chmod(path, mode)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EROFS') return undefined
   }
-  return `${path} is open to others (mode ${mode.toString(8).padStart(4, '0')}); chmod 0600 it`
+  return `${path} is accessible to other users (mode ${mode.toString(8).padStart(4, '0')}); restrict it with chmod 0600`
 }
 
 export function describeReadError(path: string, error: unknown): string {

@@ -40,9 +40,9 @@ export async function fetchSecrets(
   return readSecrets(references, sources, decrypted)
 }
 
-export type SecretResult = { readonly value: string } | { readonly wrong: string }
+export type SecretResult = { readonly value: string } | { readonly error: string }
 
-/** Synchronous part of `fetchSecrets`. Encrypted secrets need asynchronous code, so they arrive already `decrypted`. */
+/** Reads the secrets synchronously and returns a lookup function. The caller must decrypt `age:` secrets beforehand. */
 export function readSecrets(
   references: readonly string[],
   sources: SecretSources,
@@ -53,7 +53,7 @@ export function readSecrets(
   for (const reference of references) {
     const result = decrypted.get(reference) ?? readSecret(reference, sources)
     if ('value' in result) values.set(reference, result.value)
-    else problems.push(`${reference}: ${result.wrong}`)
+    else problems.push(`${reference}: ${result.error}`)
   }
   if (problems.length > 0) {
     const headline = problems.length === 1 ? 'a secret is missing' : `${problems.length} secrets are missing`
@@ -67,7 +67,7 @@ export function readSecrets(
     const value = values.get(reference)
     if (value !== undefined) return value
     const result = readSecret(reference, sources)
-    if ('wrong' in result) throw new Quit('unanswered', `a secret is missing: ${reference}: ${result.wrong}`)
+    if ('error' in result) throw new Quit('unanswered', `a secret is missing: ${reference}: ${result.error}`)
     values.set(reference, result.value)
     return result.value
   }
@@ -77,30 +77,30 @@ function readSecret(reference: string, { env, folder }: SecretSources): SecretRe
   const [, kind, target = ''] = /^(env|file|cmd|prompt):(.+)$/s.exec(reference) ?? []
   if (kind === 'env') {
     const value = env[target]
-    if (value === undefined) return { wrong: `the environment variable ${target} is not set` }
-    return value === '' ? { wrong: `the environment variable ${target} is empty` } : { value }
+    if (value === undefined) return { error: `the environment variable ${target} is not set` }
+    return value === '' ? { error: `the environment variable ${target} is empty` } : { value }
   }
   if (kind === 'file') return readSecretFile(isAbsolute(target) ? target : join(folder, target))
   if (kind === 'cmd') return readSecretCommand(target, { env, folder })
   if (kind === 'prompt') return readSecretPrompt(target, env)
   if (reference.startsWith('age:'))
-    return { wrong: 'it is not read at this point; use another kind of reference' }
-  return { wrong: 'a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
+    return { error: 'an age: secret cannot be decrypted at this point; use another kind of reference' }
+  return { error: 'a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
 }
 
 function readSecretFile(path: string): SecretResult {
   try {
     const stat = statSync(path)
-    if (!stat.isFile()) return { wrong: `${path} is no file` }
+    if (!stat.isFile()) return { error: `${path} is not a regular file` }
     const modeError = checkSecretFileMode(path)
-    if (modeError !== undefined) return { wrong: modeError }
+    if (modeError !== undefined) return { error: modeError }
     const bytes = toUtf8(readFileSync(path))
     const value = bytes.toString('utf8').replace(/\r?\n$/, '')
-    // A wrong encoding would yield a different password, which an installer would silently accept.
+    // Reject a file in another encoding, because misreading it would silently install a different password.
     if (!isUtf8(bytes) || /[\0\uFEFF]/.test(value))
-      return { wrong: `${path} is neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8` }
-    return value === '' ? { wrong: `${path} is empty` } : { value }
+      return { error: `${path} is neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8` }
+    return value === '' ? { error: `${path} is empty` } : { value }
   } catch (error) {
-    return { wrong: describeReadError(path, error) }
+    return { error: describeReadError(path, error) }
   }
 }

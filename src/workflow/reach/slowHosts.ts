@@ -2,7 +2,7 @@ import type { Session } from '../../hosts/session.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Sessions } from '../../run/world.ts'
 
-/** Hosts that have not answered after this delay are named, because the connection timeout takes much longer. */
+/** Delay after which the user is told which hosts have not answered yet. Much shorter than the connection timeout. */
 const REPORT_AFTER_MS = 3_000
 /** Above this number, only the count of slow hosts is shown. */
 const MAX_LISTED_HOSTS = 5

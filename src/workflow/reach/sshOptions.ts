@@ -13,12 +13,12 @@ export function buildSshOptions(
   secret: (reference: string) => string,
   io: Pick<Io, 'detour' | 'interactive' | 'env'> & Partial<Pick<Io, 'err'>>,
 ): SshOptions {
-  const { passphrase: reference, transport = 'ssh2', pins, ...spec } = ssh
+  const { passphrase: reference, transport = 'ssh2', pins: pinnedHostKeys, ...spec } = ssh
   const common = { ...spec, env: LOCAL_ENGINE_ENV, host: (name: string) => hosts[name], secret }
   if (io.detour !== undefined) return { ...common, knownHostsFiles: [], ...io.detour.options }
   return {
     ...common,
-    ...(pins !== undefined && { pins }),
+    ...(pinnedHostKeys !== undefined && { pins: pinnedHostKeys }),
     transport,
     config: createSshConfigReader({ warn: text => io.err?.(`${text}\n`) }),
     passphrase: file => Promise.resolve(readKeyPassphrase(file, reference?.secret, secret, io)),

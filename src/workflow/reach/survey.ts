@@ -24,7 +24,7 @@ export interface Survey {
   readonly restorable?: Restorable
 }
 
-/** An answer from a host can lead to further queries. Needing more rounds than this indicates a bug. */
+/** Limit on the rounds of querying hosts and recompiling the plan. A plan that needs more rounds indicates a bug. */
 const MAX_ROUNDS = 4
 
 /** Queries the hosts and compiles the plan, repeating until the plan needs no further information. */
@@ -60,7 +60,7 @@ export async function surveyHosts(
     for (const [key, value] of observed.facts) facts.set(key, value)
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
   }
-  throw new Error(`after ${MAX_ROUNDS} rounds of questions the plan still asks new ones`)
+  throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
 }
 
 /** Compiles the plan for empty hosts, or from earlier facts, without contacting hosts or reading secrets. */
@@ -79,5 +79,5 @@ export function surveyOffline(
       return { plan, facts, refs, unreachable: new Map(), findings: collectFindings(topology, products) }
     for (const ref of unread) facts.set(factKey(ref), null)
   }
-  throw new Error(`after ${MAX_ROUNDS} rounds of questions the plan still asks new ones`)
+  throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
 }

@@ -165,16 +165,16 @@ function choosePlaybookName(
 ): { readonly name: string; readonly nameFrom: string } {
   if (name !== undefined) return { name, nameFrom: 'the name that was given' }
   if (nameInAuditLog !== undefined)
-    return { name: nameInAuditLog, nameFrom: `the name under which ${address} was last worked on by runbook` }
+    return { name: nameInAuditLog, nameFrom: `the name that runbook last used on ${address}` }
   return {
     name: 'cluster',
-    nameFrom: 'made up: runbook has not worked on this host before; any name will do',
+    nameFrom: 'a default name, since runbook has not run on this host before; change it as you like',
   }
 }
 
 const AUDIT_LOG_LINES = 50
 
-/** Reads the administrator's password. If that fails, discovery continues without a login, and `why` gives the reason. */
+/** Reads the cluster administrator's password. If it is unreadable, returns the reason instead of throwing. */
 async function readAdminSecret(
   { admin, folder }: AdoptOptions,
   io: Io,
@@ -183,8 +183,8 @@ async function readAdminSecret(
     return { secret: await fetchSecrets([admin.password.secret], { env: io.env, folder }) }
   } catch (error) {
     if (!(error instanceof Quit)) throw error
-    const why = `nobody logged in, since ${admin.password.secret} could not be read`
-    return { secret: await fetchSecrets([], { env: io.env, folder }), why }
+    const loginSkipReason = `the login was skipped, because ${admin.password.secret} could not be read`
+    return { secret: await fetchSecrets([], { env: io.env, folder }), why: loginSkipReason }
   }
 }
 

@@ -34,7 +34,7 @@ export function readApprovalRules(
   playbook: string,
   io: Pick<Io, 'cwd'>,
 ): ApprovalRules | undefined {
-  if (base.startsWith('-')) throw new Quit('usage', `'${base}' is no branch`)
+  if (base.startsWith('-')) throw new Quit('usage', `'${base}' is not a valid branch name`)
   const folder = resolve(io.cwd, dirname(playbook))
   if (resolveCommit(folder, base) === undefined)
     throw new Quit(
@@ -51,7 +51,7 @@ export function parseApprovalRules(text: string, fileName: string): ApprovalRule
   const parsed = parseForeignYaml(text)
   if ('message' in parsed) throw new Quit('invalid', `${fileName}:${parsed.line}: ${parsed.message}`)
   const content: unknown = parsed.root?.value
-  const problem = findRulesProblem(content)
+  const problem = findApprovalFileProblem(content)
   if (problem === undefined) return content as ApprovalRules
   throw new Quit('invalid', `${fileName}: ${problem}`, 'docs/approvals.md has an example of approvals.yml')
 }
@@ -100,16 +100,16 @@ function toIdentities(entry: unknown): { readonly [kind: string]: unknown } {
   return isObject(entry) ? entry : { ssh: entry }
 }
 
-function findRulesProblem(content: unknown): string | undefined {
+function findApprovalFileProblem(content: unknown): string | undefined {
   if (!isObject(content)) return "expected a mapping with the keys 'people' and 'approvals'"
   const { people, approvals, selfApproval = false, ...others } = content
   const [unknownKey] = Object.keys(others)
   if (unknownKey !== undefined) return `unknown key '${unknownKey}'`
-  if (!isObject(people) || !isObject(approvals)) return "it needs 'people' and 'approvals'"
+  if (!isObject(people) || !isObject(approvals)) return "the keys 'people' and 'approvals' are both required"
   if (typeof selfApproval !== 'boolean') return "'selfApproval' must be true or false"
   return [
     ...Object.entries(people).map(([name, entry]) => findPersonProblem(name, entry)),
-    ...Object.entries(approvals).map(([name, rule]) => findRuleProblem(name, rule, people)),
+    ...Object.entries(approvals).map(([name, rule]) => findApprovalRuleProblem(name, rule, people)),
   ].find(problem => problem !== undefined)
 }
 
@@ -129,14 +129,14 @@ function findPersonProblem(name: string, entry: unknown): string | undefined {
   return undefined
 }
 
-function findRuleProblem(name: string, rule: unknown, people: object): string | undefined {
+function findApprovalRuleProblem(name: string, rule: unknown, people: object): string | undefined {
   if (!ruleNames.some(known => known === name)) return `unknown rule '${name}'`
   const { of: approvers, count } = isObject(rule) ? rule : { of: undefined, count: undefined }
   const isListedPerson = (person: unknown) => typeof person === 'string' && Object.hasOwn(people, person)
   if (!Array.isArray(approvers) || !approvers.every(isListedPerson))
-    return `'of' of ${name} must name people of this file`
+    return `in rule '${name}', 'of' must list names from 'people'`
   if (!Number.isInteger(count) || (count as number) < 1 || (count as number) > new Set(approvers).size)
-    return `'count' of ${name} must be from 1 to ${approvers.length}`
+    return `in rule '${name}', 'count' must be from 1 to ${approvers.length}`
   return undefined
 }
 

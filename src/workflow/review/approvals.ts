@@ -161,8 +161,8 @@ export interface RequiredApprovals {
 }
 
 /**
- * Reads the rules of the given base branch. Returns undefined if none is given and no approvals are needed.
- * @throws Quit 'unanswered' if the branch has no rules, or in CI if a rules file exists and no branch was given
+ * Reads the approval rules from the base branch. Returns undefined if no branch is given and no approvals are needed.
+ * @throws Quit if the branch has no rules, or if a CI job gives no branch although a rules file exists
  */
 export function findRequiredApprovals(
   args: ApprovalArgs,

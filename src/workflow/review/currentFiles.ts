@@ -20,7 +20,7 @@ interface PlannedFile {
   readonly isThere: boolean
   readonly isPrivate: boolean
   readonly after: string
-  /** Set if the step copies a local file. Plans do not contain such a file's text, so only its diff is saved. */
+  /** Set if the file is copied from this machine. The saved plan then stores only the file's diff, not its text. */
   readonly copy?: { readonly step: StepId; readonly path: string }
 }
 

@@ -8,14 +8,14 @@ import { getProperty } from '../../catalog/os/text.ts'
 export interface CustomCommandSimulation {
   /** Ids of the steps whose commands are assumed to succeed. */
   readonly taken: readonly string[]
-  /** Simulates the user-written commands. Must be tried before the simulators of the built-in products. */
+  /** Simulator for the playbook's own commands. It must take precedence over the simulators for Docker, UCP and DTR. */
   readonly model: CommandModel
 }
 
 const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
 const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
 
-/** Simulates user-written commands. An unknown command succeeds, and its step's checks pass from then on. */
+/** Simulates the playbook's own commands. A command that cannot be simulated is assumed to succeed and reach its step's goal. */
 export function simulateCustomCommands(
   plan: Plan,
   models: readonly CommandModel[],

@@ -5,11 +5,11 @@ import { Quit } from '../terminal/exit.ts'
 function runGit(folder: string, argv: readonly string[]) {
   const result = spawnSync('git', argv, { cwd: folder })
   if (result.error !== undefined) throw new Quit('usage', `git cannot be run: ${result.error.message}`)
-  const complaint = result.stderr.toString().trim()
-  // In containers the checkout often belongs to another user, which git refuses. Pass on git's message, which has the fix.
-  if (/dubious ownership|not a git repository/.test(complaint))
-    throw new Quit('usage', `git cannot read ${folder}: ${complaint}`)
-  return { output: result.status === 0 ? decodeText(result.stdout) : undefined, complaint }
+  const errorText = result.stderr.toString().trim()
+  // Git refuses a checkout that another user owns, as is common in containers. Show git's message, which explains the fix.
+  if (/dubious ownership|not a git repository/.test(errorText))
+    throw new Quit('usage', `git cannot read ${folder}: ${errorText}`)
+  return { output: result.status === 0 ? decodeText(result.stdout) : undefined, complaint: errorText }
 }
 
 /** Runs git in a folder. Returns its output, or undefined if it fails. @throws Quit if git cannot read the folder */
@@ -19,11 +19,11 @@ export function readGit(folder: string, argv: readonly string[]): string | undef
 
 /** Runs git in a folder and returns its output. @throws Quit if git fails */
 export function requireGitOutput(folder: string, argv: readonly string[]): string {
-  const { output, complaint } = runGit(folder, argv)
+  const { output, complaint: errorText } = runGit(folder, argv)
   if (output !== undefined) return output
   throw new Quit(
     'usage',
-    `git ${argv.join(' ')} failed in ${folder}: ${complaint}`,
+    `git ${argv.join(' ')} failed in ${folder}: ${errorText}`,
     'the checkout may be partial or damaged: clone it again, with its whole history',
   )
 }

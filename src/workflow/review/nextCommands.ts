@@ -11,7 +11,7 @@ export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: st
   if (recipes.includes('power-cut')) return [`runbook apply ${file}${withoutFlag}`]
   const recoveries = recipes.map(commandOf)
   const states = report.health.map(({ state }) => state)
-  // `apply` is refused without a majority, so the recovery commands come first.
+  // If a quorum has lost its majority, suggest the recovery commands first, because `apply` would refuse to run.
   if (states.includes('lost')) return [...recoveries, ...suggestPlanCommands(report, file + withoutFlag)]
   const isDegraded = states.includes('degraded')
   const isBackedUp = !report.rows.some(({ item, state }) => item === 'backup' && state === 'degraded')
@@ -24,7 +24,7 @@ export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: st
     ...(isDegraded || isBackedUp ? [] : [`runbook backup create ${file}`]),
   ]
   const [overdueDrill] = report.overdue ?? []
-  // An overdue recovery drill is suggested only if the cluster is healthy, and only as a harmless `drill plan`.
+  // Suggest an overdue recovery drill only for a healthy cluster, and suggest `drill plan`, which changes nothing.
   return commands.length === 0 && overdueDrill !== undefined && getOverallState(report) === 'ok'
     ? [`runbook drill plan ${overdueDrill.file} --mode live`]
     : commands

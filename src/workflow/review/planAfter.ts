@@ -17,8 +17,8 @@ import { readCurrentFiles } from './currentFiles.ts'
 import { createSimulatedHosts, createSimulatedWorld } from './rehearsal.ts'
 
 /**
- * Plans a playbook for simulated hosts in the state that an earlier playbook leaves, and reads the files that will change.
- * @throws Quit if a product of the earlier playbook cannot be installed on simulated hosts
+ * Applies an earlier playbook to simulated hosts, then plans the current playbook against those hosts.
+ * @throws Quit if the earlier playbook cannot be applied to simulated hosts
  */
 export async function planAfter(
   playbook: ValidPlaybook,
@@ -38,7 +38,9 @@ export async function planAfter(
   const facts = new Map(observed.facts)
   assumeChecksInPlace(facts, corrections)
   const before = addPlaybookFindings(surveyOffline(earlier.topology, earlier.digest, products), earlier)
-  const unverifiable = listNewDeletions(observed.plan, before.plan).filter(check => checkHolds(check, facts))
+  const unverifiable = listNewIrreversibleGoals(observed.plan, before.plan).filter(check =>
+    checkHolds(check, facts),
+  )
   for (const check of unverifiable) facts.delete(factKey(check))
   const isCorrected = corrections.length + unverifiable.length > 0
   const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan
@@ -47,10 +49,10 @@ export async function planAfter(
 }
 
 /**
- * Returns the goals of the user-defined irreversible steps that the earlier plan lacks. Simulated hosts hold no real
- * data, so they cannot show whether such a step would delete something.
+ * Returns the goals of newly added irreversible user-defined steps. A simulation has no real data, so it cannot tell whether
+ * these steps would delete anything.
  */
-function listNewDeletions(plan: Plan, earlier: Plan): readonly Check[] {
+function listNewIrreversibleGoals(plan: Plan, earlier: Plan): readonly Check[] {
   const listGoals = ({ steps }: Plan): readonly Check[] =>
     steps.flatMap(step => (isPlaybookAction(step) && step.risk === 'irreversible' ? step.goal : []))
   const earlierGoals = new Set(listGoals(earlier).map(check => canonicalJson(check)))

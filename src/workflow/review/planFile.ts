@@ -39,7 +39,7 @@ export function buildSavedPlan(
     readonly at?: string
     readonly hostKeys?: { readonly [host: string]: string }
     readonly after?: string
-    /** The findings of the previously applied playbook (`after`). */
+    /** The findings of the previously applied version of the playbook. */
     readonly earlierFindings?: readonly Finding[]
     readonly paces?: Paces
     readonly rehearsed?: RehearsalResult
@@ -202,7 +202,7 @@ export function saveDocument(file: string, text: string, io: Io): void {
   if (firstCharacter !== '' && firstCharacter !== '{')
     throw new Quit(
       'usage',
-      `${file} is there already, and is neither a saved plan nor a snapshot`,
+      `${file} already exists, and is neither a saved plan nor a snapshot`,
       'name another file',
     )
   writeOutputFile(file, text, io)

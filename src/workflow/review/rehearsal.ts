@@ -54,7 +54,7 @@ export function createProgressPrinter(io: Pick<Io, 'err'>): NonNullable<FaultSam
   return (finished, total) => {
     if (performance.now() - lastPrintMs < PROGRESS_INTERVAL_MS) return
     lastPrintMs = performance.now()
-    io.err(`rehearsing: ${finished} of ${total} failures\n`)
+    io.err(`rehearsing: ${finished} of ${total} injected failures tested\n`)
   }
 }
 
@@ -75,8 +75,8 @@ export async function createSimulatedHosts(
 }
 
 /**
- * Applies an earlier playbook to simulated hosts. That playbook works on real hosts, so a custom step that fails here
- * needs something that is not simulated. Such a step is skipped and its goal is assumed to be met.
+ * Applies an earlier playbook to simulated hosts. A user-defined step that fails there is skipped and assumed to have
+ * succeeded, because it probably depends on something that is not simulated.
  */
 async function applyEarlierPlaybook(
   playbook: ValidPlaybook,
@@ -125,12 +125,12 @@ async function applyEarlierPlaybook(
   }
 }
 
-/** Returns an environment in which the planner queries a copy of the simulated hosts instead of real hosts. */
+/** Returns an environment for planning against a copy of the simulated hosts instead of real hosts. */
 export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simulation): World {
   const stage = createSimulationStage(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(structuredClone(simulation), stage.models, clock)
-  const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
+  const ask = (): Promise<never> => Promise.reject(new Error('planning must not prompt the operator'))
   return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
 }
 
@@ -144,8 +144,8 @@ export async function surveySimulated(playbook: ValidPlaybook, simulation: Simul
 }
 
 /**
- * Runs the plan on simulated hosts: once without failures, then once for each sampled failure.
- * @throws Quit if the plan does not fit these hosts, or if the run without failures fails
+ * Runs the plan on simulated hosts: once normally, then once for each injected failure.
+ * @throws Quit if the plan does not match these hosts, or if the normal run fails
  */
 export async function rehearsePlan(
   playbook: ValidPlaybook,

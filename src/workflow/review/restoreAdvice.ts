@@ -1,7 +1,7 @@
 import type { StatusReport } from '../../views/status.ts'
 import { prependOrReplaceFinding, type Restorable } from '../reach/restorable.ts'
 
-/** Adds to a status report that a backup of the lost data exists, and suggests restoring it instead of reinstalling. */
+/** If a backup of the lost data exists, changes the status report to suggest a restore instead of a reinstall. */
 export function adviseRestore(report: StatusReport, restorable: Restorable | undefined): StatusReport {
   if (restorable === undefined) return report
   const { next, recipe } = restorable

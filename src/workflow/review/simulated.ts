@@ -36,7 +36,7 @@ export async function simulateCluster(
   const connect = connectTwin(simulation, models, clock)
   const served = await serveTwin(options.spoil?.(connect) ?? connect, Object.values(topology.hosts))
   const detour = {
-    // A caller that does not know the host names yet connects by address.
+    // If the host's name is not in the playbook, find the simulated host by its address.
     at: (host: Host) =>
       served.at(topology.hosts[host.name] ? host : { ...host, name: findHostNameByAddress(topology, host) }),
     options: { knownHosts: served.knownHosts, privateKeys: [served.clientKey], agent: false as const },

@@ -41,7 +41,7 @@ export function resolveApplyInput(
   return { playbook: args.file, ...(args.plan !== undefined && { saved: loadSavedPlan(args.plan, io) }) }
 }
 
-/** Throws with a list of differences unless the fresh plan equals the saved plan, so an edited plan file cannot add actions. */
+/** Throws if a freshly made plan differs from the saved plan, and lists the differences. This also rejects edited plan files. */
 export function requireSamePlan(saved: SavedPlan, current: SavedPlan): void {
   if (saved.digest === current.digest) return
   if (saved.level === 'offline') {
@@ -69,14 +69,18 @@ export function describePlanChanges(saved: SavedPlan, current: SavedPlan, paint:
     .sort()
   const stepChanges = comparePlans(saved.plan, current.plan)
   return [
-    ...(saved.plan.from.playbook === current.plan.from.playbook ? [] : ['the playbook was changed since']),
+    ...(saved.plan.from.playbook === current.plan.from.playbook
+      ? []
+      : ['the playbook was changed since then']),
     ...(formatSelection(saved) === formatSelection(current)
       ? []
-      : [`chosen with --only: ${formatSelection(saved)} then, ${formatSelection(current)} now`]),
-    ...(changedHosts.length === 0 ? [] : [`moved since: ${changedHosts.join(', ')}`]),
+      : [`--only changed from ${formatSelection(saved)} to ${formatSelection(current)}`]),
+    ...(changedHosts.length === 0 ? [] : [`hosts that changed: ${changedHosts.join(', ')}`]),
     ...formatChangedFacts(new Map(Object.entries(saved.facts)), new Map(Object.entries(current.facts))),
     ...(arePlansEqual(stepChanges) ? [] : [renderPlanDiffText(stepChanges, paint).trimEnd()]),
-    ...(saved.tool === current.tool ? [] : [`it was made by runbook ${saved.tool}, this is ${current.tool}`]),
+    ...(saved.tool === current.tool
+      ? []
+      : [`the plan was made by runbook ${saved.tool}, but this is runbook ${current.tool}`]),
     '',
   ].join('\n')
 }

@@ -15,7 +15,7 @@ import { reportSupportDates } from './support.ts'
 import { exits } from '../terminal/exit.ts'
 import type { Survey } from '../reach/survey.ts'
 
-/** Returns 0 if healthy (even with drift), 20 for a lost majority, 11 for an unreachable host, otherwise 18. */
+/** Returns the exit code of `runbook status`. A healthy cluster gives 0, even if it differs from the playbook. */
 export function statusExitCode(report: StatusReport): number {
   const state = getOverallState(report)
   if (state === 'ok') return exits.ok
@@ -63,7 +63,7 @@ export async function buildStatusReport(
     quorums: computeMargins(plan.quorums, facts),
     drift: forecastPlan(plan, planned).flatMap(({ step: id, will, changedBy, because }) => {
       const step = steps.get(id)
-      // Steps that always run, or that only react to another step's change, do not mean that a host differs from the playbook.
+      // Do not report a step as drift if it always runs, or runs only in reaction to another step's change.
       const isAsWanted = will === 'hold' || changedBy !== undefined || because !== undefined
       return isAsWanted || step === undefined || step.opaque ? [] : [{ step: id, title: step.title, will }]
     }),

@@ -20,7 +20,7 @@ const sectionByProduct: { readonly [product: string]: SupportedProduct } = {
   DTR: 'dtr',
 }
 
-/** Reports when the vendor's support ends. This is never an error, so that monitoring does not start failing on that date. */
+/** Reports the end-of-support dates of the installed software. A passed date is never an error, so monitoring keeps passing. */
 export function reportSupportDates(
   topology: Topology,
   health: readonly ProductHealth[],
@@ -33,7 +33,7 @@ export function reportSupportDates(
     if (section === undefined) continue
     const ends = versions.map(version => findEndOfSupport(section, version, topology.support))
     for (const end of new Map(ends.map(entry => [entry.line, entry])).values()) {
-      // Without UCP the host may run Docker's community engine, which has no vendor dates. Report only dates set in the playbook.
+      // Without UCP, Docker may be the community edition, which has no support dates. Use only a date from the playbook.
       const hasOverride = topology.support?.some(own => own.product === section && own.line === end.line)
       if (section === 'docker' && !topology.ucp && hasOverride !== true) continue
       rows.push(buildEndOfSupportRow(product, end, nowMs))
@@ -50,7 +50,7 @@ function buildEndOfSupportRow(
 ): StatusRow {
   const row = { item: `${product} support`, state: 'ok' } as const
   if (endDate === undefined || source === undefined) {
-    const laterNote = laterRelease ? `; that of ${laterRelease.line} is ${laterRelease.ends}` : ''
+    const laterNote = laterRelease ? `; support for ${laterRelease.line} ends ${laterRelease.ends}` : ''
     return { ...row, detail: `${release}: no date published${laterNote}` }
   }
   const daysLeft = daysUntil(endDate, nowMs)
@@ -61,16 +61,17 @@ function buildEndOfSupportRow(
 function checkSupportEnd(
   product: string,
   section: SupportedProduct,
-  { line, later, ...own }: SupportEnd,
+  { line, later: laterRelease, ...own }: SupportEnd,
   dates: Topology['support'],
   nowMs: number,
 ): readonly Finding[] {
-  const { ends, source } = own.ends === undefined ? (later ?? own) : own
+  const { ends, source } = own.ends === undefined ? (laterRelease ?? own) : own
   if (ends === undefined || source === undefined) return []
   const days = daysUntil(ends, nowMs)
   if (days >= NOTE_DAYS) return []
   const when = days < 0 ? `ended on ${ends}` : `ends in ${days} days, on ${ends}`
-  const limit = own.ends === undefined && later ? ` at the latest, with that of ${later.line}` : ''
+  const limit =
+    own.ends === undefined && laterRelease ? ` at the latest, with that of ${laterRelease.line}` : ''
   // Do not suggest a release line whose support also ends soon.
   const day = new Date(nowMs + NOTE_DAYS * DAY_MS).toISOString().slice(0, 10)
   const next = listLinesSupportedAfter(section, line, day, dates)

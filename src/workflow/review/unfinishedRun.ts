@@ -7,7 +7,7 @@ import type { StatusReport } from '../../views/status.ts'
 import type { Survey } from '../reach/survey.ts'
 import { isExecId, hasHolderExited } from '../runs/lock.ts'
 
-/** Adds the run that holds the host locks to a status report. If that run was interrupted, suggests only resuming it. */
+/** Adds to a status report which run has locked the hosts. If that run was interrupted, the report suggests resuming it. */
 export function addUnfinishedRun(
   report: StatusReport,
   { before }: Pick<Survey, 'before'>,

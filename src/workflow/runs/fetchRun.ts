@@ -22,8 +22,8 @@ export async function connectToPlaybookHosts(
   return { playbook, sessions }
 }
 
-/** Yields the hosts and run ids under which a copy of a run's journal may be stored, most likely first. */
-async function* listCopies(
+/** Runs copy their journals to the hosts. Yields the host and run id of each copy worth trying, most likely first. */
+async function* listJournalCopies(
   host: string,
   { topology }: ValidPlaybook,
   sessions: Sessions,
@@ -37,7 +37,7 @@ async function* listCopies(
     for (const { host: reachable } of (await readLeases(others, sessions)).seen) yield [reachable, run]
     return
   }
-  // Try the run that last locked this host first. Sorting by id is unreliable, since ids come from different machines' clocks.
+  // Try the run that last locked this host first. Run ids do not reliably show the newest run, because clocks differ.
   const ids = [...(await listReplicas(host, sessions))].reverse()
   for (const id of ids.sort((a, b) => Number(b === run) - Number(a === run))) yield [host, id]
 }
@@ -51,8 +51,8 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
   const otherNames = new Set<string>()
   let damaged: { readonly id: string; readonly message: string } | undefined
   try {
-    for await (const [host, id] of listCopies(named, playbook, sessions)) {
-      // Another host may have the damaged run whole. An older run must not take its place.
+    for await (const [host, id] of listJournalCopies(named, playbook, sessions)) {
+      // Another host may have an intact copy of the damaged run. Never fall back to an older run.
       if (damaged && damaged.id !== id) break
       const download = async (part: string): Promise<Buffer | undefined> => {
         try {

@@ -1,6 +1,6 @@
 import type { Run } from '../../run/fold.ts'
 
-/** Lists the commands that the operator can choose from after a run ended with a step whose outcome is unknown. */
+/** Returns the operator's options after a run in which it is unknown whether a step completed. */
 export function formatInDoubtAdvice({ steps }: Pick<Run, 'steps'>, id: string): string {
   const [step, stepRun] = [...steps].find(([, { state, failure }]) => state === 'in-doubt' && failure) ?? []
   // An interrupted step has no command still running, so the usual advice to resume is enough.

@@ -196,28 +196,28 @@ function createLockedError(blocked: HostLease): Quit {
 function suggestUnlock({ host, state, holder }: HostLease): string {
   const runId = holder?.run ?? ''
   if (state === 'frozen')
-    return "ask who froze it; then runbook lock release FILE ends it, and --despite-freeze 'WHY' lets one run through"
+    return "ask the person who froze the host; then end the freeze with runbook lock release FILE, or override it for one run with --despite-freeze 'WHY'"
   // Waiting is pointless if the holder was a process on this machine that has just been killed.
   const isAbandoned =
     state === 'interrupted' || (state === 'held' && holder !== undefined && hasHolderExited(holder))
   if (!isAbandoned)
-    return `wait with --lock-timeout 10m; a holder that is silent for ${STALE_SECONDS} s counts as gone; runbook lock status FILE`
+    return `wait with --lock-timeout 10m; a lock that is not renewed for ${STALE_SECONDS} s is stale; for details: runbook lock status FILE`
   if (isExecId(runId))
     return 'a `runbook exec` was killed while it held the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
-    return `that drill is not over. One of: runbook drill resume ${runId} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
-  return `that run is not over. One of: runbook resume ${runId} | runbook resume --from-host ${host} FILE | runbook rollback ${runId} | runbook abandon ${runId}`
+    return `that drill is unfinished. Run one of: runbook drill resume ${runId} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
+  return `that run is unfinished. Run one of: runbook resume ${runId} | runbook resume --from-host ${host} FILE | runbook rollback ${runId} | runbook abandon ${runId}`
 }
 
 /** Describes a host's lease in one line. The fields come from the host, so control characters are removed. */
 export function formatLease({ host, state, holder, ageSeconds, leftSeconds }: HostLease): string {
   if (state === 'free' || holder === undefined) return `${host}: free`
   const expiry = leftSeconds === undefined ? '' : `, for another ${formatDuration(leftSeconds)}`
-  const exemptions = holder.allows === undefined ? '' : `, but for: ${holder.allows.join(', ')}`
+  const exemptions = holder.allows === undefined ? '' : `, except for: ${holder.allows.join(', ')}`
   const heartbeat =
     ageSeconds === undefined
       ? ', the host has rebooted since'
-      : `, last sign ${formatDuration(ageSeconds)} ago`
+      : `, last heartbeat ${formatDuration(ageSeconds)} ago`
   const timing = state === 'frozen' ? expiry + exemptions : heartbeat
   const status =
     state === 'frozen' ? 'frozen' : `${state} by run ${holder.run} of plan ${holder.plan.slice(0, 12)}`
@@ -245,7 +245,7 @@ export async function releaseRun(
       const help = 'stop that run first, or wait until its lock expires'
       throw new Quit('locked', `${formatLease(alive)}\nthe run that holds this lock is still active`, help)
     }
-    // A lock that an interrupted run left behind cannot be released directly, so take it over first.
+    // To release the locks of an interrupted run, this process must first acquire them.
     const lockedHosts = runLeases.map(lease => lease.host)
     const held = await lockHosts(lockedHosts, plan, sessions, { run: at.id, lockTimeoutSeconds: 0, io })
     await unlockHosts(held, 'released', result, io)

@@ -79,7 +79,7 @@ export async function requireNoLaterRun(
   const { seen: leases } = await readLeases(listHostsToLock(plan), sessions)
   const others = await Promise.all(
     leases.map(async ({ host, state, holder }) => {
-      // Skip hosts locked by an active or unfinished run. Those are reported later, when locking fails.
+      // Skip hosts that are still locked. The later attempt to lock them reports that conflict.
       if (state !== 'free' || holder === undefined || holder.run === at.id) return []
       const text = await (await sessions.to(host)).audit?.(AUDIT_LINES)
       const lines = (text ?? '').split('\n').flatMap(parseAuditLine)
@@ -151,7 +151,7 @@ export async function requireNewestCopy(
           ),
           `its changes may be gone; runbook plan ${origin.named} says what is left to do`,
         )
-      // The host's journal may be longer just because a crash lost local records. Only a new 'run-started' proves a resume.
+      // A crash can truncate the local journal, so only an extra 'run-started' event on the host proves a resume elsewhere.
       const isFurther =
         remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
         remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')
@@ -165,25 +165,26 @@ export async function requireNewestCopy(
   )
 }
 
-/** Throws unless the step's outcome is unknown, because `--assume` may only settle such steps. */
+/** Throws if the step's outcome is already known. `--assume` is only for steps that may or may not have completed. */
 export function requireInDoubt(run: Pick<StoredRun, 'at' | 'plan' | 'past'>, step: StepId): void {
   const { state, sent: wasSentToHost } = replayJournal(run).steps.get(step) ?? {}
   if (state === 'in-doubt' || state === 'running' || wasSentToHost === true) return
   const unfinishedStatus = state === 'failed' ? 'failed, and a resume runs it again' : 'never started'
   const status = state === 'done' ? 'is done' : unfinishedStatus
-  throw new Quit('usage', `${step} is not in doubt: it ${status}`, `runbook resume ${run.at.id}`)
+  throw new Quit(
+    'usage',
+    `the outcome of step ${step} is already known: it ${status}`,
+    `runbook resume ${run.at.id}`,
+  )
 }
 
-/** A host reports a finished command's result at once. A command with no result after this long counts as still running. */
+/** Time to wait for a host to report a command's result. Without a result by then, the command counts as still running. */
 const JOB_REPLY_MS = 10_000
 
 /** Commands checked concurrently per host. Kept low, because the SSH server may allow only a few sessions. */
 const PARALLEL_JOB_QUERIES = 8
 
-/**
- * Throws if a command of the run, or of one step, is still running on a host, or if a connected host cannot be asked.
- * Hosts that cannot be connected to are ignored. The result is reliable only while the hosts are locked.
- */
+/** Throws if one of the run's commands may still be running on a reachable host. Call it while the hosts are locked. */
 export async function requireNoRunningCommands(
   run: Pick<StoredRun, 'at' | 'plan' | 'past'>,
   sessions: Sessions,
@@ -205,7 +206,7 @@ export async function requireNoRunningCommands(
     try {
       return await Promise.race([timeout, attach()])
     } catch (error) {
-      // The session of a dry run cannot attach to a job, and starts nothing beside it.
+      // A dry run's read-only session cannot check the command. That is safe, because a dry run starts no commands.
       if (error instanceof ReadOnlyViolation) return false
       throw new Quit(
         'unreachable',

@@ -25,7 +25,7 @@ export function listOpenCommands(run: Pick<StoredRun, 'at' | 'plan' | 'past'>): 
   return listPossiblyStartedCommands(run).filter(({ step, op }) => steps.get(step.id)?.open === op)
 }
 
-/** Lists the unfinished commands, plus the later commands of the same batch, which a host may have started by itself. */
+/** Lists the commands that may be running: the unfinished ones, and those queued after them in a batch sent to a host. */
 export function listPossiblyStartedCommands(
   run: Pick<StoredRun, 'at' | 'plan' | 'past'>,
 ): readonly (OpenCommand & { readonly op: number })[] {

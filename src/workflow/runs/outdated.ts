@@ -16,7 +16,7 @@ import { packageVersion } from '../terminal/package.ts'
 import { hasUnresolvedSteps } from './openCommands.ts'
 import { type StoredRun, type RunOrigin, type PlanInputs, formatRunArgument } from './runFolder.ts'
 
-/** Returns the git branches that a plan has resolved to commits. */
+/** Lists the git branches that the plan uses, each with the commit that it pointed to at planning time. */
 export function listPinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
   return refs.flatMap(ref => {
     const commit = ref.fact === 'step.branch' ? getBranchCommit(ref, facts) : undefined
@@ -80,14 +80,14 @@ function formatPlaybookArgument({ named, playbook }: RunOrigin, cwd: string): st
 }
 
 /** Returns the command that replaces the rest of a failed run with a new plan. */
-function formatReplanCommand(started: StartedRun, cwd: string): string {
-  const { by: command } = started.origin
-  // A run that has left its hosts locked can only be replaced through `resume --replan`.
-  if (hasUnresolvedSteps(started) || (command !== undefined && command.verb !== 'backup'))
-    return `runbook resume ${formatRunArgument(started.at, cwd)} --replan`
+function formatReplanCommand(startedRun: StartedRun, cwd: string): string {
+  const { by: command } = startedRun.origin
+  // Suggest `resume --replan` if the run may have left hosts locked, or was started by a command other than apply or backup.
+  if (hasUnresolvedSteps(startedRun) || (command !== undefined && command.verb !== 'backup'))
+    return `runbook resume ${formatRunArgument(startedRun.at, cwd)} --replan`
   return command === undefined
-    ? formatApplyCommand(started, cwd)
-    : `runbook backup create ${formatPlaybookArgument(started.origin, cwd)}`
+    ? formatApplyCommand(startedRun, cwd)
+    : `runbook backup create ${formatPlaybookArgument(startedRun.origin, cwd)}`
 }
 
 /** Rebuilds the `apply` command that started a run, with its flags. */
@@ -102,38 +102,38 @@ export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): s
   ].join(' ')
 }
 
-function needsChangedInput({ steps }: Pick<Run, 'steps'>): boolean {
+function wasStoppedByChangedInput({ steps }: Pick<Run, 'steps'>): boolean {
   return [...steps.values()].some(
     ({ failure }) => failure?.why === 'interrupted' && failure.help === CHANGED_INPUT_HELP,
   )
 }
 
-/** True if a precondition failed before anything was changed. After a new plan, yet another plan would fail alike. */
-function couldNotBegin({ steps }: Pick<Run, 'steps'>): boolean {
+/** True if a step's precondition failed before the run had changed anything. */
+function failedBeforeAnyChange({ steps }: Pick<Run, 'steps'>): boolean {
   const states = [...steps.values()]
   return (
     states.some(({ failure }) => failure?.why === 'diverged') && states.every(({ how }) => how !== 'changed')
   )
 }
 
-/** True if a cluster was started and has not got its quorum back. */
-function hasFailedToAwake({ steps }: Pick<Run, 'steps'>): boolean {
+/** True if the run failed while waiting for a restarted swarm or DTR cluster to regain its quorum. */
+function hasClusterFailedToStart({ steps }: Pick<Run, 'steps'>): boolean {
   return [...steps].some(([id, { failure }]) => failure !== undefined && /^(docker|dtr)\.awake@/.test(id))
 }
 
-/** Returns a function that suggests another command after a failure that resuming the old plan would only repeat. */
+/** Returns a function that suggests a better command than `runbook resume` for failures that resuming would only repeat. */
 export function createFailureAdvisor(
-  started: StartedRun,
+  startedRun: StartedRun,
   cwd: string,
   isOutdated = false,
 ): (run: Run) => string | undefined {
   return run => {
     if (run.outcome !== 'failed')
-      return isOutdated && needsChangedInput(run) ? formatReplanCommand(started, cwd) : undefined
-    if (isOutdated || hasUnusableBackupArchive(run)) return formatReplanCommand(started, cwd)
-    if (hasUnresolvedSteps(started)) return undefined
-    const file = formatPlaybookArgument(started.origin, cwd)
-    if (hasFailedToAwake(run)) return `runbook recover ${file}`
-    return started.origin.winds && couldNotBegin(run) ? `runbook status ${file}` : undefined
+      return isOutdated && wasStoppedByChangedInput(run) ? formatReplanCommand(startedRun, cwd) : undefined
+    if (isOutdated || hasUnusableBackupArchive(run)) return formatReplanCommand(startedRun, cwd)
+    if (hasUnresolvedSteps(startedRun)) return undefined
+    const file = formatPlaybookArgument(startedRun.origin, cwd)
+    if (hasClusterFailedToStart(run)) return `runbook recover ${file}`
+    return startedRun.origin.winds && failedBeforeAnyChange(run) ? `runbook status ${file}` : undefined
   }
 }

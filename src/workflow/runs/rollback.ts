@@ -45,7 +45,7 @@ export async function rollBackIfRequested(
     io.err(`--on-failure rollback: nothing was undone, because commands of run ${run} may still be running\n`)
     return code
   }
-  io.err(`--on-failure rollback: undoing what ${run} changed\n`)
+  io.err(`--on-failure rollback: undoing what run ${run} changed\n`)
   try {
     const rollback = await undoRun({ ...args, run, yes: true }, io)
     if (rollback.undone === 0) {
@@ -65,7 +65,7 @@ export async function rollBackIfRequested(
 
 function describeRollbackLimit({ id, title, risk }: Step): string {
   return risk === 'irreversible'
-    ? `point of no return: nothing undoes "${title}" (${id}), nor what came before it\n`
+    ? `point of no return: "${title}" (${id}) and the steps before it cannot be undone\n`
     : `rollback stops at "${title}" (${id}): the step has no undo, so it stays in place with the steps before it\n`
 }
 
@@ -113,7 +113,7 @@ export async function undoRun(
     await requireNoRunningCommands(storedRun, sessions)
     const observed = await readFactsFromHosts(refs, world, sessions)
     requireReachable(observed)
-    await showAndConfirm(plan, observed.facts, args, io)
+    await showAndConfirmRollback(plan, observed.facts, args, io)
     const at = createRunFolder(runsDir, plan, { ...origin, winds: [old.id] }, world.clock.now())
     const code = await runLocked({
       plan,
@@ -152,14 +152,14 @@ export async function undoRun(
 function refuseRollback({ at }: StoredRun, { outcome }: Run, io: Io): never {
   throw new Quit(
     'refused',
-    `run ${at.id} can only go forward`,
+    `run ${at.id} cannot be rolled back`,
     outcome === 'done'
       ? 'the run is complete: edit the playbook to describe the state you want, and apply it'
       : `runbook resume ${formatRunArgument(at, io.cwd)}`,
   )
 }
 
-async function showAndConfirm(plan: Plan, facts: Facts, args: RollbackArgs, io: Io): Promise<void> {
+async function showAndConfirmRollback(plan: Plan, facts: Facts, args: RollbackArgs, io: Io): Promise<void> {
   const report: PlanReport = {
     plan,
     digest: digest(plan),

@@ -12,7 +12,7 @@ import { requireSupportedPlatform } from '../terminal/platform.ts'
 import { RUNS_DIR } from '../terminal/options.ts'
 import { packageVersion } from '../terminal/package.ts'
 
-/** Contents of run.json: how a run was started and how its hosts are reached. A resume needs this besides the plan. */
+/** Contents of run.json, which records how a run was started and how to reach its hosts, so that the run can be resumed. */
 export interface RunOrigin {
   readonly format: 'runbook.run/1'
   /** Absolute path of the playbook. Files and secrets are relative to its folder. */
@@ -27,13 +27,13 @@ export interface RunOrigin {
   readonly prune?: true
   readonly mayFail?: number
   readonly set?: readonly string[]
-  /** The command that made the plan. Absent for `apply`. */
+  /** The command that made the plan. Undefined means `runbook apply`. */
   readonly by?: PlanCommand
-  /** What the plan was made from, to detect later edits. Absent in rollbacks, migrations and runs of older versions. */
+  /** Fingerprints of the plan's inputs, to detect later edits. Rollbacks, migrations and runs of older versions have none. */
   readonly inputs?: PlanInputs
 }
 
-/** The inputs of a plan. A resume compares them with their current values, since operators often edit them after a failure. */
+/** Fingerprints of a plan's inputs. `runbook resume` uses them to detect that the inputs were edited after a failure. */
 export interface PlanInputs {
   /** Digest of the playbook and the files that it names. */
   readonly playbook: Digest
@@ -50,7 +50,7 @@ export type PlanCommand =
       readonly verb: 'migrate'
       readonly way: 'cutover' | 'back'
       readonly to: string
-      /** Used only by runs of older versions. Newer runs store this in `options`. */
+      /** The `--except` flag as older versions of runbook stored it. Newer versions store it in `options`. */
       readonly except?: string
       readonly options?: MigrationOptions
     }
@@ -115,7 +115,6 @@ export function readRunFiles({ folder }: RunFolder): { readonly plan: string; re
   return { plan: file('plan.json'), run: file('run.json') }
 }
 
-/** Deletes the folder of a run that never started. */
 export function discardRun({ folder, journal }: RunFolder): void {
   if (!existsSync(journal)) rmSync(folder, { recursive: true, force: true })
 }
@@ -203,7 +202,7 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
 /** Number of recent runs that are searched for unfinished ones. */
 const RECENT_RUNS = 50
 
-/** Returns the newest run's id. Throws if another playbook has an unfinished run, because the user may mean that run. */
+/** Returns the id of the newest run. Throws if that choice is ambiguous because another playbook has an unfinished run. */
 function findDefaultRunId(runsDir: string): string | undefined {
   const startedIds = new Set(listRunIds(runsDir))
   const all = existsSync(runsDir) ? readdirSync(runsDir).sort() : []
@@ -248,7 +247,7 @@ export function markAbandoned({ folder }: RunFolder): void {
   try {
     writeFileSync(join(folder, ABANDONED_MARKER), '', { mode: 0o600 })
   } catch {
-    // The folder may belong to another user. The marker is only a convenience, so failing to write it is harmless.
+    // Ignore write errors: the run's folder may belong to another user, and nothing depends on the "abandoned" file.
   }
 }
 
@@ -301,14 +300,11 @@ function readJsonOfFormat(path: string, format: string): unknown {
   return content
 }
 
-/**
- * Creates a private folder for a run or drill and returns its name, which is the id ('20260102-150405-dtr-ha-1c07e').
- * Ids sort by time, even after the clock was set back. The suffix is a counter plus random digits, because hosts
- * identify jobs by this id and two machines may start in the same second.
- */
+/** Creates a private folder for a run or drill, and returns its name, which serves as the id: '20260102-150405-dtr-ha-1c07e'. */
 export function createIdFolder(parentFolder: string, label: string, nowMs: number): string {
   requireSupportedPlatform()
   mkdirSync(parentFolder, { recursive: true, mode: 0o700 })
+  // Ids must sort by time, so never use a timestamp before that of the newest id, even if the clock was set back.
   const newestMs = Math.max(...readdirSync(parentFolder).map(parseIdTime))
   const stamp = new Date(newestMs >= nowMs + 1000 ? newestMs + 1000 : nowMs)
     .toISOString()
@@ -318,6 +314,7 @@ export function createIdFolder(parentFolder: string, label: string, nowMs: numbe
   const name = `${stamp}-${label.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-`
   for (;;) {
     const number = readdirSync(parentFolder).filter(other => other.startsWith(name)).length + 1
+    // Hosts identify commands by the run id, so add random digits in case two machines start in the same second.
     const id = `${name}${number}${randomBytes(2).toString('hex')}`
     try {
       mkdirSync(join(parentFolder, id), { mode: 0o700 })

@@ -43,7 +43,7 @@ export interface JournaledRun {
   readonly sessions: Sessions
   readonly output: OutputKind
   readonly verbose?: boolean
-  /** The plan as it was shown. Absent for a resumed run. */
+  /** The plan report that the user was shown before the run. Absent for a resumed run. */
   readonly report?: PlanReport
   readonly parallel: number
   /** Sends steps to a host one at a time instead of in batches. */
@@ -58,15 +58,15 @@ export interface JournaledRun {
   readonly io: Io
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: string; readonly done: boolean }
-  /** Hosts that still have the records of all jobs that this run started on them. */
+  /** For a resumed run: the hosts that still remember every command that the run has sent them. */
   readonly continued?: ReadonlySet<string>
   /** Keeps the host locks alive. Absent if the plan changes nothing and therefore needs no locks. */
   readonly guard?: LeaseHooks
 }
 
-/** Callbacks that keep a run's lease alive and replicate its journal. */
+/** Callbacks that renew a run's host locks and copy its journal to the hosts. */
 export interface LeaseHooks {
-  /** Sends a heartbeat. Returns a host whose lease was lost, if any. */
+  /** Renews the host locks. If the lock on a host was lost, returns that host's name. */
   readonly beat: () => Promise<string | undefined>
   /** Copies a journal record to the hosts. `isIntent` is true if the record announces a command that is about to be sent. */
   readonly keep: (record: Uint8Array, isIntent: boolean) => void
@@ -95,7 +95,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const display = await openDisplay(job)
   const startedMs = world.clock.now()
   const interrupt = handleSignals(job, journal, display)
-  const heartbeat = startHeartbeat(job, display)
+  const heartbeat = startLockRenewal(job, display)
   const startedOps: Event[] = past?.events.filter(event => event.kind === 'op-started') ?? []
   const emit = (event: Event): void => {
     const record = journal.append(event)
@@ -139,7 +139,7 @@ function handleSignals({ io, next }: JournaledRun, journal: Journal, display: Di
   return handleInterrupts(
     signal =>
       display.say(
-        `${signal === 'SIGINT' ? 'Ctrl-C' : signal}: stops once the running steps end; again: stops now`,
+        `${signal === 'SIGINT' ? 'Ctrl-C' : signal}: stops once the running steps end; repeat it to stop immediately`,
       ),
     signal => {
       journal.close()
@@ -152,12 +152,12 @@ function handleSignals({ io, next }: JournaledRun, journal: Journal, display: Di
   )
 }
 
-function startHeartbeat({ guard: leaseHooks }: JournaledRun, display: Display) {
+function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display) {
   const leaseLost = new AbortController()
   const onResult = (lostHost: string | undefined): void => {
     if (lostHost === undefined || leaseLost.signal.aborted) return
     leaseLost.abort()
-    display.say(`${lostHost} was taken by somebody else: nothing more is begun`)
+    display.say(`someone else has taken the lock on ${lostHost}, so no further step will start`)
   }
   const timer = setInterval(
     () => void leaseHooks?.beat().then(onResult, () => undefined),
@@ -204,7 +204,7 @@ async function printSummary(
     run,
     tookSeconds: (world.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // For a resumed run, the forecast from its first start is gone, so only the commands are compared with the plan.
+    // Compare the executed commands with the plan. A resumed run passes no forecast, because its original one was not saved.
     fidelity: compareRunWithPlan(
       plan,
       startedOps,

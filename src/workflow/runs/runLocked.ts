@@ -57,7 +57,7 @@ export function listHostsToLock(plan: Plan): readonly HostName[] {
   return listInvolvedHosts(plan).filter(host => plan.without?.hosts.includes(host) !== true)
 }
 
-/** File that is written beside a run's journal copy on the hosts. It holds the id of the run that replaced that run. */
+/** Name of the file that marks a run as replaced on the hosts. The file contains the id of the newer run. */
 export const REPLACED_MARKER = 'wound.kept'
 
 /** Maximum wait at the end of a run for the journal to be copied to the hosts. */
@@ -65,7 +65,7 @@ const SETTLE_MS = 5_000
 
 const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms).unref())
 
-/** Host state up to this age is not read again after locking, provided that nobody else locked a host in between. */
+/** Maximum age at which the host state from planning is reused after locking, instead of being read again. */
 const REUSE_FACTS_MS = 20_000
 
 /** Locks the hosts, reads them again, runs the plan and releases the hosts. Returns the exit code. */
@@ -113,7 +113,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
   return exits.locked
 }
 
-/** Hosts keep working through a batch of commands unattended, so check after locking that no earlier command still runs. */
+/** Throws if a command of the resumed or replaced run is still running. Hosts keep executing after runbook disconnects. */
 async function requireEarlierCommandsEnded(job: LockedRun, journal: JournalContents | undefined) {
   const { at: runFolder, plan, assume, sessions } = job
   if (assume && journal) {
@@ -138,7 +138,7 @@ function startJournalReplication(job: LockedRun, pastJournal: JournalContents | 
   return replica
 }
 
-/** Marks the replaced runs on the hosts, so that another machine cannot resume its own copy of them. */
+/** Records on the hosts which earlier runs this run replaces, so that no other machine can resume them. */
 function markReplacedRuns(job: LockedRun): readonly JournalReplica[] {
   const { at: runFolder, continues: replacedIds = [], scope: lockedHosts, sessions } = job
   return replacedIds.map(replacedId => {
@@ -149,8 +149,8 @@ function markReplacedRuns(job: LockedRun): readonly JournalReplica[] {
 }
 
 /**
- * Reads the facts under the lock, because the hosts may have changed since planning. Recent facts are reused if no
- * other controller has held the hosts and the facts cannot change on their own.
+ * Reads the hosts' state again after locking, because it may have changed since planning. Skips the read if the earlier
+ * state is recent and cannot have changed.
  */
 async function readFactsUnderLock(
   refs: readonly FactRef[],
@@ -209,34 +209,37 @@ async function lockScope(job: LockedRun): Promise<LockedHosts> {
 }
 
 /**
- * Releases the hosts. They stay blocked for other runs if commands may still be running, if a rollback follows, or if
- * this run failed to replace an unresolved run.
+ * Releases the host locks at the end of a run. The hosts stay blocked for other runs if:
+ * - commands may still be running,
+ * - a rollback follows, or
+ * - the interrupted run that this run should have replaced is still unfinished.
  */
 async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Promise<LeaseEndResult> {
   const { io, onFailure } = job
   const staysBlocked =
     (code === exits.failed && onFailure === 'rollback') || (code !== exits.ok && hasUnresolvedSteps(job))
   const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
-  const unreplaced = findUnreplacedRun(job)
+  const runToReplace = findRunToReplace(job)
   const ended = await unlockHosts(
     held,
-    staysBlocked || unreplaced !== undefined ? 'left' : 'released',
+    staysBlocked || runToReplace !== undefined ? 'left' : 'released',
     result,
     io,
   )
-  if (unreplaced === undefined || ended.lost.length > 0) return ended
-  const lockOptions = { run: unreplaced.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
-  // Hand the locks back to the earlier run, one host at a time, so that an unreachable host does not affect the others.
+  if (runToReplace === undefined || ended.lost.length > 0) return ended
+  const lockOptions = { run: runToReplace.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
+  // Return the locks to the interrupted run. Handle each host separately, so that an unreachable host cannot block the
+  // others.
   await Promise.allSettled(
     job.scope.map(async host =>
-      unlockHosts(await lockHosts([host], unreplaced.plan, job.sessions, lockOptions), 'left', result, io),
+      unlockHosts(await lockHosts([host], runToReplace.plan, job.sessions, lockOptions), 'left', result, io),
     ),
   )
   return ended
 }
 
 /** Returns the interrupted run that this run was meant to replace, if this run failed before it could start. */
-function findUnreplacedRun({ at: runFolder, continues: replacedIds }: LockedRun): StoredRun | undefined {
+function findRunToReplace({ at: runFolder, continues: replacedIds }: LockedRun): StoredRun | undefined {
   const [earlierId] = replacedIds ?? []
   if (earlierId === undefined || existsSync(runFolder.journal)) return undefined
   const earlierRun = loadRun(dirname(runFolder.folder), earlierId)
@@ -255,17 +258,19 @@ function findUnapprovedSteps(
   facts: Facts,
   approvedForecasts: PlanReport['outlooks'],
 ): readonly Step[] {
-  const doneInPlan = new Set(approvedForecasts.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])))
-  const runsNow = new Set(
+  const shownAsDoneIds = new Set(
+    approvedForecasts.flatMap(({ step, will }) => (will === 'hold' ? [step] : [])),
+  )
+  const willRunNowIds = new Set(
     forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? [step] : [])),
   )
-  return plan.steps.filter(({ id }) => doneInPlan.has(id) && runsNow.has(id))
+  return plan.steps.filter(({ id }) => shownAsDoneIds.has(id) && willRunNowIds.has(id))
 }
 
 interface LockAndRunOptions extends Partial<
   Pick<LockedRun, 'lockTimeout' | 'despiteFreeze' | 'continues' | 'onFailure'>
 > {
-  /** The products that the plan was compiled from. */
+  /** The software modules (such as Docker, UCP and DTR) that contributed steps to the plan. */
   readonly of: readonly Product[]
 }
 
@@ -273,10 +278,10 @@ interface LockAndRunOptions extends Partial<
 export async function lockAndRun(
   { topology, digest: playbook }: Pick<ValidPlaybook, 'topology' | 'digest'>,
   { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
-  { lockTimeout, despiteFreeze, continues, onFailure, of }: LockAndRunOptions,
+  { lockTimeout, despiteFreeze, continues, onFailure, of: planProducts }: LockAndRunOptions,
   job: JournaledRun,
 ): Promise<number> {
-  // Even an empty plan takes the locks if it replaces an interrupted run, because that run may have left hosts locked.
+  // Run an empty plan without locks, unless it replaces an interrupted run whose leftover locks must be released.
   if (countPendingSteps({ outlooks }) === 0 && continues === undefined) return runJournaled(job)
   return runLocked({
     ...job,
@@ -286,13 +291,13 @@ export async function lockAndRun(
     lockTimeout,
     despiteFreeze,
     requireStillFits(facts) {
-      const recompiled = compilePlan(topology, playbook, of, facts)
+      const recompiled = compilePlan(topology, playbook, planProducts, facts)
       const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
       const isSame =
         digest(currentPlan.steps.map(withoutMayFollow)) === digest(plan.steps.map(withoutMayFollow))
       const unapproved = isSame ? findUnapprovedSteps(currentPlan, facts, outlooks) : []
       if (isSame && unapproved.length === 0) return
-      const before = withoutVolatileOrSecretFacts(of, job.observed.facts)
+      const before = withoutVolatileOrSecretFacts(planProducts, job.observed.facts)
       // Compare only the facts that were read both before and after locking.
       const after = new Map([...facts].filter(([key]) => before.has(key)))
       throw new Quit(

@@ -2,8 +2,8 @@ import { type Fact, factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, Json } from '../../plan/step.ts'
 
 /**
- * True if the facts cannot change on their own. Host facts are stable. Cluster facts change (for example while a
- * member restarts), unless they all show that no cluster exists.
+ * True if the observed state cannot change by itself. That holds for facts about a single host, and for cluster facts only
+ * while no cluster exists.
  */
 export function areFactsStable(
   refs: readonly FactRef[],

@@ -13,13 +13,13 @@ import { readWithPins } from './pins.ts'
 
 const UNDECLARED_VARIABLE = 'RB0223'
 
-/** A playbook's plan for freshly installed simulated hosts, with the text of every file that it writes, by `host:path`. */
+/** A playbook's plan for freshly installed simulated hosts, together with the text of each file that the plan writes. */
 export interface PinnedPlan {
   readonly plan: Plan
   readonly files: ReadonlyMap<string, string>
 }
 
-/** Loads a playbook with other commits of its shared steps than the lock file names. Undeclared `--set` values are ignored. */
+/** Loads a playbook, taking its imported steps from the given git commits instead of those in the lock file. */
 export async function loadWithPins(
   path: string,
   pins: readonly Pin[],
@@ -61,7 +61,7 @@ export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<Pinn
   }
 }
 
-/** Shows the steps that differ, the new steps that cannot be undone, and each distinct change to a file's text. */
+/** Shows how two plans differ: the changed steps, the new irreversible steps, and the changes to file contents. */
 export function renderPlanChange(before: PinnedPlan, after: PinnedPlan, paint: Paint): string {
   const difference = comparePlans(before.plan, after.plan)
   if (difference.from === difference.to) return 'no step changes\n'

@@ -40,7 +40,7 @@ export function removeOtherCheckouts(folder: string, pins: readonly Pin[]): void
       rmSync(join(parent, name), { recursive: true })
 }
 
-/** Returns a file reader that serves these pinned commits in place of the lock file on disk. */
+/** Returns a file reader that reads from the folder, but substitutes a lock file generated from the given commits. */
 export function readWithPins(folder: string, pins: readonly Pin[]): ReadLocal {
   const read = createLocalReader(folder)
   return Object.assign(

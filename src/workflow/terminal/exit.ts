@@ -58,7 +58,7 @@ export class Quit extends Error {
   }
 }
 
-/** Puts the playbook's path in the place of FILE in a refusal's help. Returns other errors as they are. */
+/** Replaces the placeholder FILE with the playbook's path in the help text of a `Quit` error. */
 export function withPlaybookPath(error: unknown, file: string): unknown {
   if (!(error instanceof Quit) || !error.help?.includes('FILE')) return error
   return new Quit(error.exit, error.message, insertPlaybookPath(error.help, file))

@@ -26,7 +26,7 @@ export interface Io {
   readonly err: (text: string) => void
   /** Shows a long result in a pager. If absent, use `out`. */
   readonly page?: (text: string) => void
-  /** Writes a GitHub Actions annotation. `out` and `err` cannot, because they escape anything that looks like one. */
+  /** Writes a GitHub Actions annotation. The normal output functions cannot, because they escape annotation syntax. */
   readonly annotate?: (command: WorkflowCommand, stream?: 'out' | 'err') => void
   readonly outPaint: Paint
   readonly errPaint: Paint

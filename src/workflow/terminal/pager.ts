@@ -8,15 +8,13 @@ export function choosePager(env: NodeJS.ProcessEnv, isTerminal: boolean): string
   return command
 }
 
-/**
- * Shows text in a pager, and returns false if the pager is not installed. LESS defaults to FIRX: quit if the text
- * fits, keep colours, and leave the text on the screen.
- */
+/** Shows text in a pager. Returns false if the pager is not installed. */
 export function showInPager(text: string, pager: string, env: NodeJS.ProcessEnv): boolean {
   const script = `command -v ${pager.split(' ')[0] ?? ''} >/dev/null || exit 127; exec ${pager}`
   const result = spawnSync('sh', ['-c', script], {
     input: text,
     stdio: ['pipe', 'inherit', 'inherit'],
+    // These flags make `less` quit if the text fits, keep colours, and leave the text on the screen.
     env: { ...env, LESS: env['LESS'] ?? 'FIRX' },
   })
   // EPIPE only means that the user quit the pager early.

@@ -33,8 +33,8 @@ interface SetValues {
 const setValuesByPath = new Map<string, SetValues>()
 
 /** Stores a playbook's `--set` values, for loading the playbook again and for suggested commands. */
-export function rememberSetValues(path: string, named: string, set: readonly string[] = []): void {
-  if (set.length > 0) setValuesByPath.set(path, { named, set })
+export function rememberSetValues(path: string, named: string, assignments: readonly string[] = []): void {
+  if (assignments.length > 0) setValuesByPath.set(path, { named, set: assignments })
 }
 
 export function getSetValues(path: string): readonly string[] {
@@ -44,8 +44,8 @@ export function getSetValues(path: string): readonly string[] {
 /** Adds the playbook's `--set` flags to each `runbook` command that a text suggests. */
 export function addSetFlags(text: string): string {
   let result = text
-  for (const { named, set } of setValuesByPath.values()) {
-    const flags = set.map(assignment => ` --set ${quote(assignment)}`).join('')
+  for (const { named, set: assignments } of setValuesByPath.values()) {
+    const flags = assignments.map(assignment => ` --set ${quote(assignment)}`).join('')
     // JSON output contains commands inside strings, so the flags need JSON escaping there.
     const escapedFlags = /^\s*\{/.test(text) ? JSON.stringify(flags).slice(1, -1) : flags
     const file = quote(named).replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')

@@ -67,7 +67,7 @@ describe('onChange', () => {
     files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await stage.plan()
-    expect(lines(plan, facts)).toEqual(['~ Time service, owed since run R7, interrupts'])
+    expect(lines(plan, facts)).toEqual(['~ Time service, pending since run R7, interrupts'])
     expect((await stage.apply()).how['step.service@m1:time-service']).toBe('changed')
     expect(files[`${OWED}/its-servers`]).toBeUndefined()
   })

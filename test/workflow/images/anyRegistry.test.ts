@@ -155,7 +155,7 @@ describe.skipIf(missing !== undefined)('a registry outside of any playbook', () 
     const what = (given: string) =>
       plan({ into: remote(front, { token: given }), only: ['a/one'], map: ['*=token/*'] })
     expect(await copyImages(what(token))).toMatchObject({ copied: 1, failed: [] })
-    await expect(copyImages(what('wrong'))).rejects.toThrow('does not let this token in')
+    await expect(copyImages(what('wrong'))).rejects.toThrow('rejected the token')
   })
 
   it('is not taken for empty if it has no catalog', async () => {

@@ -70,7 +70,9 @@ describe.skipIf(missing !== undefined)('a registry with tokens and an API of its
     const error: unknown = await copyImages({ ...there(), copy: old('wrong word') }).catch(
       (one: unknown) => one,
     )
-    expect(String(error)).toMatch(/does not let 'admin' in: it answers 401 UNAUTHORIZED: incorrect username/)
+    expect(String(error)).toMatch(
+      /rejected the login of 'admin' with status 401 UNAUTHORIZED: incorrect username/,
+    )
     expect(JSON.stringify(error) + String(error)).not.toContain('wrong word')
   })
 

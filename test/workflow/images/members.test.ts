@@ -43,7 +43,11 @@ describe.skipIf(missing !== undefined)('members over TLS, with users', () => {
   it.each([
     ['another name', { url: 'https://other.example.com' }, /other\.example\.com does not answer.*altnames/],
     ['another authority', { ca: undefined }, /does not answer.*certificate/],
-    ['another password', { login: { username: 'alice', password: 'guess' } }, /does not let 'alice' in/],
+    [
+      'another password',
+      { login: { username: 'alice', password: 'guess' } },
+      /rejected the login of 'alice'/,
+    ],
   ])('are refused with %s', async (_, more, says) => {
     const { ca: given, ...rest } = into()
     const changed = { ...rest, ...('ca' in more ? {} : { ca: given }), ...more } as OpenImageRegistry

@@ -26,5 +26,5 @@ it('asks nothing of a host that is left out, but what others need of it', () => 
 })
 
 it('refuses a name that only JavaScript objects have', () => {
-  expect(() => parseWithoutFlag('constructor', topologyOf([]))).toThrow("no host and no site 'constructor'")
+  expect(() => parseWithoutFlag('constructor', topologyOf([]))).toThrow("no host or site named 'constructor'")
 })

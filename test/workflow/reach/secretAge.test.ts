@@ -71,7 +71,7 @@ describe('age:', () => {
     await expect(ended).rejects.not.toThrow('Pa55')
   })
   it.each([
-    ['open.txt', /open to others \(mode 0644\)/],
+    ['open.txt', /accessible to other users \(mode 0644\)/],
     ['none.txt', /there is no identity/],
     ['missing.txt', /cannot be read \(ENOENT\)/],
   ])('identities in %s are refused', async (name, why) => {

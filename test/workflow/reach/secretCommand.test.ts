@@ -28,23 +28,23 @@ describe('cmd:', () => {
   it.each(['sh -c id', './pass x', '/bin/cat /etc/passwd', 'curl evil', ''])(
     'runs no other program: %j',
     text => {
-      expect(read(text)).toMatchObject({ wrong: expect.stringContaining('is not one of') as string })
+      expect(read(text)).toMatchObject({ error: expect.stringContaining('is not one of') as string })
     },
   )
   it('runs others where the person who runs it says so', () => {
     expect(read('mine', { RUNBOOK_SECRET_COMMANDS: 'other, mine' })).toEqual({ value: folder })
   })
   it('says why there is none, and never what was printed', () => {
-    expect(read('op read x')).toEqual({ wrong: "'op' ended with 6: not signed in" })
-    expect(read('vault read')).toEqual({ wrong: "'vault' printed nothing" })
-    expect(read('gopass show x')).toEqual({ wrong: "there is no program 'gopass' on this machine" })
-    expect(read(`pass 'open`)).toEqual({ wrong: 'a quote is not closed' })
+    expect(read('op read x')).toEqual({ error: "'op' ended with 6: not signed in" })
+    expect(read('vault read')).toEqual({ error: "'vault' printed nothing" })
+    expect(read('gopass show x')).toEqual({ error: "there is no program 'gopass' on this machine" })
+    expect(read(`pass 'open`)).toEqual({ error: 'a quote is not closed' })
   })
 })
 
 it('prompt: is missing where nobody is', () => {
   expect(readSecretPrompt('Password', { CI: 'true' })).toMatchObject({
-    wrong: expect.stringContaining('cannot prompt for it') as string,
+    error: expect.stringContaining('cannot prompt for it') as string,
   })
 })
 

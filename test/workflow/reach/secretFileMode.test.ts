@@ -14,7 +14,7 @@ it('refuses what others may read, unless nobody could change that: a secret that
   const fails = (code: string) => () => {
     throw Object.assign(new Error(code), { code })
   }
-  expect(checkSecretFileMode(path)).toMatch(/mode 0644\); chmod 0600/)
+  expect(checkSecretFileMode(path)).toMatch(/mode 0644\); restrict it with chmod 0600/)
   expect(checkSecretFileMode(path, fails('EPERM'))).toMatch(/mode 0644/)
   expect(checkSecretFileMode(path, fails('EROFS'))).toBeUndefined()
   expect(statSync(path).mode & 0o777).toBe(0o644)

@@ -135,7 +135,7 @@ describe('approvals', () => {
       requireApprovals({ file: 'plan.json' }, 'site.yml', loadSavedPlan('plan.json', io()), io()),
     ).toThrow(/of which branch/)
     expect(() => check('plan.json', 'nosuch')).toThrow(/is not in this checkout/)
-    expect(() => check('plan.json', '--help')).toThrow(/is no branch/)
+    expect(() => check('plan.json', '--help')).toThrow(/is not a valid branch name/)
   })
 
   it.each([

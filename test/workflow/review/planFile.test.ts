@@ -110,7 +110,7 @@ it('compares a file that only its owner may read, and shows nothing of it that i
   )
   for (const shown of Object.values(plans)) {
     expect(shown).toContain('/etc/app.conf: +1 -1')
-    expect(shown).toContain('1 line that only the owner may read goes')
+    expect(shown).toContain('1 line removed that only the owner may read')
     expect(shown).toMatch(/\+workers 8(<.ins>)?\n/)
     expect(shown).not.toContain('workers 4')
   }

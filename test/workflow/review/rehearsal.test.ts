@@ -73,7 +73,7 @@ describe('plan --rehearse', () => {
     const old = join(playbooks, 'minimal.yml')
     const { out } = await planned({ file: old, after: old, rehearse: true, faults: 5 })
     expect(out).toContain('no changes, all')
-    expect(out.replaceAll(/\s+/g, ' ')).toContain(`taken as ${old} leaves them`)
+    expect(out.replaceAll(/\s+/g, ' ')).toContain(`assumes ${old} was applied`)
   })
 
   it('refuses to rehearse a plan on hosts that it is not for', async () => {

@@ -39,7 +39,7 @@ const drifts: readonly (readonly [what: string, change: (now: Simulation) => voi
       const docker = getOsState(e, 'w1').services['docker']
       if (docker) docker.enabled = false
     },
-    /moved since: w1\n {2}\S+@w1.* was true, is false/,
+    /hosts that changed: w1\n {2}\S+@w1.* was true, is false/,
   ],
   [
     'membership: somebody joined a node',
@@ -48,28 +48,28 @@ const drifts: readonly (readonly [what: string, change: (now: Simulation) => voi
       e.hosts['x9'] = createBareHost('x9', '198.51.100.99', { engine: '19.03.5' })
       addNode(e, 'x9', id, 'worker', '198.51.100.99')
     },
-    /moved since: .*m1/,
+    /hosts that changed: .*m1/,
   ],
   [
     'membership: a replica was taken out',
     e => {
       Reflect.deleteProperty(getSimulatedDtr(e)?.members ?? {}, replica(e, 'd3'))
     },
-    /moved since: .*d1/,
+    /hosts that changed: .*d1/,
   ],
   [
     'a version: an engine was upgraded by hand',
     e => {
       getOsState(e, 'm2').packages['docker-ee'] = '5:19.03.15~3-0~ubuntu-bionic'
     },
-    /moved since: m2\n[^]*19\.03\.15/,
+    /hosts that changed: m2\n[^]*19\.03\.15/,
   ],
   [
     'health: a replica is down',
     e => {
       stopReplica(e, replica(e, 'd2'))
     },
-    /moved since: .*d2/,
+    /hosts that changed: .*d2/,
   ],
   [
     'a file: the balancer was edited',
@@ -77,7 +77,7 @@ const drifts: readonly (readonly [what: string, change: (now: Simulation) => voi
       const cfg = e.hosts['lb1']?.files['/etc/haproxy/haproxy.cfg']
       if (cfg) cfg.content += '# by hand\n'
     },
-    /moved since: lb1\n {2}os\.file@lb1 .*sha256 was/,
+    /hosts that changed: lb1\n {2}os\.file@lb1 .*sha256 was/,
   ],
   [
     'a setting: the name of the registry',
@@ -94,7 +94,7 @@ const drifts: readonly (readonly [what: string, change: (now: Simulation) => voi
         webCertificate: '-----BEGIN CERTIFICATE-----\nother\n-----END CERTIFICATE-----\n',
       })
     },
-    /moved since: [^]*dtr\.settings@d1 .*certificate was/,
+    /hosts that changed: [^]*dtr\.settings@d1 .*certificate was/,
   ],
   [
     "a certificate: UCP's lacks a name that it had",
@@ -102,7 +102,7 @@ const drifts: readonly (readonly [what: string, change: (now: Simulation) => voi
       const ucp = getSimulatedUcp(e)
       if (ucp) ucp.sans = ucp.sans.filter(name => name !== 'ucp.example.com')
     },
-    /moved since: [^]*ucp\.webcertificate@m1 .*missing was \[\], is \["ucp\.example\.com"\]/,
+    /hosts that changed: [^]*ucp\.webcertificate@m1 .*missing was \[\], is \["ucp\.example\.com"\]/,
   ],
   [
     "a manager's engine: it was stopped",
@@ -110,7 +110,7 @@ const drifts: readonly (readonly [what: string, change: (now: Simulation) => voi
       const docker = getOsState(e, 'm3').services['docker']
       if (docker) docker.active = false
     },
-    /moved since: [^\n]*m3/,
+    /hosts that changed: [^\n]*m3/,
   ],
 ]
 

@@ -48,7 +48,7 @@ describe('supportOf', () => {
   it('says one thing for each line that runs', () => {
     const { rows, findings } = on('2026-12-20', runs('UCP', '3.0.4', '3.2.6', '3.2.8', '3.9.7'))
     expect(rows.map(row => row.detail.replace(/\d+ days/, 'x days'))).toEqual([
-      '3.0: no date published; that of 3.1 is 2020-11-06',
+      '3.0: no date published; support for 3.1 ends 2020-11-06',
       '3.2 ends 2021-07-21: ENDED x days ago',
       '3.9: no date published',
     ])

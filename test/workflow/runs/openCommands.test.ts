@@ -371,7 +371,8 @@ it('a word on a step that is in no doubt is refused, and the run can be gone on 
   const before = site.journal()
   await expect(site.resuming({ assume: 'step.command@h1:one=done' })).rejects.toMatchObject({
     exit: 'usage',
-    message: 'step.command@h1:one is not in doubt: it failed, and a resume runs it again',
+    message:
+      'the outcome of step step.command@h1:one is already known: it failed, and a resume runs it again',
   })
   expect(site.journal()).toBe(before)
   code = 0

@@ -9,7 +9,7 @@ export function createProxyFetch(env: NodeJS.ProcessEnv): Fetch {
   return async (url, init) => {
     const proxy = findProxy(new URL(url), env)
     if (proxy === undefined) return fetch(url, init)
-    // Node's built-in fetch supports proxies only from Node 24 on, and only as an opt-in.
+    // Use the undici package, because Node's built-in fetch has no proxy support before Node 24.
     const { default: undici } = await import('undici')
     let dispatcher = agents.get(proxy)
     if (dispatcher === undefined) {

@@ -63,7 +63,7 @@ export function openDirectoryStore(folder: string): RawStore {
   }
 }
 
-/** Creates a folder and its parents. Node's recursive mkdir loops forever on `/proc` and on automounted folders. */
+/** Creates a folder and its parents. Avoids Node's recursive mkdir, which loops forever in procfs and in automounted folders. */
 async function makePrivateFolderWithParents(folder: string): Promise<void> {
   const makeFolder = (): Promise<void> =>
     mkdir(folder, { mode: 0o700 }).catch((error: unknown) => {

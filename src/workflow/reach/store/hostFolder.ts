@@ -9,8 +9,8 @@ import type { RawStore } from './raw.ts'
 const PIECE_BLOCKS = (4 * 1024 * 1024) / BLOCK_BYTES
 
 /**
- * Creates a store in a folder on one of the playbook's hosts. Writes are not atomic, but a partial file is ignored
- * because its metadata record is written last.
+ * Opens a backup store in a folder on a remote host. A half-written file is never used, because a file counts only once its
+ * metadata has been written too.
  */
 export function openHostFolderStore(host: string, path: string, session: () => Promise<Session>): RawStore {
   const pathOf = (name: string): string => `${path}/${name}`

@@ -35,7 +35,7 @@ export function openStore(store: StoreAddress, options: OpenStoreOptions): Store
           yield piece
         }
       })()
-      // Metadata and checksums stay unencrypted, so that sets can be listed without the key. They contain no secrets.
+      // Do not encrypt a backup's metadata and checksums: they hold no secrets, and listing must work without the key.
       await raw.put(name, seal && !isStoredUnencrypted(name) ? seal.sealed(counted) : counted, expected)
       return { bytes: size, sha256: hash.digest('hex') }
     },

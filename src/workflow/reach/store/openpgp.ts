@@ -6,10 +6,7 @@ import type { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { type Bytes, StoreError } from '../../../run/store.ts'
 
-/**
- * Decrypts a passphrase-protected OpenPGP message with the local `gpg`, as UCP's manual does for backups. The
- * passphrase is passed through a separate pipe, and gpg gets a temporary home folder.
- */
+/** Decrypts a passphrase-protected OpenPGP stream, such as a UCP backup, with the local `gpg` program. */
 export async function* decryptOpenPgp(bytes: Bytes, passphrase: string): Bytes {
   const home = await mkdtemp(join(tmpdir(), 'runbook-gpg-'))
   const unattended = ['--batch', '--quiet', '--no-tty', '--pinentry-mode', 'loopback']

@@ -113,7 +113,7 @@ async function uploadObject(
     )
     const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`
     const completed = await ask({ method: 'POST', url: uploadUrl(), body, limitMs: COMPLETE_TIMEOUT_MS })
-    // If the first response was lost, the retry gets NoSuchUpload. The upload succeeded if the object has the right size.
+    // NoSuchUpload can mean that an earlier attempt already completed the upload, so check the object's size to find out.
     if (completed.mayBeDone && completed.text.includes('NoSuchUpload')) {
       const { status, headers } = await ask({ method: 'HEAD', url })
       if (status === 200 && Number(headers.get('content-length')) === readBytes) return
@@ -161,8 +161,8 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
 }
 
 /**
- * Returns the size of the next part of an S3 multipart upload. If the total size is known, all parts are equal, as some
- * servers require. Otherwise the parts grow, so that the allowed 10,000 parts can hold 5 TiB.
+ * Returns the size of the next part of an S3 multipart upload. Parts are equal if the total size is known, as some servers
+ * require. Otherwise they grow, to fit up to 5 TiB into S3's limit of 10,000 parts.
  */
 export function partSize(readBytes: number, expected: number | undefined): number {
   const needed = expected === undefined ? readBytes / 1300 : (expected * 1.01) / 9900
@@ -174,10 +174,10 @@ async function readWholeResponse(response: Response): Promise<Omit<S3Answer, 'ma
 }
 
 function requireSuccess(response: S3Answer, failure: string): S3Answer {
-  const { status, text, mayBeDone } = response
+  const { status, text, mayBeDone: mayHaveTakenEffect } = response
   if (status >= 200 && status <= 299) return response
   const reason = `${status} ${readXmlElement(text, 'Code') ?? ''} ${readXmlElement(text, 'Message') ?? ''}`
-  throw createS3Error(failure, reason.trim(), mayBeDone)
+  throw createS3Error(failure, reason.trim(), mayHaveTakenEffect)
 }
 
 /** Returns the XML inside each element with this name, still escaped. */

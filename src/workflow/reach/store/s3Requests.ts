@@ -33,7 +33,7 @@ export interface S3Answer {
 const TIMEOUT_MS = 120_000
 /** Slowest upload rate that the timeout allows for. */
 const SLOWEST_BYTES_PER_MS = 50
-/** Retries give up this soon until one S3 request has succeeded, because the endpoint address may simply be wrong. */
+/** Short retry limit that applies until the first S3 request succeeds, so that a wrong endpoint address fails quickly. */
 const FIRST_WAIT_MS = 6_000
 const WAIT_MS = 300_000
 /** Connection and TLS errors, which mean that the request was never sent. */

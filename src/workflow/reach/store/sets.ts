@@ -63,7 +63,7 @@ export async function readSetSummary(store: Store, name: string): Promise<SetSum
   }
 }
 
-/** Lists this cluster's complete backups. Those made on other hosts come last, as they may be from a cluster of the same name. */
+/** Lists the complete backups with this cluster's name. Backups made on the playbook's own hosts come first. */
 export function listCompleteBackupsOwnHostsFirst(
   topology: Topology,
   summaries: readonly SetSummary[],

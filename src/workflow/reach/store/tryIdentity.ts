@@ -4,7 +4,7 @@ import type { StoreAddress } from '../../../plan/step.ts'
 import { Quit } from '../../terminal/exit.ts'
 import { createAgeCipher } from './age.ts'
 
-/** Tests the backup key by encrypting and decrypting one byte. Otherwise a wrong key would show only hours into a backup. */
+/** Encrypts and decrypts one byte, so that a wrong backup key is detected before a long backup starts. */
 export async function requireWorkingIdentity(
   { recipients, identity }: NonNullable<StoreAddress['age']>,
   secret: (reference: string) => string,
@@ -17,7 +17,7 @@ export async function requireWorkingIdentity(
     if (error instanceof Quit || !(error instanceof Error)) throw error
     throw new Quit(
       'refused',
-      `the identity ${identity.secret} cannot read a backup for ${recipients.join(', ')}: one byte was encrypted as a trial, and ${error.message}`,
+      `the identity ${identity.secret} cannot read a backup for ${recipients.join(', ')}: a test of encrypting and decrypting one byte failed: ${error.message}`,
       'add the public key of the identity (`age-keygen -y KEYFILE` prints it) to backup.encrypt.recipients; nothing was changed',
     )
   }
