@@ -2,7 +2,7 @@ import type { Fence } from './agent/lease.ts'
 import type { Session } from './session.ts'
 
 export interface EffectGuard {
-  /** Awaited before each operation that changes the host. */
+  /** A hook that runs, and must finish, before each operation that changes the host. */
   readonly before?: () => Promise<void>
   /** The run's lock on the host. If set, the host rejects changes once another run has taken the lock. */
   readonly fence?: Fence

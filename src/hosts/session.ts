@@ -11,16 +11,14 @@ export interface CommandLine {
   readonly env: { readonly [name: string]: string }
   /** True if the command returns immediately, so the host does not need to enforce a timeout. */
   readonly quick?: true
-  /** An optional faster way to get this read-only command's result, by HTTP requests that share one curl call. */
+  /** HTTP requests that give the same result as this read-only command, but faster, by sharing one curl call. */
   readonly shortcut?: Shortcut
 }
 
 export interface ExecOptions {
-  /** Idempotency key. If the host already has a job with this name, `exec` returns that job's result instead. */
+  /** Unique name of the job. If the host has already run this job, `exec` returns its result without rerunning it. */
   readonly job: string
-  /**
-   * If true, only fetches the result of a job that was started earlier. If there is no such job, `code` is undefined.
-   */
+  /** If true, only fetches the result of a job started earlier. If there is no such job, `code` is undefined. */
   readonly attachOnly?: true
   /** The run's lock on the host. If another run has taken the lock, the job does not start and `exec` throws Fenced. */
   readonly fence?: Fence

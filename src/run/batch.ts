@@ -18,10 +18,10 @@ interface BoundStep {
 }
 
 /**
- * Runs several short steps of one host with a single message, and returns the steps that must run separately instead.
- * The host stops at the first step that fails or whose checks are inconclusive, and runbook finishes that step itself.
- * The batch is written to the journal before it is sent, so after a crash its steps count as possibly started.
- * Running the same steps as one ordinary job takes 1.1 to 1.5 times the CPU time, and 4 times for a single short step.
+ * Runs several short steps on one host in one round trip. Returns the steps that must run one by one instead.
+ * The host stops at the first step that does not clearly succeed, and runbook then finishes that step.
+ * The batch is recorded in the journal first, so that a resume knows that its steps may have started.
+ * Running a batch as an ordinary job would cost 1.1 to 1.5 times the CPU time (4 times for a single step).
  * @param soon later steps whose job folders the host can create now
  */
 export async function runBatch(

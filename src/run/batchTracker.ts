@@ -34,7 +34,7 @@ export class BatchTracker {
     already: (index, exits, wasConnectionLost) =>
       this.handle(index, tracked => {
         this.verifyGoal(tracked.step, exits)
-        // If the connection was lost, this run may have done the step before reconnecting, so count it as a change.
+        // After a reconnect, report the step as changed, because it may have run before the connection dropped.
         if (wasConnectionLost) this.startStep(tracked)
         this.completeStep(index, tracked.step, tracked.hasStarted ? 'changed' : 'already')
       }),
@@ -73,7 +73,7 @@ export class BatchTracker {
     try {
       onReport(tracked)
     } catch (error) {
-      // Do not throw here, which would crash the SSH session's reader. stop() rethrows the error later.
+      // Save the error for stop() to rethrow. Throwing here would crash the code that reads the SSH session.
       this.isListening = false
       this.listenerError = { error }
     }
@@ -125,7 +125,7 @@ export class BatchTracker {
     this.failure = { why: 'exit', ...location, code: exit.code, lastLines }
   }
 
-  /** Confirms with the real parser that a step's success checks pass. The host only matched shell patterns. */
+  /** Re-evaluates a step's success checks locally, because the host only did a rough match with shell patterns. */
   private verifyGoal(step: Step, exits: readonly Exit[]): void {
     const facts = this.context.cache.store(step.goal.map((ref, i) => ({ ref, exit: exits[i] })))
     const unmet = step.goal.find(check => !checkHolds(check, facts))

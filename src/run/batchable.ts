@@ -8,7 +8,7 @@ export const SHORT_COMMAND_SECONDS = 30
 const MAX_BATCH_STEPS = 100
 
 /**
- * Returns `first` and the following steps of its host that can be sent in one message, or [] if `first` must run alone.
+ * Selects the steps, starting at `first`, to send to their host as one batch. Returns [] if `first` must run alone.
  * A step qualifies if its commands are short, the host can evaluate its checks, and it affects no quorum or lock.
  */
 export function selectBatch(
@@ -61,19 +61,19 @@ function isShortOperationOnHost(op: Op, host: string): boolean {
       (op.on ?? host) === host &&
       op.timeoutSeconds <= SHORT_COMMAND_SECONDS &&
       op.failsOn === undefined &&
-      listCommandValues(op.exec).every(needsNoHostQuery)
+      listCommandValues(op.exec).every(canResolveWithoutHostQuery)
     )
   }
-  return 'write' in op && (op.on ?? host) === host && needsNoHostQuery(op.content)
+  return 'write' in op && (op.on ?? host) === host && canResolveWithoutHostQuery(op.content)
 }
 
 function listCommandValues({ argv, stdin, env }: Command): readonly Value[] {
   return [...argv, ...(stdin === undefined ? [] : [stdin]), ...Object.values(env ?? {})]
 }
 
-function needsNoHostQuery(value: Value): boolean {
+function canResolveWithoutHostQuery(value: Value): boolean {
   if (typeof value === 'string') return true
-  if ('join' in value) return value.join.every(needsNoHostQuery)
-  if ('json' in value) return needsNoHostQuery(value.json)
+  if ('join' in value) return value.join.every(canResolveWithoutHostQuery)
+  if ('json' in value) return canResolveWithoutHostQuery(value.json)
   return !('fact' in value)
 }

@@ -28,7 +28,7 @@ export async function bindCommand(
   readFact: LateFactReader,
 ): Promise<CommandLine> {
   if (command.argv.some(argument => containsSecret(argument, world)))
-    throw new Error('a secret may not stand in argv, where every user of the host can read it')
+    throw new Error('a secret must not be passed in argv, where every user of the host can read it')
   const resolve = async (value: Value): Promise<string> => bindValue(value, world, readFact)
   const [argv, env, stdin] = await Promise.all([
     Promise.all(command.argv.map(resolve)),
@@ -43,11 +43,11 @@ export async function bindCommand(
 export async function bindValue(value: Value, world: World, readFact: LateFactReader): Promise<string> {
   if (typeof value === 'string') return value
   if ('secret' in value) {
-    const secret = readOrThrowUnresolved(() => world.secret(value.secret))
+    const secret = readSecretOrFile(() => world.secret(value.secret))
     world.redact.add(secret)
     return secret
   }
-  if ('file' in value) return readOrThrowUnresolved(() => world.file(value.file, value.sha256))
+  if ('file' in value) return readSecretOrFile(() => world.file(value.file, value.sha256))
   if ('json' in value) return JSON.stringify(await bindValue(value.json, world, readFact))
   if ('join' in value) {
     return (await Promise.all(value.join.map(part => bindValue(part, world, readFact)))).join('')
@@ -61,7 +61,7 @@ export async function bindValue(value: Value, world: World, readFact: LateFactRe
   return text
 }
 
-function readOrThrowUnresolved(read: () => string): string {
+function readSecretOrFile(read: () => string): string {
   try {
     return read()
   } catch (error) {

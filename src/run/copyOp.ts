@@ -8,7 +8,7 @@ import { createStopFailure } from './waitFor.ts'
 import { monotonicMs, type World } from './world.ts'
 
 const PROGRESS_INTERVAL_MS = 5_000
-/** Maximum number of images listed in a failure. The journal lists all. */
+/** Maximum number of images named in a message about an image copy. The journal has the full list. */
 const MAX_LISTED_IMAGES = 10
 
 /**
@@ -97,14 +97,26 @@ export function formatCopyProgress({ repositories, images, copied, bytes }: Copy
 }
 
 function formatCopyResult(result: CopyResult): readonly string[] {
-  const { images, copied, compared, bytes, failed, broken, others, kept = [] } = result
-  const listedOthers = others.slice(0, MAX_LISTED_IMAGES).join(', ')
-  const more = others.length > MAX_LISTED_IMAGES ? ` and ${others.length - MAX_LISTED_IMAGES} more` : ''
+  const {
+    images,
+    copied,
+    compared,
+    bytes,
+    failed,
+    broken,
+    others: targetOnlyTags,
+    kept: newerInTarget = [],
+  } = result
+  const listedTags = targetOnlyTags.slice(0, MAX_LISTED_IMAGES).join(', ')
+  const more =
+    targetOnlyTags.length > MAX_LISTED_IMAGES ? ` and ${targetOnlyTags.length - MAX_LISTED_IMAGES} more` : ''
   return [
-    `${compared} of ${images} digests compared and the same, ${copied} images copied now, ${formatBytes(bytes)}`,
+    `${compared} of ${images} digests compared and identical, ${copied} images copied in this run, ${formatBytes(bytes)}`,
     ...failed.map(({ image, why }) => `not copied: ${image}: ${why}`),
-    ...broken.map(({ image, why }) => `cannot be pulled from the first registry either: ${image}: ${why}`),
-    ...kept.map(tag => `left as it is, because it was pushed to the other registry since: ${tag}`),
-    ...(others.length === 0 ? [] : [`only the other registry has ${listedOthers}${more}`]),
+    ...broken.map(({ image, why }) => `cannot be pulled from the source registry either: ${image}: ${why}`),
+    ...newerInTarget.map(
+      tag => `not overwritten, because a newer image was pushed to the target registry: ${tag}`,
+    ),
+    ...(targetOnlyTags.length === 0 ? [] : [`only the target registry has ${listedTags}${more}`]),
   ]
 }

@@ -39,7 +39,7 @@ export type DrillEvent =
       readonly digest?: string
       readonly detail?: string
     }
-  /** Whether the data written by a test request survived the recovery. `there` is null if unknown. */
+  /** Says whether test data that a drill wrote still exists after the recovery. `there` is null if unknown. */
   | {
       readonly kind: 'found'
       readonly service: Service
@@ -50,9 +50,7 @@ export type DrillEvent =
       readonly kind: 'quorums'
       readonly groups: { readonly [name: string]: { readonly up: number; readonly members: number } }
     }
-  /**
-   * A drill's fault was injected or undone. `off` is set if the recovery went on without the host, which stays down.
-   */
+  /** A drill injected a fault into a host, or undid it. `off` is set if the recovery left that host down. */
   | {
       readonly kind: 'fault'
       readonly fault: string

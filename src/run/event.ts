@@ -11,8 +11,9 @@ type OutputLines = readonly string[]
 
 export type Failure =
   /**
-   * The host was unreachable, its state could not be read ('unobservable'), or runbook itself could not continue
-   * ('interrupted'), for example without a secret. `refused` is set if the operation certainly had no effect.
+   * The step failed for a reason other than its commands. `refused` is set if it certainly changed nothing.
+   * - 'unreachable', 'unobservable': the host could not be reached, or its state could not be read
+   * - 'interrupted': runbook itself could not continue, for example because a secret is missing
    */
   | {
       readonly why: 'unreachable' | 'unobservable' | 'interrupted'

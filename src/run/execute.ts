@@ -13,29 +13,25 @@ export interface ExecuteOptions {
   readonly runId: string
   /** Events recorded before this resume. Absent for a new run. */
   readonly past?: readonly Event[]
-  /** The state from which the `past` events are replayed. Defaults to a run that has not started. */
+  /** The run's state before the first of the `past` events. Defaults to a run that has not started. */
   readonly before?: Run
-  /** The state of the hosts that was read during planning, and the queries that were made for it. */
+  /** The facts that were read from the hosts during planning, and the queries that read them. */
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
   /** Maximum number of steps that run concurrently. */
   readonly width: number
-  /**
-   * Called with each event before the run acts on it. Throwing stops the run, but not commands already on the hosts.
-   */
+  /** Receives each event before the run acts on it. If this throws, the run stops, but remote commands go on. */
   readonly emit: (event: Event) => void
   /** Requests a stop: no new step starts, running commands finish, and read-only steps are cancelled. */
   readonly signal: AbortSignal
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: StepId; readonly done: boolean; readonly by: string }
-  /** Hosts that no other run has locked since this run. If such a host has no record of a job, the job never started. */
+  /** On a resume, the hosts that no other run has locked in between, so that their job records are complete. */
   readonly continued?: ReadonlySet<HostName>
   /** If true, sends each step in its own message instead of batching steps. */
   readonly oneByOne?: boolean
   /** Sessions to use and leave open. By default the run opens and closes its own. */
   readonly sessions?: Sessions
-  /**
-   * Called whenever no step is running, so that a simulation can take a checkpoint. Both arguments are mutated later.
-   */
+  /** Called whenever no step is running, so that a simulation can take a snapshot. Copy the arguments to keep them. */
   readonly atRest?: (run: Run, cache: FactCache) => void
 }
 

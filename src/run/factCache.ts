@@ -11,17 +11,13 @@ export interface FactCache {
   /** True if all these facts are cached, and no change made by this run can have affected them. */
   isFresh(refs: readonly FactRef[]): boolean
   ask(refs: readonly FactRef[]): Promise<Observed>
-  /**
-   * Caches query results from a batch of steps. They count as outdated, because later steps may have changed the host.
-   */
+  /** Caches a batch's check results as already outdated, because its later steps may have changed the host. */
   store(answers: readonly { readonly ref: FactRef; readonly exit: Exit | undefined }[]): Facts
   /** Marks as stale the facts that a change on this host may affect. Call before and after each change. */
   invalidate(host: HostName): void
 }
 
-/**
- * A cached result about one host stays valid until that host is changed, and a cluster-wide result until any host is.
- */
+/** Creates the cache. A host's facts expire when that host changes, and cluster-wide facts when any host changes. */
 export function createFactCache(
   observed: Facts,
   refs: readonly FactRef[],
@@ -33,9 +29,7 @@ export function createFactCache(
   const hostEpochs = new Map<HostName, number>()
   const epochOf = (ref: FactRef): number =>
     world.facts.get(ref.fact)?.scope === 'host' ? (hostEpochs.get(ref.host) ?? 0) : clusterEpoch
-  /**
-   * For each cached result, the value of the change counter (epoch) when it was read. A mismatch means it is outdated.
-   */
+  /** For each cached fact, the change count when the fact was read. The fact is outdated once that count rises. */
   const readInEpoch = new Map<string, number>()
   for (const ref of refs) if (observed.has(factKey(ref))) readInEpoch.set(factKey(ref), epochOf(ref))
   /** Sequence number of each fact's latest query, so that a slow old answer does not replace a newer one. */

@@ -17,7 +17,7 @@ export interface Fidelity {
   /** Commands and file writes that were planned but not started, because the run ended early or they were not needed. */
   readonly missing: readonly Effect[]
   readonly unplanned: readonly Effect[]
-  /** Of the steps planned as "if needed", how many ran (`begun`) and how many were unnecessary (`spared`). */
+  /** Counts the steps that the plan marked "if needed": how many ran, and how many turned out to be unnecessary. */
   readonly ifNeeded: { readonly begun: number; readonly spared: number }
   /** Number of commands and file writes that were started again, for example because their result was unknown. */
   readonly repeated: number

@@ -17,7 +17,7 @@ export interface StepRun {
   /** Set if the step was sent in a batch and the host has not reported on it. The step may have started. */
   readonly sent?: true
   /** The step that precedes this step in a batch, as 'id.attempt'. Cleared once the host reports on this step. */
-  readonly behind?: string
+  readonly previousInBatch?: string
   readonly how?: StepResult
   readonly startedAt?: string
   readonly endedAt?: string
@@ -99,7 +99,7 @@ type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
 function resetUnfinishedSteps(steps: StepMap): StepMap {
   for (const [id, step] of steps) {
     if (step.state === 'running' || step.state === 'in-doubt') {
-      const batchPosition = step.behind !== undefined && { behind: step.behind }
+      const batchPosition = step.previousInBatch !== undefined && { previousInBatch: step.previousInBatch }
       steps.set(id, { ...clearFailure(step), state: 'in-doubt', ...batchPosition })
     } else if (step.sent) {
       steps.set(id, markPossiblyStarted(step))
@@ -115,8 +115,8 @@ function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps:
   for (const { step: id, attempt } of event.steps) {
     const step = requireStepState(run, id, event, ['waiting'])
     if (step.sent || attempt !== step.attempt + 1)
-      throw new Error(`attempt ${attempt} of ${id} cannot be sent ahead after attempt ${step.attempt}`)
-    steps.set(id, { ...step, sent: true, ...(previousInBatch !== undefined && { behind: previousInBatch }) })
+      throw new Error(`attempt ${attempt} of ${id} cannot be sent in a batch after attempt ${step.attempt}`)
+    steps.set(id, { ...step, sent: true, ...(previousInBatch !== undefined && { previousInBatch }) })
     previousInBatch = attemptKey(id, attempt)
   }
   return steps
@@ -124,10 +124,11 @@ function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps:
 
 function markBatchStepsNotStarted(run: Run, event: EventOfKind<'came-back'>, steps: StepMap): StepMap {
   for (const id of event.steps) {
-    const { sent, behind, ...step } = requireStepState(run, id, event, ['waiting', 'in-doubt'])
-    const wasSentInBatch = step.state === 'waiting' ? sent : behind !== undefined
-    if (!wasSentInBatch) throw new Error(`${id} cannot come back: it was not sent ahead`)
-    // The step never ran, so its next attempt keeps the same number, and with it the same job names on the host.
+    const { sent, previousInBatch, ...step } = requireStepState(run, id, event, ['waiting', 'in-doubt'])
+    const wasSentInBatch = step.state === 'waiting' ? sent : previousInBatch !== undefined
+    if (!wasSentInBatch)
+      throw new Error(`${id} is reported as an unstarted step of a batch, but was not sent in a batch`)
+    // The step never ran, so undo the increase of its attempt number. The retry then uses the same job names.
     const attempt = step.attempt - 1
     steps.set(id, step.state === 'waiting' ? step : { ...NOT_STARTED, attempt, touched: attempt > 0 })
   }
@@ -152,7 +153,7 @@ function advanceStep(
         attempt: event.attempt,
         ended: isResumed ? step.ended : [],
         ...(isResumed && step.open !== undefined && { open: step.open }),
-        // For a batched step, mark the first operation as started, because the host is already running it.
+        // A step sent in a batch is already running on the host, so mark its first operation as started.
         ...(step.sent && { open: 0 }),
         touched: step.touched || step.sent === true,
         startedAt: step.startedAt ?? event.at,
@@ -183,14 +184,14 @@ function advanceStep(
     }
     case 'step-done': {
       const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
-      // Report "changed" instead of "already" if an earlier attempt may have made the change.
+      // A step that found nothing to do still counts as "changed" if an earlier attempt may have made the change.
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
       return { ...clearRunningOperation(step), state: 'done', how, endedAt: event.at }
     }
     case 'step-failed': {
       const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       const state = isOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
-      // A 'fenced' failure means that the host rejected the operation, so nothing is left running there.
+      // If the run lost the host's lock ('fenced'), the host rejected the operation, so it is not running.
       let before = step
       if (event.failure.why === 'fenced') before = clearRunningOperation(step)
       else if (step.sent && state === 'in-doubt') before = markPossiblyStarted(step)
@@ -202,9 +203,9 @@ function advanceStep(
 }
 
 /** Returns the state of a batched step whose first operation may have started on its host. */
-function markPossiblyStarted({ attempt, ended, behind }: StepRun): StepRun {
+function markPossiblyStarted({ attempt, ended, previousInBatch }: StepRun): StepRun {
   const inDoubt = { state: 'in-doubt', attempt: attempt + 1, ended, open: 0, touched: true } as const
-  return behind === undefined ? inDoubt : { ...inDoubt, behind }
+  return previousInBatch === undefined ? inDoubt : { ...inDoubt, previousInBatch }
 }
 
 function clearFailure(step: StepRun): StepRun {
@@ -237,8 +238,8 @@ function isOutcomeUnknown(failure: Failure, step: StepRun): boolean {
 
 function requireStepState(run: Run, id: StepId, event: Event, states: readonly StepState[]): StepRun {
   const step = run.steps.get(id)
-  if (!step) throw new Error(`${event.kind} names ${id}, which is no step of this plan`)
+  if (!step) throw new Error(`event ${event.kind} names ${id}, which is not a step of this plan`)
   if (!states.includes(step.state))
-    throw new Error(`${event.kind} of ${id} cannot follow: the step is ${step.state}`)
+    throw new Error(`event ${event.kind} of ${id} is not valid while the step is ${step.state}`)
   return step
 }

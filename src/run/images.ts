@@ -2,7 +2,7 @@ import type { ImageCopy, ImageRegistry } from '../plan/step.ts'
 
 export interface CopyProgress {
   readonly repositories: { readonly done: number; readonly all: number }
-  /** Number of tags and requested digests examined so far. */
+  /** Number of images examined so far. Each tag and each image requested by digest counts as one. */
   readonly images: number
   readonly copied: number
   readonly bytes: number
@@ -61,7 +61,7 @@ export type CopyImages = (what: OpenImageCopy, options?: CopyOptions) => Promise
 export class RegistryError extends Error {
   override readonly name = 'RegistryError'
   readonly help: string
-  /** True if the error would affect every other image too. */
+  /** True if the error is not specific to one image, so copying any other image would fail too. */
   readonly isGeneral: boolean
   /** True if the registry does not accept connections. */
   readonly isDown: boolean

@@ -15,7 +15,6 @@ import { dirname } from 'node:path'
 import type { HostName, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
-/** The journal cannot be written, for example because the disk is full. */
 export class JournalWriteError extends Error {
   override readonly name = 'Unwritable'
 }
@@ -35,7 +34,7 @@ export interface Journal {
   close(): void
 }
 
-/** True if the event need not be synced to disk at once, because a resume could recover it from the hosts. */
+/** True for journal events that need no immediate fsync, because a resumed run can do without them. */
 function canSkipSync(event: Event): boolean {
   if (event.kind === 'step-done') return event.how === 'already'
   return ['output', 'waiting', 'step-started', 'came-back'].includes(event.kind)
@@ -50,7 +49,7 @@ export interface JournalContents {
   readonly last: string
 }
 
-/** Buffered records are written after this delay or at this size, whichever comes first. */
+/** Longest time that a journal record stays in the buffer before it is written to the file. */
 const FLUSH_DELAY_MS = 200
 const FLUSH_BYTES = 65_536
 
@@ -66,9 +65,7 @@ const SUM_BYTES = `,"sum":"${GENESIS}"}`.length
 export function openJournal(path: string, past?: JournalContents, defersSync = false): Journal {
   const file = openBufferedFile(path, past?.bytes)
   let lastSum = past?.last ?? GENESIS
-  /**
-   * The steps in each host's current batch. Their events need no fsync, because the batch itself is already on disk.
-   */
+  /** The steps of each host's current batch. Their events skip fsync, because the journal already lists the batch. */
   const batchedSteps = new Map<HostName, ReadonlySet<StepId>>()
   const isBatched = (event: Event): boolean =>
     'step' in event && [...batchedSteps.values()].some(steps => steps.has(event.step))
@@ -104,7 +101,7 @@ function openBufferedFile(path: string, validBytes: number | undefined) {
     try {
       flush()
     } catch {
-      // A write error is remembered and thrown by the next append.
+      // Ignore the write error here. The writer remembers it, and the next append throws it.
     }
   }
   const sync = async (): Promise<void> => {
@@ -118,7 +115,7 @@ function openBufferedFile(path: string, validBytes: number | undefined) {
   const settled = (): Promise<void> =>
     (nextSync ??= (syncing ?? Promise.resolve()).then(() => {
       const currentSync = sync()
-      // On failure, the callers of settled() get the error and the next append throws.
+      // Ignore a failed sync here. Callers of settled() receive the error, and the next append throws it.
       syncing = currentSync.then(onSyncEnded, onSyncEnded)
       return currentSync
     }))
@@ -211,7 +208,7 @@ function truncateIncompleteLine(file: number, validBytes: number): void {
   const tail = Buffer.alloc(Math.max(0, fstatSync(file).size - validBytes))
   if (tail.length === 0) return
   readSync(file, tail, 0, tail.length, validBytes)
-  if (tail.includes(NEWLINE)) throw new Error('somebody else has written to it since it was read')
+  if (tail.includes(NEWLINE)) throw new Error('somebody else has written to the journal since it was read')
   ftruncateSync(file, validBytes)
 }
 

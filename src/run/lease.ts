@@ -55,14 +55,14 @@ export interface TakeLeaseOptions {
   readonly signal?: AbortSignal
   /** An earlier snapshot of the hosts' locks. Passing it saves one round trip. */
   readonly before?: LeaseSnapshot
-  /** Called after a failed attempt with the hosts that did not respond, and so may still be locked. */
+  /** Called if locking fails, with the hosts that did not respond and may therefore still be locked. */
   readonly onUnsure?: (hosts: readonly HostName[]) => void
 }
 
 export type TakeLeaseResult =
   | {
       readonly lease: Lease
-      /** True if no other controller has held any of the hosts since the `before` snapshot. */
+      /** True if no other runbook process has locked any of the hosts since their locks were last read. */
       readonly untouched: boolean
     }
   | { readonly blocked: HostLease }
@@ -172,13 +172,13 @@ async function tryTakeAll(
     unsure.add(host)
     const status = await sendLeaseRequest(host, sessions, { verb: 'take', nonce, record, audit, over: epoch })
     unsure.delete(host)
-    if (status.trouble !== undefined) {
-      const message = `${host} cannot note who holds it: ${status.trouble}`
+    if (status.writeError !== undefined) {
+      const message = `${host} cannot write its lock file: ${status.writeError}`
       throw new Unreachable(host, 'lost', message, 'Look at the disk of this host (full, read-only?).')
     }
     if (status.nonce !== nonce || status.ended !== undefined) {
       untouched = false
-      // Another process locked the host in the meantime. Retry if that process has already released it.
+      // Another process took the host's lock first. Try again if that process has already released the lock.
       const now = interpretLease(host, status)
       return now.epoch !== epoch && canTakeLease(now, options) ? take(now) : now
     }
@@ -294,7 +294,7 @@ function createLease(
       return lost.find(host => host !== undefined)
     },
     async end(how, audit) {
-      /** When a run releases a host normally, a change freeze that was suspended for the run comes back into force. */
+      /** Builds the record that ends a host's lock. A normal release restores any suspended change freeze. */
       const recordFor = (host: HostName): string => {
         const frozen = how.how === 'released' ? suspended?.freezes.get(host) : undefined
         if (suspended === undefined || frozen === undefined) return JSON.stringify(how)
@@ -309,9 +309,9 @@ function createLease(
           const record = recordFor(host)
           try {
             const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
-            if (status.trouble !== undefined) untold.push(host)
-            // If the release request was sent twice, a newer lock is harmless: it may have been taken after the first
-            // request.
+            if (status.writeError !== undefined) untold.push(host)
+            // Count the lock as lost if someone else ended or replaced it. After a resent release, a newer lock is no
+            // proof.
             else if (status.epoch === epoch ? status.ended !== record : status.again !== true) lost.push(host)
           } catch (error) {
             if (!(error instanceof Unreachable)) throw error

@@ -34,9 +34,9 @@ export interface Holder {
 
 /** Record of how a lease ended. The host keeps the record until the next lease. */
 export interface LeaseEnding {
-  /** 'left': the run is unfinished and blocks other runs. 'withdrawn': given up because another host was not free. */
+  /** Why the lock ended. 'left': the run stopped unfinished. 'withdrawn': the run could not lock all its hosts. */
   readonly how: 'released' | 'left' | 'broken' | 'withdrawn'
-  /** An earlier unfinished run or change freeze, which blocks other runs again now that this lock has ended. */
+  /** The unfinished run or change freeze that held the host before this lock, and that now holds it again. */
   readonly before?: Holder
   readonly at: string
   readonly who: string
@@ -52,9 +52,7 @@ export interface HostLease {
   readonly ageSeconds?: number
   /** Remaining duration of a time-limited freeze. */
   readonly leftSeconds?: number
-  /**
-   * Set if another process has locked the host since `holder` did, in which case earlier reboots cannot be detected.
-   */
+  /** Set if another process has locked the host after `holder`. A reboot before that lock cannot be detected. */
   readonly since?: true
 }
 
@@ -63,7 +61,7 @@ export const STALE_SECONDS = 90
 
 export function interpretLease(host: HostName, status: LeaseStatus): HostLease {
   const { epoch, ageSeconds } = status
-  // An empty lock record is left over from a power loss. No process can be acting under that lock.
+  // The host is free if it was never locked, or if a power loss left its lock record empty.
   if (epoch === 0 || status.record === '') return { host, state: 'free', epoch }
   const holder = JSON.parse(status.record) as Holder
   const lease = { host, holder, epoch, ...(ageSeconds !== undefined && { ageSeconds }) }
@@ -127,6 +125,6 @@ export async function sendLeaseRequest(
   request: LeaseAction,
 ): Promise<LeaseStatus> {
   const session = await sessions.to(host)
-  if (session.lease === undefined) throw new Error(`the session with ${host} knows no leases`)
+  if (session.lease === undefined) throw new Error(`the session with ${host} does not support locks`)
   return session.lease(request)
 }

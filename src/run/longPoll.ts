@@ -14,7 +14,7 @@ export function createWakeableSleep({
   sessions,
   cache,
 }: Pick<StepContext, 'world' | 'sessions' | 'cache'>): (ms: number, ref: FactRef) => Promise<void> {
-  /** Open long polls, reused by the next sleep. A long poll that failed never resolves, so the sleep runs in full. */
+  /** The pending long poll of each query, shared between sleeps. A failed poll never resolves, so it wakes no sleep. */
   const longPolls = new Map<string, Promise<void>>()
 
   const longPoll = async (ref: FactRef, argv: readonly string[]): Promise<void> => {
@@ -28,7 +28,7 @@ export function createWakeableSleep({
 
   return async (ms, ref) => {
     const wake = facts.get(ref.fact)?.probe(ref.args).wake
-    // Sleep without a long poll if the query has none, the pause is short, or the host did not answer the last query.
+    // Use a plain sleep if the query does not support long polling, the pause is short, or the last query failed.
     if (wake === undefined || ms <= MIN_PAUSE_MS || !cache.latest().has(factKey(ref))) return clock.sleep(ms)
     const woken = getOrCompute(longPolls, factKey(ref), () => longPoll(ref, wake))
     const earliestMs = clock.now() + MIN_PAUSE_MS

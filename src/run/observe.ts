@@ -15,7 +15,7 @@ export interface Observed {
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
 }
 
-/** Long enough for a slow vendor API. A fact whose query takes longer counts as unknown. */
+/** Timeout of a host query, long enough for a slow vendor API. After a timeout, the result counts as unknown. */
 const PROBE_TIMEOUT_MS = 30_000
 const MAX_REASON_LENGTH = 200
 const SECRET_ANSWER_REASON = 'its answer is secret and was not as expected'
@@ -37,7 +37,7 @@ export async function readFactsFromHosts(
   const unreachable = new Map<HostName, Unreachable>()
   const byHost = new Map<HostName, FactRef[]>()
   for (const ref of uniqueQueries(refs)) getOrCompute(byHost, ref.host, () => []).push(ref)
-  /** Queries for values that other queries need as arguments. Shared, so that each value is read only once. */
+  /** Caches the queries whose results are arguments of other queries, so that each runs only once. */
   const lateQueries = new Map<string, Promise<Observed>>()
   const readFact: LateFactReader = async (ref, pick) => {
     const observed = await getOrCompute(lateQueries, factKey(ref), () =>
@@ -154,11 +154,11 @@ function describeFailedQuery(exit: Exit | undefined, { redact }: World): string 
     ? redact.text(output.split('\n').at(-1) ?? '').slice(0, MAX_REASON_LENGTH)
     : 'no output'
   return exit?.code === undefined
-    ? `the question was not answered (${lastLine})`
-    : `the question ended with ${exit.code} (${lastLine})`
+    ? `the query was not answered (${lastLine})`
+    : `the query exited with code ${exit.code} (${lastLine})`
 }
 
-/** Rejects a query whose arguments depend on another query, in places where nested queries are not allowed. */
+/** A fact reader that always throws, for queries whose arguments must not depend on another query. */
 export const rejectLateFact = (ref: FactRef): never => {
   throw new Error(`a probe may not depend on another fact (${ref.fact})`)
 }

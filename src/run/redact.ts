@@ -24,13 +24,13 @@ const MIN_FRAGMENT_LENGTH = 6
 const knownSecrets = new Map<string, SecretPatterns>()
 
 interface SecretForm {
-  /** Length of the text that is masked. */
+  /** Length of this form of the secret, used to match longer forms first. */
   readonly length: number
-  /** A text that every match contains. */
+  /** A substring of every match. If the input lacks this substring, the regular expression can be skipped. */
   readonly literal: string
 }
 
-/** The forms of secrets, by the source of their regular expressions. */
+/** Maps the source of a regular expression to the form of a secret (plain or encoded) that it matches. */
 type SecretPatterns = ReadonlyMap<string, SecretForm>
 
 export function maskKnownSecrets(text: string): string {
@@ -42,7 +42,7 @@ export function maskKnownSecrets(text: string): string {
 export function createRedact(): Redact {
   const known = new Set<string>()
   const forms = new Map<string, SecretForm>()
-  /** Compiles only the forms that may occur in the input, because the pattern of a private key is slow to compile. */
+  /** Masks the secrets in a text. Compiles only the patterns that might match, since long ones compile slowly. */
   const mask = (input: string): string => {
     const candidates: [string, SecretForm][] = []
     for (const [source, form] of forms)
@@ -100,7 +100,7 @@ function buildSecretPatterns(secret: string): SecretPatterns {
       if (form.length >= MIN_SECRET_LENGTH)
         forms.set(escapeRegExp(form), { length: form.length, literal: form })
     }
-    // No escaping changes letters and digits.
+    // The secret's longest run of letters and digits appears unchanged in every escaped form.
     const [literal = ''] = trimmed.split(/[^A-Za-z0-9]+/).sort((a, b) => b.length - a.length)
     forms.set(buildEscapedTextPattern(trimmed), { length: trimmed.length, literal })
   }
@@ -114,7 +114,7 @@ const UNMASKED_EVENT_KEYS: ReadonlySet<string> = new Set(
     ' ',
   ),
 )
-/** Event fields that hold objects with ids of their own, which must not be masked either. */
+/** Event fields that contain nested objects. The ids inside those objects are exempt from masking too. */
 const NESTED_EVENT_KEYS: ReadonlySet<string> = new Set(['failure', 'check', 'for'])
 
 function isObject(value: unknown): value is object {
@@ -153,7 +153,7 @@ function buildEscapedTextPattern(secret: string): string {
   ).join('')
 }
 
-/** Matches one character together with the backslashes before it, which avoids exponential backtracking. */
+/** Builds a pattern for one character and its leading backslashes. Matching them together limits backtracking. */
 function buildEscapedCharPattern({ length: backslashCount }: string, char: string): string {
   if (/^[A-Za-z0-9]?$/.test(char)) return buildBackslashPattern(backslashCount) + char
   const bytes = [...Buffer.from(char)]

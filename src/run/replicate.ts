@@ -6,8 +6,8 @@ import type { Sessions } from './world.ts'
 /** Replicates a run's files to hosts, so that the run can be resumed from another machine. */
 export interface JournalReplica {
   /**
-   * Queues bytes for replication and returns immediately. Never throws.
-   * @param beforeEffect true if a command is about to be sent, so that the queued bytes can share its round trip
+   * Queues bytes to be appended to the hosts' copies of a file, and returns immediately. Never throws.
+   * @param beforeEffect true if a command is about to be sent, so that the upload can share its round trip
    */
   append(file: string, text: string | Uint8Array, beforeEffect?: boolean): void
   /** Waits until all hosts are up to date, for at most `withinMs`. */
@@ -26,7 +26,7 @@ export function decodeReplica(encoded: Buffer): Buffer {
 }
 
 const CHUNK_BYTES = 262_144
-/** A backlog of this size is sent immediately, so that it does not delay the end of the run. */
+/** Once this many journal bytes await upload, they are sent at once, so that little is left when the run ends. */
 const URGENT_BACKLOG_BYTES = 65_536
 /** Minimum interval between journal uploads that share a round trip with a command. */
 const PIGGYBACK_MS = 500
@@ -35,9 +35,9 @@ const RETRY_MS = 3_000
 const MAX_FAILURES = 20
 
 /**
- * Copies a run's journal to hosts in the background. Commands never wait for the copy: resuming from a slightly
- * outdated journal is safe, because a host never starts the same job twice.
- * @param isNew true if no host can have a copy yet, which saves checking for one
+ * Copies a run's journal to hosts in the background, without delaying any command.
+ * A copy that lags behind is still safe to resume from, because a host never starts the same job twice.
+ * @param isNew true for a new run, which skips looking for existing copies
  */
 export function createReplica(
   run: string,
@@ -67,7 +67,7 @@ export function createReplica(
   }
 }
 
-/** A growing file. The first `length` bytes of the buffer are in use. */
+/** The contents of an append-only file. Only the first `length` bytes of the buffer are in use. */
 interface GrowingFile {
   readonly bytes: Buffer
   readonly length: number
@@ -78,7 +78,7 @@ interface Uploader {
   idle(): Promise<void>
 }
 
-/** How far a file has been uploaded: its first `bytes` bytes, which take `kept` bytes on the host when compressed. */
+/** Upload progress of a file: the number of local bytes uploaded, and their compressed size on the host. */
 interface UploadPosition {
   readonly bytes: number
   readonly kept: number
@@ -100,7 +100,7 @@ function trackRemoteCopies(
   isNew: boolean,
 ) {
   const positions = new Map<string, UploadPosition>()
-  /** Files whose size on the host is not the expected size. */
+  /** Files whose copy on the host has an unexpected size and must be compared before the next upload. */
   const mismatched = new Set<string>()
   let failures = 0
   const pendingChunks = (): readonly Chunk[] =>
@@ -152,7 +152,7 @@ function trackRemoteCopies(
       await sleep(RETRY_MS)
     }
   }
-  /** True if a file has a large backlog or was never uploaded. Resuming from another machine needs all files. */
+  /** True if a file must be uploaded now, because the host has no copy of it yet or the copy is far behind. */
   const isUrgent = (): boolean =>
     [...files].some(
       ([file, { length }]) =>
@@ -202,14 +202,14 @@ function createUploader(
     async idle() {
       isFinishing = true
       flush()
-      // Upload the rest of the journal at once, without waiting for the upload that is in progress.
+      // The run is ending, so start the last upload in parallel with the upload that is still in progress.
       if (working !== undefined) await Promise.all([working, uploadNextChunks()])
       while (working !== undefined) await working
     },
   }
 }
 
-/** Returns how much of the file the host has. Resets a copy that is not a prefix of the local file. */
+/** Returns how much of a file was already uploaded to a host. Empties the host's copy if its content differs. */
 async function findUploadPosition(
   host: HostName,
   path: string,
@@ -232,7 +232,7 @@ async function findUploadPosition(
   return nothing
 }
 
-/** Chooses two hosts to keep copies: the first by name, and the next one in a different site if there is one. */
+/** Chooses two hosts to store copies of the journal: the first by name, and another, preferably in another site. */
 export function chooseReplicaHosts(
   hosts: readonly { readonly name: HostName; readonly site?: string }[],
 ): readonly HostName[] {

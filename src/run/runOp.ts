@@ -16,12 +16,10 @@ export type InDoubtFailure = Extract<Failure, { why: 'in-doubt' }>
 export interface OpPosition {
   readonly attempt: number
   readonly op: number
-  /**
-   * True if the command was started before an interruption, so its existing job is awaited instead of starting another.
-   */
-  readonly begun: boolean
-  /** Allows starting the operation under its old job name if the host confirms that the job never started. */
-  readonly mayBegin?: boolean
+  /** True if an interrupted run already started this command. Its job is then awaited, not started again. */
+  readonly wasInterrupted: boolean
+  /** True if the interrupted command may be sent again, in case the host never started it. */
+  readonly mayResend?: boolean
 }
 
 /**
@@ -63,7 +61,7 @@ async function askOperator(
     why: 'interrupted',
     host: step.host,
     detail: `${reply.by} said no to: ${op.ask}`,
-    help: 'resume the run to be asked the question again',
+    help: 'to answer the question again, resume the run',
   })
 }
 
@@ -92,7 +90,7 @@ async function runEffect(
     try {
       for (const line of lines) record({ kind: 'output', step: step.id, host, stream, line })
     } catch {
-      // A journal error already aborts the run. Throwing it here as well would crash the SSH session's reader.
+      // Swallow the journal error, which aborts the run anyway. Throwing would crash the code that reads from SSH.
       listening = false
     }
   }
@@ -106,7 +104,7 @@ async function runEffect(
     cache.invalidate(host)
   }
   const location = { host, op: position.op, shown }
-  if (exit.code === undefined || (position.begun && exit.timedOut)) {
+  if (exit.code === undefined || (position.wasInterrupted && exit.timedOut)) {
     const lastError = exit.stderr.trimEnd().split('\n').at(-1) ?? ''
     // Fail instead of retrying, because a retry would run concurrently with the command that is still running.
     if (exit.atWork) throw new StepFailed({ why: 'in-doubt', ...location, detail: lastError })
@@ -117,13 +115,13 @@ async function runEffect(
       ...(exit.aborted && { aborted: true }),
     }
     // Do not automatically retry a command that the operator just aborted. A later resume may retry.
-    if (exit.aborted && !(position.begun && exit.atOnce)) throw new StepFailed(doubt)
+    if (exit.aborted && !(position.wasInterrupted && exit.atOnce)) throw new StepFailed(doubt)
     return doubt
   }
   if (exit.timedOut && 'exec' in op) {
     throw new StepFailed({ why: 'timeout', ...location, afterSeconds: op.timeoutSeconds, lastLines: output })
   }
-  // Fail without recording exit code 0. If runbook crashed after recording it, a resume would assume success.
+  // A fatal output line fails the step despite exit code 0. Do not record that code, or a resume would trust it.
   if (exit.code === 0 && fatal !== undefined) {
     throw new StepFailed({ why: 'fatal-line', ...location, line: fatal, lastLines: output })
   }
@@ -147,8 +145,8 @@ async function prepareCommand(
   const line = await bindCommand(op.exec, context.world, createRuntimeFactReader(context))
   const job = jobName(context.runId, step, position.attempt, position.op)
   const timeoutMs = op.timeoutSeconds * 1000
-  const mayStartAgain = position.mayBegin === true && context.continued.has(op.on ?? step.host)
-  const attachOnly = position.begun && !mayStartAgain
+  const mayStartAgain = position.mayResend === true && context.continued.has(op.on ?? step.host)
+  const attachOnly = position.wasInterrupted && !mayStartAgain
   return {
     ...(op.failsOn !== undefined && { fails: new RegExp(op.failsOn) }),
     sendTo: (session, onLine) =>

@@ -22,7 +22,7 @@ const WAIT_AFTER_ABORT_SECONDS = 30
 
 const RETRY_MS = 5_000
 
-/** How often a step is started, without operator action, if its outcome stays unknown each time. */
+/** Maximum number of times a step is started automatically when its outcome keeps being unknown. */
 const MAX_STARTS = 2
 
 /**
@@ -47,8 +47,12 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     const hasEffects = filterEffectOps(step, ended).length > 0
     const isMidStep = open !== undefined || hasEffects
-    // When resuming mid-step, also read the preconditions, in case the interrupted command never started.
-    const prefetch = !isMidStep ? context.soonAsked(step) : context.continued.size > 0 ? step.requires : []
+    // Choose extra checks to read in the same round trip: those of later steps, or on a resume, the preconditions.
+    const prefetch = !isMidStep
+      ? context.listChecksToPrefetch(step)
+      : context.continued.size > 0
+        ? step.requires
+        : []
     const { onlyFor } = step
     const areFactsKnown = await readChecks(
       isMidStep ? step.goal : [...step.goal, ...step.requires, ...(onlyFor ?? [])],
@@ -57,7 +61,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     ).then(
       () => true,
       (error: unknown) => {
-        // The step's own command may still be running and make the host's state unreadable. Wait for that command.
+        // Tolerate unreadable host state if the step's interrupted command may still be running and be the cause.
         const isCommandOpen = open !== undefined && 'exec' in (step.run[open] ?? {})
         if (isCommandOpen && error instanceof StepFailed) return false
         throw error
@@ -88,7 +92,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       attempt,
       ended,
       ...(open !== undefined && { open }),
-      mayBegin: areFactsKnown && isReady && !isGoalMet,
+      mayResend: areFactsKnown && isReady && !isGoalMet,
     }
     await runAttempts(step, progress, isMidStep, context).catch(async (error: unknown) => {
       // Ignore the interrupted command's failure if the desired state holds anyway, for example after a manual fix.
@@ -104,7 +108,7 @@ async function waitAndRecheckGoal(step: Step, context: StepContext): Promise<boo
   const blockingFailure = await waitForBlockingOperations(step, context)
   if (blockingFailure !== undefined) {
     const { check, seen, afterSeconds, reason } = blockingFailure
-    const detail = `something else has been at work for ${afterSeconds} s and more, so this step was not begun`
+    const detail = `another operation is still running after ${afterSeconds} s, so this step was not started`
     throw new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
   }
   await readChecks([...step.goal, ...step.requires], context)
@@ -115,7 +119,7 @@ function appendReason(message: string, reason: string | undefined): string {
   return reason === undefined ? message : `${message}: ${reason}`
 }
 
-/** True if the error proves that the interrupted operation is over, or if the host is unreachable. */
+/** True if the error is a definite failure of the interrupted operation, or says that the host is unreachable. */
 function hasOpEnded(error: unknown, interruptedOp: number | undefined): boolean {
   if (!(error instanceof StepFailed)) return error instanceof Unreachable
   return 'op' in error.failure && error.failure.op === interruptedOp && error.failure.why !== 'in-doubt'
@@ -125,16 +129,14 @@ function filterEffectOps(step: Step, ended: readonly number[]): readonly number[
   return ended.filter(op => !('ask' in (step.run[op] ?? {})))
 }
 
-/**
- * A long command may still be running on resume. It must be awaited, so that the next step does not overlap with it.
- */
+/** True for a command with a long timeout. A resume must wait for such a command, which may still be running. */
 function isLongCommand(op: Op | undefined): boolean {
   return op !== undefined && 'exec' in op && op.timeoutSeconds > SHORT_COMMAND_SECONDS
 }
 
 type StepProgress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
-  /** Allows starting the interrupted operation if the host confirms that it never started. */
-  readonly mayBegin?: boolean
+  /** True if the interrupted operation may be sent again, in case the host never started it. */
+  readonly mayResend?: boolean
 }
 
 type AttemptProgress = Omit<StepProgress, 'open'> & { readonly open: number | undefined }
@@ -142,7 +144,8 @@ type AttemptProgress = Omit<StepProgress, 'open'> & { readonly open: number | un
 /** Finishes a step that a batch has already started. Host failures are recorded, not thrown. */
 export async function finishStep(step: Step, progress: StepProgress, context: StepContext): Promise<void> {
   try {
-    await runAttempts(step, progress, true, context)
+    const isMidStep = true
+    await runAttempts(step, progress, isMidStep, context)
     context.record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
     context.record({ kind: 'step-failed', step: step.id, failure: toFailure(error, step) })
@@ -162,10 +165,10 @@ async function runAttempts(
     try {
       const current = { ...progress, attempt, ended, open }
       const { unknownOutcome, unmetGoal } = await runAttempt(step, current, context)
-      // An unknown outcome counts as success only if the step has success checks and they pass.
+      // The step succeeded if its commands did, or if their result is unknown but the step's success checks pass.
       if (!unknownOutcome || (step.goal.length > 0 && !unmetGoal)) return
       if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknownOutcome)
-      // The result could not be checked, so the operation may have succeeded. Do not repeat it.
+      // If the success checks could not be read, fail instead of retrying, because the step may have succeeded.
       if (unmetGoal !== undefined && unmetGoal.why !== 'goal-not-met') throw new StepFailed(unmetGoal)
     } catch (error) {
       if (retries === 0 || !isRetryableFailure(error) || context.stop.aborted) throw error
@@ -186,7 +189,7 @@ async function runAttempts(
 async function runAttempt(step: Step, progress: AttemptProgress, context: StepContext) {
   const unknownOutcome = await runOps(step, progress, context)
   const stillBusy = unknownOutcome && (await waitForBlockingOperations(step, context))
-  if (unknownOutcome && stillBusy) throw new StepFailed(describeStillRunning(unknownOutcome, stillBusy))
+  if (unknownOutcome && stillBusy) throw new StepFailed(addRunningWorkToFailure(unknownOutcome, stillBusy))
   // Skip the wait if the step's last operation was itself a wait that confirmed the desired state.
   const unmetGoal = isGoalKnownToHold(step, context.cache)
     ? undefined
@@ -200,21 +203,21 @@ function isRetryableFailure(error: unknown): boolean {
 }
 
 /** Describes a command with an unknown outcome whose work is still in progress. Such a command must not be restarted. */
-function describeStillRunning(
+function addRunningWorkToFailure(
   failure: InDoubtFailure,
   { check, seen, reason }: Extract<Failure, { why: 'goal-not-met' }>,
 ): Failure {
-  const activity = reason ?? `${showCheck(check)} is not so: ${JSON.stringify(seen)}`
-  return { ...failure, detail: `${failure.detail}; still at work on ${check.host}: ${activity}` }
+  const activity = reason ?? `${showCheck(check)} does not hold, found ${JSON.stringify(seen)}`
+  return { ...failure, detail: `${failure.detail}; still running on ${check.host}: ${activity}` }
 }
 
 /**
- * After an operator aborts a command, wait only briefly for the step to succeed, provided that the step's preconditions
- * would detect work that is still in progress.
+ * Returns how long to wait for a step to reach its desired state.
+ * The wait is short if an operator aborted the command and the step can detect work that is still running.
  */
 function getGoalTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | undefined): number {
-  const canDetectActivity = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
-  return inDoubtFailure?.aborted && canDetectActivity
+  const canDetectRunningWork = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
+  return inDoubtFailure?.aborted && canDetectRunningWork
     ? Math.min(step.withinSeconds, WAIT_AFTER_ABORT_SECONDS)
     : step.withinSeconds
 }
@@ -234,7 +237,7 @@ function assertPreconditions(step: Step, context: StepContext): void {
     if (checkHolds(check, facts)) continue
     const seen = facts.get(factKey(check)) ?? null
     const reason = explainFactValue(check, seen, context)
-    const detail = 'something this step needs is not as the plan expects, so it was not begun'
+    const detail = 'a precondition of this step is not met, so the step was not started'
     throw new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
   }
 }
@@ -246,7 +249,7 @@ async function runOps(
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
-  /** The checks of the wait operations that directly precede the interrupted operation. */
+  /** Collects the conditions that the step was waiting for just before its interrupted operation. */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue
@@ -255,9 +258,9 @@ async function runOps(
       if (index > lastEnded) awaited.push(...op.await)
       continue
     }
-    const begun = index === open
-    const mayBegin = begun && progress.mayBegin === true && (await verifyChecks(awaited, context))
-    const inDoubtFailure = await runOp(step, op, { attempt, op: index, begun, mayBegin }, context)
+    const wasInterrupted = index === open
+    const mayResend = wasInterrupted && progress.mayResend === true && (await verifyChecks(awaited, context))
+    const inDoubtFailure = await runOp(step, op, { attempt, op: index, wasInterrupted, mayResend }, context)
     if (inDoubtFailure) return inDoubtFailure
   }
   return undefined

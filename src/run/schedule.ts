@@ -46,14 +46,14 @@ export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
 /** Tracks the steps with an unknown outcome, which may still be running on their hosts. */
 export interface InDoubtTracker {
   /**
-   * Returns interrupted steps that may still be running and so may block this step. Lists at most one per host, plus
-   * those with cluster-wide effects, because a crash can leave thousands.
+   * Returns the interrupted steps that may still be running and could conflict with this step.
+   * For speed, lists only one step per host, plus the steps with cluster-wide effects.
    */
   beside(step: Step): readonly Step[]
   resolve(step: Step): void
 }
 
-/** `steps` are the interrupted steps in start order. `waiting` is the scheduler's live map of all unstarted steps. */
+/** Creates a tracker for interrupted steps, given in start order. `waiting` is a live view of the unstarted steps. */
 export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<StepId, Step>): InDoubtTracker {
   const unresolved = new Set(steps)
   const position = new Map([...unresolved].map((step, i) => [step, i]))
@@ -65,8 +65,8 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
     [...unresolved].filter(step => step.lane !== undefined || step.during.length > 0),
   )
   /**
-   * Returns a test for interrupted steps that do not block `step`: those that come later in its batch, or that depend
-   * on `step`, which would otherwise be a deadlock.
+   * Returns a predicate that is true for the interrupted steps that `step` need not wait for.
+   * These are the later steps of its batch and the steps that depend on it. Waiting for them would deadlock.
    */
   const yieldsTo = (step: Step): ((other: Step) => boolean) => {
     const stepPosition = position.get(step)
@@ -109,15 +109,15 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
 }
 
 /**
- * Returns the steps that cannot have started, because they were queued in a batch behind this unfinished step.
- * The host may have skipped a step that has success checks, so in that case only repeatable steps are returned.
+ * Returns the steps that were queued in a batch behind an unfinished step, and so count as not started.
+ * If the unfinished step has checks, the host may have skipped past it, so only steps safe to repeat are returned.
  */
 export function findUnstartedBatchSteps(unfinishedStep: Step, plan: Plan, run: Run): readonly StepId[] {
   const unstarted: StepId[] = []
   let previousKey = attemptKey(unfinishedStep.id, run.steps.get(unfinishedStep.id)?.attempt ?? 0)
   for (const candidate of plan.steps) {
     const state = run.steps.get(candidate.id)
-    const isNextInBatch = state?.state === 'in-doubt' && state.behind === previousKey
+    const isNextInBatch = state?.state === 'in-doubt' && state.previousInBatch === previousKey
     if (!isNextInBatch) continue
     previousKey = attemptKey(candidate.id, state.attempt)
     if (unfinishedStep.opaque === true || candidate.inDoubt === 'repeat') unstarted.push(candidate.id)
@@ -128,8 +128,8 @@ export function findUnstartedBatchSteps(unfinishedStep: Step, plan: Plan, run: R
 const MAX_PREFETCHED_STEPS = 32
 
 /**
- * After a change, even steps that seemed done must be checked again. To save round trips, the returned function lists
- * the checks of later steps on the same host, so that they can be read together with the current step's checks.
+ * Creates a function that lists the checks of a host's later steps, to be read along with the current step's checks.
+ * This saves round trips, because every change to a host makes its cached check results outdated.
  */
 export function createGoalPrefetcher({
   steps,
@@ -167,8 +167,8 @@ export function listVoterChecks({ quorums }: Plan, blockedSteps: readonly HeldSt
 }
 
 /**
- * Returns the first quorum that this step would break, given the running steps, or undefined if the step may start.
- * A healthy group of one or two can never spare a member, so one may go down at a time; the plan warns about that.
+ * Returns the first quorum that starting this step would break, or undefined if the step may start.
+ * As an exception, a healthy group of only one or two members may lose one at a time. The plan warns about that.
  */
 export function findQuorumBlockingStep(
   step: Step,

@@ -31,9 +31,8 @@ export class Scheduler {
   /** Interrupted steps, which may still be running on their hosts and therefore block other steps. */
   private readonly inDoubt: InDoubtTracker
   private readonly inBatch = new Set<StepId>()
-  /** Steps that a batch could not handle and that must run individually. */
   private readonly unbatchable = new Set<StepId>()
-  /** Steps whose job folders a host has created in advance. Used only when steps are sent one by one. */
+  /** Steps for which the host has already created job folders. Used only when batching is off. */
   private readonly prepared = new Set<StepId>()
   /** Dependencies of the remaining steps after the steps of failed hosts were dropped. */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
@@ -65,7 +64,7 @@ export class Scheduler {
       ...services,
       runId: options.runId,
       continued: options.continued ?? new Set(),
-      soonAsked: step => {
+      listChecksToPrefetch: step => {
         const isAnyStepActing = [...this.running.keys()].some(id => this.stateOf(id) !== 'waiting')
         return isAnyStepActing ? [] : checksToPrefetch(step, recorder.run, services.cache)
       },
@@ -180,7 +179,7 @@ export class Scheduler {
     }
   }
 
-  /** True if nothing is running or half prepared, so that a simulation can take a checkpoint. */
+  /** True if the run is idle between steps, so that a simulation can take a snapshot of it. */
   private isAtRest(): boolean {
     return (
       this.running.size === 0 &&

@@ -9,7 +9,6 @@ import type { Sessions, World } from './world.ts'
 export const CHANGED_INPUT_HELP =
   'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan'
 
-/** An event without its timestamp, which the recorder adds. */
 export type UntimedEvent = Event extends infer E ? (E extends Event ? Omit<E, 'at'> : never) : never
 
 export interface StepContext {
@@ -20,7 +19,7 @@ export interface StepContext {
   /** Hosts that still have the records of all jobs that this run started on them. */
   readonly continued: ReadonlySet<HostName>
   /** Returns the checks of later steps to run in the same round trip as this step's checks. */
-  readonly soonAsked: (step: Step) => readonly Check[]
+  readonly listChecksToPrefetch: (step: Step) => readonly Check[]
   /** Records an event. @throws if the run was aborted, for example because the journal cannot be written */
   readonly record: (event: UntimedEvent) => void
   /** Signals a stop request. Running commands finish, and read-only steps are cancelled. */

@@ -8,7 +8,7 @@ export type Bytes = AsyncIterable<Uint8Array>
 
 /** Storage for backups. Files are written atomically, and encrypted if configured. All methods throw StoreError. */
 export interface Store {
-  /** Writes a file. @param expected returns the approximate size; called after the first chunk has arrived */
+  /** Writes a file to the store. `expected` gives its approximate size, and is called after the first chunk. */
   put(name: string, bytes: Bytes, expected?: () => number | undefined): Promise<StoredFile>
   get(name: string): Bytes
   /** Decrypts a passphrase-protected OpenPGP message. */

@@ -149,7 +149,7 @@ async function* streamFromHost(
   startMeter: StartMeter,
 ): Bytes {
   if (session.read === undefined)
-    throw new StoreError(`${host} gives no large files`, 'use another transport')
+    throw new StoreError(`the connection to ${host} cannot download large files`, 'use another transport')
   const readPiece = (from: number) => session.read?.(path, from, PIECE_BLOCKS) ?? Promise.resolve(undefined)
   let next = readPiece(0)
   let progress: Meter | undefined
@@ -205,12 +205,12 @@ async function writeChunkToHost(
   ...[path, from, bytes, mode]: Parameters<NonNullable<Session['take']>>
 ): Promise<void> {
   if (session.take === undefined)
-    throw new StoreError('this way to the host takes no large files', 'use another transport')
+    throw new StoreError('the connection to the host cannot upload large files', 'use another transport')
   const exit = await session.take(path, from, bytes, mode)
   if (exit.code === 0) return
   throw new StoreError(
     `${path} could not be written: ${exit.stderr.trim()}`,
-    'look at the disk of the host, then resume',
+    'check the disk of the host, then resume',
     exit.code === undefined,
   )
 }

@@ -16,7 +16,7 @@ export interface RollbackPlan {
  * The order comes from `events`, because timestamps from different machines are not comparable.
  */
 export function planRollback(plan: Plan, run: Run, events: readonly Event[]): RollbackPlan {
-  const endOrder = indexStepEnds(run, events)
+  const endOrder = mapStepsToEndEventIndex(run, events)
   const touched = plan.steps
     .filter(step => {
       const state = run.steps.get(step.id)
@@ -42,7 +42,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
       host: step.host,
       needs: before === undefined ? [] : [`undo:${before.id}`],
       requires: [],
-      // An undo may remove a cluster member. Treat that member as down from the start, so the quorum check sees it.
+      // Undoing a step may remove a cluster member, so tell the quorum check to count that member as down.
       during: [...(undo?.goal ?? []), ...step.during],
       risk: step.risk === 'none' ? 'none' : 'interrupts',
       inDoubt: step.inDoubt,
@@ -63,8 +63,8 @@ function isChangeHandler({ undo }: Step): boolean {
   return undo?.goal.some(({ fact }) => fact === PENDING_MARKERS_FACT) === true
 }
 
-/** Maps each ended step to the index of its last end event. Unfinished steps have no entry and count as the newest. */
-function indexStepEnds({ steps }: Run, events: readonly Event[]): ReadonlyMap<StepId, number> {
+/** Maps each finished step to the position of the event that ended it. Unfinished steps have no entry. */
+function mapStepsToEndEventIndex({ steps }: Run, events: readonly Event[]): ReadonlyMap<StepId, number> {
   const endOrder = new Map<StepId, number>()
   for (const [index, event] of events.entries()) {
     const isEnd = event.kind === 'step-done' || event.kind === 'step-failed' || event.kind === 'assumed'

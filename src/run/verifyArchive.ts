@@ -11,9 +11,9 @@ export interface VerifiedArchive {
   readonly entries: number
   /** Problems found. Empty if the file is intact. */
   readonly wrong: readonly string[]
-  /** Damage that the source had already, and that does not prevent a restore. */
+  /** Defects that existed in the data before it was backed up, and that do not prevent a restore. */
   readonly warnings: readonly string[]
-  /** Set if the store did not deliver the file, so nothing is known of its content. */
+  /** Set if the file could not be read from the backup store, so it is unknown whether the file is intact. */
   readonly isUnread?: true
 }
 
@@ -104,11 +104,11 @@ async function listJsonKeys(bytes: Bytes): Promise<readonly string[]> {
     size += piece.length
     if (size <= MAX_JSON_BYTES) parts.push(piece)
   }
-  if (size > MAX_JSON_BYTES) throw new CorruptArchiveError('it is too big for a document')
+  if (size > MAX_JSON_BYTES) throw new CorruptArchiveError('it is too large for a JSON document')
   try {
     const value: unknown = JSON.parse(Buffer.concat(parts).toString('utf8'))
     return typeof value === 'object' && value !== null ? Object.keys(value) : []
   } catch {
-    throw new CorruptArchiveError('it is no JSON')
+    throw new CorruptArchiveError('it is not valid JSON')
   }
 }

@@ -10,14 +10,12 @@ const BLOB = /(?:^|\/)blobs\/sha256\/[0-9a-f]{2}\/([0-9a-f]{64})\/data$/
 
 /** Registries reject manifests above this size. */
 const MAX_MANIFEST_BYTES = 4 * 1024 * 1024
-/** Maximum number of broken tags listed by name. */
 const MAX_LISTED_TAGS = 5
 
 /**
- * Reads a tar of a registry's storage and reports tags whose manifest or layers are missing from the archive. Link
- * files must precede the blobs, because only the links identify which blobs are manifests.
- * A manifest that cannot be parsed is only a warning: the archive's checksum shows that it was damaged in the registry
- * already, and refusing the archive would keep every other image from being restored.
+ * Verifies a tar backup of a registry's storage, and reports tags whose manifest or layers are missing.
+ * The tar must list link files before blobs, because only the links say which blobs are manifests.
+ * An unparsable manifest is only a warning: it was damaged before the backup, and other images can be restored.
  */
 export async function verifyRegistryArchive(bytes: Bytes): Promise<{
   readonly files: number
@@ -112,7 +110,7 @@ function listReferencedDigests(text: string): readonly string[] | 'damaged' {
         return typeof reference === 'string' && urls === undefined ? [reference.replace(/^sha256:/, '')] : []
       })
   } catch {
-    // The text is not JSON, or has null in place of an object.
+    // The manifest is not valid JSON, or contains null where an object is expected.
     return 'damaged'
   }
 }

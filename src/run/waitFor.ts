@@ -12,11 +12,9 @@ import { createWakeableSleep } from './longPoll.ts'
 const READ_RETRY_MS = 30_000
 const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
-/** Slow backoff, so that polling notices a change within 0.5 s plus a tenth of the time already waited. */
+/** Growth factor of the polling interval. A change is noticed within 0.5 s plus a tenth of the time waited. */
 const POLL_GROWTH = 1.1
-/**
- * While waiting, usually only one check is polled. All checks are polled this often, to update the progress display.
- */
+/** How often a waiting step polls all its checks, to update the progress display. In between, it polls only one. */
 const FULL_POLL_MS = 30_000
 /** A sleep that overruns by this much counts as a clock jump. Shorter overruns occur on a busy machine. */
 const CLOCK_JUMP_MS = 10_000
@@ -136,8 +134,8 @@ export function explainFactValue(check: Check, seen: Json, { world }: StepContex
 }
 
 /**
- * Waits for other work that blocks the step, such as a running installer. Such work is modelled as preconditions with a
- * timeout. Returns a failure if the work is still going on after that timeout.
+ * Waits for other activity on the host that blocks the step, such as a running installer.
+ * Polls the step's preconditions that have a timeout, and returns a failure if they are still false after it.
  */
 export async function waitForBlockingOperations(
   step: Step,

@@ -11,7 +11,7 @@ export interface Clock {
   now(): number
   /** Milliseconds on a monotonic clock. May be omitted if `now` never jumps, as in simulations. */
   passedMs?(): number
-  /** Aborting `cancel` frees the timer so that the process can exit. The promise may then never resolve. */
+  /** Waits `ms` milliseconds. Aborting `cancel` clears the timer, and the promise may then never resolve. */
   sleep(ms: number, cancel?: AbortSignal): Promise<void>
 }
 

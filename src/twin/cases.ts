@@ -13,14 +13,14 @@ const allFaultKinds = [...faultKinds, 'timed-out'] as const
 export const describeFaults = (faults: FaultCase): string =>
   faults.map(({ kind, at }, i) => `${kind} at call ${at}${i === 0 ? '' : ' of the resume'}`).join(', then ')
 
-export const buildTimeoutCases = (calls: number): readonly FaultCase[] =>
-  Array.from({ length: calls }, (_, at) => [{ at, kind: 'timed-out' as const }])
+export const buildTimeoutCases = (callCount: number): readonly FaultCase[] =>
+  Array.from({ length: callCount }, (_, at) => [{ at, kind: 'timed-out' as const }])
 
-/** Draws random test cases with two faults each: one in the run, one in its resume. `random` is like Math.random. */
-export function drawFaultPairs(calls: number, count: number, random: () => number): readonly FaultCase[] {
+/** Generates random test cases with two faults each: one during the run, and one during its resume. */
+export function drawFaultPairs(callCount: number, count: number, random: () => number): readonly FaultCase[] {
   const randomBelow = (limit: number): number => Math.floor(random() * limit)
   const drawFault = (from: number): Fault | TimeoutFault => ({
-    at: randomBelow(calls - from),
+    at: randomBelow(callCount - from),
     kind: allFaultKinds[randomBelow(allFaultKinds.length)] ?? 'exit-1',
   })
   return Array.from({ length: count }, () => {
@@ -38,7 +38,7 @@ export interface CaseSummary extends Pick<Rehearsal, 'calls' | 'cases' | 'inDoub
 export async function playFaultCases(
   plan: Plan,
   setup: SimulationSetup,
-  selectCases: (calls: number) => readonly FaultCase[],
+  selectCases: (callCount: number) => readonly FaultCase[],
   onCase?: () => void,
 ): Promise<CaseSummary> {
   const { whole, play } = await createTrials(plan, setup, {})

@@ -17,8 +17,8 @@ export interface IdleState {
 }
 
 /**
- * A snapshot of an idle simulation. A rehearsal simulates one plan thousands of times with different faults, so each
- * case starts at the last snapshot before its fault, and stops at the first state whose outcome is already known.
+ * A snapshot of a simulated run while no step is running.
+ * To save time, each fault test starts from the last snapshot before its fault instead of from the beginning.
  */
 export interface Checkpoint {
   readonly calls: number
@@ -59,8 +59,8 @@ export function hashIdleState(plan: Plan, state: IdleState): string {
   const steps = plan.steps.flatMap(({ id }) => {
     const step = run.steps.get(id)
     if (step === undefined || step.state === 'done') return []
-    const { attempt, ended, open, touched, sent, behind } = step
-    return [[id, step.state, attempt, ended, open, touched, sent, behind]]
+    const { attempt, ended, open, touched, sent, previousInBatch } = step
+    return [[id, step.state, attempt, ended, open, touched, sent, previousInBatch]]
   })
   return createHash('sha256')
     .update(makeTimestampsRelative(JSON.stringify([hosts, simulation.shared]), nowMs))
@@ -100,7 +100,7 @@ function isJobStillRelevant(job: string, run: Run): boolean {
 /** Matches timestamp members in JSON: names that end in `Ms`, except durations such as `afterMs`. */
 const TIMESTAMP_MEMBER = /(?<!fter)Ms":(\d+)/g
 
-/** Makes states at different times comparable: recent timestamps become their age, and old timestamps their rank. */
+/** Replaces timestamps so that states from different times compare equal: recent ones by age, old ones by order. */
 function makeTimestampsRelative(json: string, nowMs: number): string {
   const isOld = (timestampMs: number, matchIndex: number): boolean =>
     timestampMs <= nowMs - SETTLED_MS && !json.endsWith('From', matchIndex)

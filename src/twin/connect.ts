@@ -107,7 +107,7 @@ export function connectTwin(
         onLease?.(status)
         const exits: Exit[] = []
         let before = options.guardProbes ? snapshot() : ''
-        // The queries that ran since the last snapshot, to be named in the error if the simulated state has changed.
+        // Track the recent queries, so that the error can name them if a read-only query changed the simulated state.
         let queriesSinceSnapshot: CommandLine[] = []
         const guard = (): void => {
           if (options.guardProbes && snapshot() !== before)
@@ -173,7 +173,7 @@ export function connectTwin(
 
     function lease(act: LeaseAction): LeaseStatus {
       const host = hostOf(name)
-      // Reading the lock must leave the simulated host's state unchanged.
+      // For a read, use a throwaway lock state if the host has none, so that the simulated host stays unchanged.
       const leaseState = act.verb === 'look' ? (host.custody ?? emptyLeaseState()) : ensureLeaseState(host)
       return applyLeaseAction(leaseState, act, uptimeSeconds(name))
     }

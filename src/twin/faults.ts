@@ -8,7 +8,6 @@ export interface Fault {
   readonly kind: (typeof faultKinds)[number]
 }
 
-/** Thrown to simulate that the controller process was killed. */
 export class ControllerKilled extends Error {
   override readonly name = 'Killed'
 }
@@ -70,7 +69,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
     const inject = <T>(call: () => Promise<T>, failedResult: T, isQuery = false): Promise<T> =>
       callWithFault(host.name, call, failedResult, isQuery)
     const wrapSession = (isOutsideBatch: boolean): Session => ({
-      // A query inside a batch does not count as read-only, because the host goes on to make changes after it.
+      // Do not count a query inside a batch as read-only, because the rest of the batch changes the host.
       probe(lines, options) {
         const allFailed = lines.map(() => failed)
         return inject(() => session.probe(lines, options), allFailed, isOutsideBatch)
@@ -117,7 +116,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
   }
 }
 
-/** Maps equivalent faults to one fault. For a read-only query, a lost reply is the same as a lost request. */
+/** Maps faults with the same effect to one fault. For example, on a read-only query, a lost reply equals a refusal. */
 export function canonicalFault(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   const hitsReadOnlyCall = calls.probes.has(fault.at)
   if (!hitsReadOnlyCall) return fault

@@ -22,7 +22,7 @@ interface SecretEncoding {
   readonly inJson: string
 }
 
-/** Cached because a rehearsal searches for the same secrets in thousands of cases. */
+/** Caches the encodings of each secret, because thousands of simulated runs search for the same secrets. */
 const encodingCache = new Map<string, readonly SecretEncoding[]>()
 
 function encodingsOfSecret(secret: string): readonly SecretEncoding[] {

@@ -20,7 +20,7 @@ export function holdsNewestLease(host: SimulatedHost, lockToken: Fence): boolean
   )
 }
 
-/** Applies a lock request to a simulated host. An uptime below that of the last heartbeat means the host rebooted. */
+/** Applies a lock request to a simulated host. `uptimeSeconds` gives the lock's age and reveals reboots. */
 export function applyLeaseAction(
   leaseState: HostLeaseState,
   action: LeaseAction,

@@ -37,7 +37,7 @@ export function findStoppingPoint({ run, events }: SimulatedRun): {
   if (blockedStep)
     return {
       step: blockedStep.step,
-      why: `the step was not run, because it would leave only ${blockedStep.up} of ${blockedStep.members} members of ${blockedStep.quorum} up`,
+      why: `the step was not run, because the quorum ${blockedStep.quorum} would have only ${blockedStep.up} of its ${blockedStep.members} members running`,
     }
   return {
     step: '',

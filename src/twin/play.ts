@@ -36,7 +36,7 @@ export interface SimulatedRun {
   readonly events: readonly Event[]
   readonly run: Run
   readonly calls: CallCounter
-  /** The command lines that reached a host. */
+  /** The command lines that were sent to the simulated hosts. */
   readonly argv: readonly string[]
   readonly secrets: ReadonlySet<string>
   /** The events and command lines in which a secret appeared unmasked. */
@@ -52,13 +52,11 @@ export interface CheckpointOptions {
 
 export interface RunPosition {
   readonly calls: number
-  /** True if all faults have already been injected. */
-  readonly isFree: boolean
+  readonly areAllFaultsInjected: boolean
   /** 0 for the initial run, 1 for the first resume, and so on. */
   readonly part: number
 }
 
-/** Thrown to stop a simulated run whose outcome is already known. */
 class OutcomeAlreadyKnown extends Error {}
 
 const REHEARSAL_RUN_ID = 'rehearsal'
@@ -121,8 +119,9 @@ export async function simulateFromCheckpoint(
       fault?.kind === 'timed-out' ? injectTimeout(connect, calls, fault) : injectFault(connect, calls, fault)
     const reportCheckpoint = (progress: Pick<IdleState, 'run' | 'knowledge'>): void => {
       if (checkpoints === undefined || clock.sleepers() > 0) return
-      const isFree = part >= faults.length - 1 && (fault === undefined || calls.count > fault.at)
-      const at = { calls: calls.count, isFree, part }
+      const areAllFaultsInjected =
+        part >= faults.length - 1 && (fault === undefined || calls.count > fault.at)
+      const at = { calls: calls.count, areAllFaultsInjected, part }
       if (!checkpoints.atRest({ simulation, nowMs: clock.now(), secrets, ...progress }, at)) return
       run = progress.run
       throw new OutcomeAlreadyKnown()

@@ -147,7 +147,7 @@ function parseCall(text: string): AgentCall {
     case 'rb_read':
       return { call: 'read', id: number(0), path: word(1), from: number(2), blocks: number(3) }
     case 'rb_take': {
-      // The file's bytes follow separately on the channel, so this buffer only records their number.
+      // Allocate an empty buffer of the upload's size. The file's content arrives later on the channel.
       const bytes = new Uint8Array(number(4))
       return { call: 'take', id: number(0), path: word(1), from: number(2), mode: word(3), bytes }
     }
@@ -180,7 +180,7 @@ function parseLeaseAction(words: readonly string[]): LeaseAction {
     case 'end':
       return { verb, epoch: Number(epoch), ...records }
     default:
-      throw new SyntaxError(`unknown act on a lease: ${verb ?? ''}`)
+      throw new SyntaxError(`unknown lease action: ${verb ?? ''}`)
   }
 }
 

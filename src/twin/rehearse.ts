@@ -32,7 +32,7 @@ export interface Rehearsal {
   readonly unfaithful: readonly string[]
   /** Steps whose executed commands differ from the planned commands. */
   readonly unplanned: readonly string[]
-  /** The events, command lines or plan in which a secret appeared unmasked. */
+  /** The places where a secret appeared unmasked: in an event, in a command line or in the plan. */
   readonly leaks: readonly string[]
 }
 
@@ -81,7 +81,7 @@ async function compareWithPreview(
   const { facts: before } = await observeSimulatedFacts(plan, setup, setup.simulation)
   const { facts: after } = await observeSimulatedFacts(plan, setup, whole.simulation)
   const goalChecks = new Map<string, Check>()
-  // Ignore temporary steps, such as draining a host, whose effect is meant to be reversed later in the run.
+  // Skip steps with a temporary effect, such as draining a host, because a later step reverses that effect.
   const lasting = plan.steps.filter(({ onlyFor }) => !onlyFor?.every(check => checkHolds(check, after)))
   for (const step of lasting)
     for (const check of step.goal) goalChecks.set(`${factKey(check)} ${canonicalJson(check.is)}`, check)
@@ -91,7 +91,7 @@ async function compareWithPreview(
     const ran = whole.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
     )
-    // A step with an uncertain forecast may be skipped, but if the step runs, its commands must match the plan.
+    // Expect commands from a step that was forecast to run, and from an "if needed" step only if it ran.
     const runs = forecasts.get(id) === 'run' || (forecasts.get(id) === 'depend' && ran.length > 0)
     const planned = runs ? run.filter(op => !('await' in op || 'ask' in op)).map(showOp) : []
     if (canonicalJson(ran) === canonicalJson(planned)) return []
@@ -109,7 +109,7 @@ async function observeSimulatedFacts(plan: Plan, setup: SimulationSetup, simulat
     facts: setup.facts,
     secret: setup.secret,
     file: setup.file,
-    ask: () => Promise.reject(new Error('nobody is there')),
+    ask: () => Promise.reject(new Error('a simulated run has no operator to answer')),
     clock,
     redact: createRedact(),
   }

@@ -46,7 +46,7 @@ export async function serveTwin(
     const jobs = new Map<string, Job>()
     const open = new Set<Socket>()
     sockets.set(host.name, open)
-    // Use one ssh2 server per connection, because ssh2 does not expose the socket needed to drop a single connection.
+    // Start a separate ssh2 server for each TCP connection, so that a single connection can be dropped.
     const listener = createServer({ noDelay: true }, socket => {
       open.add(socket)
       socket.on('close', () => open.delete(socket))

@@ -23,7 +23,7 @@ export interface ShellOptions {
 /** A job started through this server. Jobs keep running after their connection closes. */
 export interface Job {
   exit?: Exit
-  failed?: Error
+  error?: Error
   readonly done: Promise<void>
 }
 
@@ -94,7 +94,7 @@ export function serveShell(
         return { status: ['0'] }
       }
       case 'follow':
-        return followJob(call, jobs)
+        return replyWithJobOutputAndStatus(call, jobs)
       case 'open':
         file = { path: call.path, mode: call.mode, parts: [] }
         return { status: ['0'] }
@@ -206,12 +206,12 @@ async function replyToStatelessCall(
   session: Session,
 ): Promise<Reply> {
   switch (call.call) {
-    // Simulated hosts have no HTTP servers. Failing a combined HTTP request makes each query run its own command.
+    // Simulated hosts cannot run the combined curl call. Fail it, so that the client runs each query separately.
     case 'joint':
       return { status: ['127'] }
     case 'fallback':
     case 'probe': {
-      // A long uptime lets a command be sent again after a lost connection. Simulated hosts never lose a job's record.
+      // Report a year of uptime, so that the client rules out a reboot and resends commands after a lost connection.
       if (call.line.argv.join(' ') === 'cat /proc/uptime')
         return { stdout: '31536000.00 0.00\n', status: ['0'] }
       const [exit] = await session.probe([call.line], { timeoutMs: (call.seconds || 30) * 1000 })
@@ -225,8 +225,8 @@ async function replyToStatelessCall(
       if (lease === undefined) return { status: ['1'] }
       return {
         stdout: formatLease(lease),
-        stderr: lease.trouble ?? '',
-        status: [lease.trouble === undefined ? '0' : '1'],
+        stderr: lease.writeError ?? '',
+        status: [lease.writeError === undefined ? '0' : '1'],
       }
     }
     case 'audit':
@@ -269,15 +269,15 @@ async function replyToWrite(pendingWrite: Promise<Exit> | undefined): Promise<Re
   }
 }
 
-async function followJob(call: CallOf<'follow'>, jobs: Map<string, Job>): Promise<Reply> {
+async function replyWithJobOutputAndStatus(call: CallOf<'follow'>, jobs: Map<string, Job>): Promise<Reply> {
   const job = jobs.get(call.name)
   const timeoutMs = 1000 * call.delays.reduce((sum, delay) => sum + delay, 0)
   if (job !== undefined) await resultWithinTimeout(job.done, timeoutMs)
-  if (job?.failed instanceof Fenced) {
+  if (job?.error instanceof Fenced) {
     jobs.delete(call.name)
     return { status: ['fenced'] }
   }
-  if (job?.failed !== undefined) throw job.failed
+  if (job?.error !== undefined) throw job.error
   const stdout = bytesFromOffset(job?.exit?.stdout, call.out)
   return { stdout, stderr: bytesFromOffset(job?.exit?.stderr, call.err), status: encodeJobStatus(job) }
 }
@@ -291,8 +291,8 @@ async function runBatchCommand(
   const job = jobs.get(name) ?? startJob(session, name, line, seconds, fence)
   jobs.set(name, job)
   await job.done
-  if (job.failed instanceof Fenced) jobs.delete(name)
-  if (job.failed !== undefined) throw job.failed
+  if (job.error instanceof Fenced) jobs.delete(name)
+  if (job.error !== undefined) throw job.error
   return job.exit ?? { code: undefined, stdout: '', stderr: '' }
 }
 
@@ -316,7 +316,7 @@ function startJob(
         job.exit = exit
       },
       (error: unknown) => {
-        job.failed = toError(error)
+        job.error = toError(error)
       },
     ),
   }

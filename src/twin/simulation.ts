@@ -50,8 +50,8 @@ export interface PendingCommand {
 }
 
 /**
- * Simulates the commands of one product, and returns undefined for all other commands.
- * `within` simulates a nested command of any product.
+ * Simulates the shell commands of one product, such as Docker or UCP. Returns undefined for other commands.
+ * `within` simulates a command that is nested in this command.
  */
 export type CommandModel = (
   line: CommandLine,

@@ -16,8 +16,8 @@ const probeTimeoutResult: Exit = {
 }
 
 /**
- * Wraps `connect` so that the selected call times out. A slow command is stopped halfway. An instant command takes
- * effect but is still reported as timed out. File transfers are counted but never time out.
+ * Wraps `connect` so that the remote call selected by `fault` times out. File transfers never do.
+ * A slow command is stopped halfway. A fast command completes, but is still reported as timed out.
  */
 export function injectTimeout(connect: Connect, calls: CallCounter, fault: TimeoutFault): Connect {
   const isDue = (): boolean => calls.count++ === fault.at

@@ -60,11 +60,11 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
       const found: { known?: KnownOutcome } = {}
       const result = await simulateFromCheckpoint(plan, setup, {}, faults, {
         ...(from && { from }),
-        atRest(state, { isFree, part }) {
-          if (!isFree) return false
+        atRest(state, { areAllFaultsInjected, part }) {
+          if (!areAllFaultsInjected) return false
           const stateHash = hashIdleState(plan, state)
           const known = outcomes.get(stateHash)
-          // Reuse a cached failure only if no resume attempts remain, because another resume could still succeed.
+          // Stop early if this state's outcome is known. A known failure counts only if no further resume will follow.
           if (known && (hasRunFinished(known.end) || part === faults.length)) {
             found.known = known
             return true
@@ -78,7 +78,7 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
       for (const { stateHash, part } of visited)
         if (part === result.part) outcomes.set(stateHash, { end, secrets })
-      // Checkpoints skipped parts of this run, so also search each part for the secrets that only the other parts used.
+      // Parts of this run were skipped by using snapshots. Check each part for leaks of the other parts' secrets too.
       const secretsOfSkippedEnd = [...secrets].filter(secret => !result.secrets.has(secret))
       const newSecrets = [...secrets].filter(secret => !whole.secrets.has(secret))
       return {

@@ -33,7 +33,7 @@ describe.skipIf(noSshd !== undefined)(
       execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(sshd.folder, 'stranger')])
       const error = await why(open({}, { identityFile: join(sshd.folder, 'stranger') }))
       expect(error.reason).toBe('auth')
-      expect(error.message).toMatch(/tried .*stranger \(SHA256:[^)]+\); the server takes publickey/)
+      expect(error.message).toMatch(/tried .*stranger \(SHA256:[^)]+\); the server accepts publickey/)
     })
 
     test('a refused key before the right one costs neither the login nor its shell', async () => {

@@ -101,12 +101,15 @@ describe.skipIf(noSshd !== undefined)('users of a real OpenSSH server', { timeou
       const cut = (bytes: number) => one(session, `truncate -s -${String(bytes)} ${folder}/fill`)
       const take = { verb: 'take', over: 0, nonce: 'abc', record: '{}', audit: '' } as const
       await cut(4096)
-      expect(await session.lease?.(take)).toMatchObject({ epoch: 0, trouble: expect.any(String) as string })
+      expect(await session.lease?.(take)).toMatchObject({
+        epoch: 0,
+        writeError: expect.any(String) as string,
+      })
       await cut(8192)
-      expect((await session.lease?.(take))?.trouble).toBeUndefined()
+      expect((await session.lease?.(take))?.writeError).toBeUndefined()
       await one(session, `head -c 99999 /dev/zero >${folder}/more`)
       const ended = await session.lease?.({ verb: 'end', epoch: 1, record: '{}', audit: '' })
-      expect(ended).toMatchObject({ epoch: 1, trouble: expect.any(String) as string })
+      expect(ended).toMatchObject({ epoch: 1, writeError: expect.any(String) as string })
     })
 
     test('a start-up file that ends the shell is not taken for a sudo that refuses', async () => {

@@ -39,7 +39,7 @@ test('a refused login names what was tried and what the server takes', async () 
   const key = generateKeyPair(ssh2).private
   const error = await failure(session(served, { privateKeys: [key] }, { ...toy }))
   expect(error.reason).toBe('auth')
-  expect(error.message).toMatch(/tried given key \(SHA256:.*the server takes publickey/)
+  expect(error.message).toMatch(/tried given key \(SHA256:.*the server accepts publickey/)
   const nothing = await failure(session(served, { privateKeys: [] }))
   expect(nothing.message).toContain('no key or password was available')
 })

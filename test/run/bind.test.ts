@@ -19,7 +19,7 @@ describe('argv', () => {
     ['one deep inside', { join: ['x', { join: [{ json: token }] }] }],
   ])('never carries %s', async (_, word) => {
     await expect(bindCommand({ argv: ['web', word] }, world, late({ token: 'x' }))).rejects.toThrow(
-      'may not stand in argv',
+      'must not be passed in argv',
     )
   })
   it('may carry a late value that is none', async () => {

@@ -219,7 +219,7 @@ describe('a failure', () => {
       run: [{ exec: { argv: [{ secret: 'env:X' }] }, timeoutSeconds: 1 }],
     }
     await expect(go(planOf(join('a', []), wrong), setting({ a, b }))).rejects.toThrow(
-      'a secret may not stand in argv',
+      'a secret must not be passed in argv',
     )
   })
 })

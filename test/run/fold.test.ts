@@ -36,7 +36,7 @@ describe('an order that cannot be', () => {
     [
       'a step the plan does not have',
       [begin, { kind: 'step-started', step: 'x', attempt: 1 }],
-      'no step of this plan',
+      'not a step of this plan',
     ],
     ['an op of a step that has not begun', [begin, opStarted()], 'the step is waiting'],
     [
@@ -213,6 +213,6 @@ describe('steps sent to their host together', () => {
     ['after they began', [begin, started(), sent]],
     ['back without having gone', [begin, back]],
   ])('cannot go %s', (_, happenings) => {
-    expect(() => after(...happenings)).toThrow(/sent ahead|cannot follow/)
+    expect(() => after(...happenings)).toThrow(/sent in a batch|cannot follow|is not valid while/)
   })
 })

@@ -23,7 +23,7 @@ describe('observe', () => {
   it('takes what could not be told for unknown, and says why', async () => {
     const { facts, untold } = await look({ a: scripted({ show: () => undefined }) }, [ref('a')])
     expect(facts.size).toBe(0)
-    expect(untold.get('web.member@a')).toBe('the question ended with 7 (curl: (7) refused)')
+    expect(untold.get('web.member@a')).toBe('the query exited with code 7 (curl: (7) refused)')
   })
   it.each([
     [

@@ -32,7 +32,7 @@ describe('before anything is done', () => {
       why: 'unobservable',
       host: 'a',
       detail:
-        'could not tell whether web.member@a is {"joined":true,"up":true}: the question ended with 7 (curl: (7) refused)',
+        'could not tell whether web.member@a is {"joined":true,"up":true}: the query exited with code 7 (curl: (7) refused)',
     })
   })
 
@@ -130,7 +130,7 @@ describe('before anything is done', () => {
       {},
       { exec: { argv: ['web', { join: ['--pw=', { secret: 'env:PW' }] }] }, timeoutSeconds: 1 },
     )
-    await expect(go(planOf(step), setting({ a }))).rejects.toThrow('a secret may not stand in argv')
+    await expect(go(planOf(step), setting({ a }))).rejects.toThrow('a secret must not be passed in argv')
     expect(effects(a)).toEqual([])
   })
 

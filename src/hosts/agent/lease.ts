@@ -33,16 +33,15 @@ export interface LeaseStatus {
   readonly upSeconds?: number
   /** One line of JSON that describes the lease holder. Empty for epoch 0. */
   readonly record: string
-  /** The holder's final record, set once the lease has been released. */
+  /** One line of JSON that says how the lease ended. Absent until the lease is released. */
   readonly ended?: string
-  /** The host's error message if the lease could not be written. */
-  readonly trouble?: string
-  /** True if the operation was resent after a lost connection, so the first attempt may already have taken effect. */
+  readonly writeError?: string
+  /** True if the lease request was sent twice because the connection dropped. The first may have succeeded. */
   readonly again?: true
 }
 
 /**
- * An operation on the run records that a host stores under /var/lib/runbook/runs.
+ * An operation on the run records that a host stores, from which a run can be resumed on another machine.
  * - put: appends if the file has exactly `offset` bytes, and always returns the file size as text.
  * - new: creates or truncates the file.
  * - get: reads up to 1,000,000 bytes from `offset`.
@@ -75,11 +74,11 @@ export function formatLease({ epoch, nonce, ageSeconds, record, ended }: LeaseSt
 
 const LEASE_HEADER = /^(\d+) (-?\d+|boot)(?: (\d+))?$/
 
-export function parseLease(text: string, trouble?: string): LeaseStatus {
+export function parseLease(text: string, writeError?: string): LeaseStatus {
   const [header = '', nonce = '', record = '', ended] = text.replace(/\n$/, '').split('\n')
   const [, epoch, age = '', uptime] = LEASE_HEADER.exec(header) ?? []
   if (epoch === undefined)
-    throw new SyntaxError(`not what a host says about its lease: ${header.slice(0, 80)}`)
+    throw new SyntaxError(`cannot parse the host's lease status: ${header.slice(0, 80)}`)
   return {
     epoch: Number(epoch),
     nonce,
@@ -87,6 +86,6 @@ export function parseLease(text: string, trouble?: string): LeaseStatus {
     ...(uptime !== undefined && { upSeconds: Number(uptime) }),
     record,
     ...(ended !== undefined && { ended }),
-    ...(trouble !== undefined && { trouble }),
+    ...(writeError !== undefined && { writeError }),
   }
 }

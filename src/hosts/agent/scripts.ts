@@ -10,8 +10,8 @@ function scriptOf(name: string): string {
 export const BASE_SCRIPT = scriptOf('base.sh') + scriptOf('lease.sh')
 
 /**
- * Remote shell functions for running batches of steps (first entry) and background jobs (second entry).
- * They are sent only when needed, so that a connection's first query is small enough for one TCP round trip.
+ * Remote shell functions for batches of steps and for background jobs. They are sent to a host only when first needed,
+ * which keeps a connection's first query small and fast.
  */
 export const ON_DEMAND_SCRIPTS: readonly string[] = [
   scriptOf('jobState.sh') + scriptOf('batch.sh'),

@@ -10,11 +10,11 @@ import { homeFolder } from './home.ts'
 
 /** A temporary folder, readable only by this user, for SSH control sockets and the askpass program. */
 export interface PrivateFolder {
-  /** Returns a unique path in the folder. The name is short because socket paths are limited to about 100 bytes. */
+  /** Returns a unique path in the temporary folder, kept short because socket paths allow only about 100 bytes. */
   file(kind: string): string
   /** Returns an environment in which `ssh` sends its prompts to `answer` instead of the terminal. */
   asking(answer: (prompt: string) => Promise<string | undefined>): Promise<AskpassSession>
-  /** Runs the task when the process exits (except on SIGKILL). Returns a function that unregisters the task. */
+  /** Registers a cleanup task to run when the process exits. Returns a function that unregisters the task. */
   atExit(task: () => void): () => void
   end(): void
 }
@@ -61,7 +61,10 @@ function createTempFolder(
 
 const standardTempFolders = () => ['/tmp', '/var/tmp', process.env['XDG_RUNTIME_DIR']]
 
-/** Writes the program that `ssh` runs to ask for a password. Returns a fallback folder if one had to be used. */
+/**
+ * Writes the askpass program, which `ssh` runs to ask for a password.
+ * If `folder` does not allow executables, writes the program to a new temporary folder and returns that folder.
+ */
 function installAskpassProgram(folder: string): string | undefined {
   const script = join(folder, 'askpass.cjs')
   writeFileSync(script, ASKPASS_SCRIPT, { mode: 0o600 })
@@ -76,13 +79,13 @@ function installAskpassProgram(folder: string): string | undefined {
       return false
     }
   }
-  // /tmp is often mounted noexec, so the askpass program may need a second folder.
+  // The temporary folder is often mounted noexec. In that case, put the askpass program in another folder.
   return isExecutable(folder)
     ? undefined
     : createTempFolder([...standardTempFolders(), homeFolder(process.env), '/dev/shm'], isExecutable)
 }
 
-/** Passwords reach `ssh` through a socket in this folder, and are never written to a file. */
+/** Creates a private temporary folder for the sockets that pass passwords to `ssh` without writing them to disk. */
 export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
   const shortBases = [temporary, ...standardTempFolders()].filter(
     base => base !== undefined && base.length <= MAX_BASE_PATH_LENGTH,

@@ -1,6 +1,6 @@
 /**
- * The askpass program for `ssh`. Forwards the prompt (its argument) to the runbook process and prints the answer.
- * Exits with 1 without an answer.
+ * Source of the askpass program, which `ssh` runs to get a password.
+ * It sends the prompt to the runbook process and prints the reply, or exits with code 1 if there is no reply.
  */
 export const ASKPASS_SCRIPT = `const socket = require('node:net').connect(process.env.RUNBOOK_ASKPASS)
 let answer = ''

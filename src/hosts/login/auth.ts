@@ -58,7 +58,7 @@ export async function listAuthAttempts(
     const path = expandHome(file, home)
     const keyAgent = agent === undefined ? undefined : await agentLimitedToKey(path, agent, ssh2Module)
     if (keyAgent !== undefined) {
-      // Without IdentitiesOnly, an earlier attempt already offers every key of the ssh-agent, including this key.
+      // Unless IdentitiesOnly is set, all keys of the ssh-agent are offered anyway, so do not add this key again.
       if (!route.identitiesOnly) return
       addAgent(`${file} (held by the agent)`, keyAgent)
     } else {
@@ -96,7 +96,7 @@ function passwordAttempts(username: string, password: string, unusable: string[]
       isPasswordSent = true
       return password
     }
-    // A second prompt asks for a one-time code or a new password, so the password is not sent again.
+    // Send the password only once. Any further prompt is for a one-time code or a new password.
     unusable.push(`the server also asks ${JSON.stringify(prompt.trim())}, which runbook cannot answer`)
     return ''
   }
@@ -263,7 +263,7 @@ export function createAuthSequence(
       if (methods !== null) offered = methods
       if (partial === true) wantsMore = true
       if (lastAttempt !== undefined && methods !== null && partial !== true) {
-        // Keep the attempt for later if the server does not offer its method yet: it may want the password first.
+        // If the server does not offer this login method yet, retry it later. The server may want the password first.
         if (!methods.includes(lastAttempt.method)) remaining.unshift(lastAttempt)
         else if (lastAttempt.method !== 'publickey') refused.add('password').add('keyboard-interactive')
       }

@@ -156,7 +156,7 @@ async function logIn(
       },
       authHandler: auth.handler as unknown as ssh2.AuthHandlerMiddleware,
     })
-    // A 'data' listener starts the stream, so add this listener only after ssh2 has added its own.
+    // Capture the server's greeting only after ssh2 is listening, because a 'data' listener starts the stream.
     socket.once('data', (chunk: Buffer) => (greeting = chunk.toString('latin1', 0, 200)))
   })
 }
@@ -229,7 +229,7 @@ function openClientShell(
     try {
       client.exec(shellStartCommand(host.sudo), onChannel)
     } catch {
-      // ssh2 throws if the connection has just been closed.
+      // ssh2's exec() throws if the connection has just closed. Handle that like a normal close.
       onClose()
     }
   })

@@ -28,11 +28,11 @@ export type HostKeyVerdict =
 
 /** Parses a known_hosts file. Like OpenSSH, skips invalid lines. */
 export function parseKnownHosts(text: string, file: string): KnownHost[] {
-  return text.split('\n').flatMap((raw, index) => {
-    const words = raw.trim().split(/\s+/)
+  return text.split('\n').flatMap((lineText, index) => {
+    const words = lineText.trim().split(/\s+/)
     if (words[0] === '' || words[0]?.startsWith('#') === true) return []
-    const marked = words[0]?.startsWith('@') === true
-    const marker = marked ? words.shift()?.slice(1) : undefined
+    const hasMarker = words[0]?.startsWith('@') === true
+    const marker = hasMarker ? words.shift()?.slice(1) : undefined
     const [names, type, key] = words
     if (names === undefined || key === undefined) return []
     if (keyType(Buffer.from(key, 'base64')) !== type) return []
@@ -69,8 +69,8 @@ export function verifyHostKey(
   const unmarked = lines.filter(line => line.marker === undefined)
   if (unmarked.some(line => line.key === base64Key)) return { ok: true }
   if (unmarked.length > 0) return { ok: false, why: 'changed', expected: unmarked }
-  // Like OpenSSH, also accept a key that is recorded for the same host on port 22.
-  // Unlike OpenSSH, also honour its revocation there, or `accept-new` would take the revoked key for a new one.
+  // Like OpenSSH, fall back to the host's known_hosts entries for port 22.
+  // Unlike OpenSSH, also reject a key that is revoked for port 22, or `accept-new` would trust it as a new key.
   const onDefaultPort = port === 22 ? undefined : verifyHostKey(knownHosts, address, 22, key)
   if (onDefaultPort?.ok === true || onDefaultPort?.why === 'revoked') return onDefaultPort
   const authority = lines.filter(line => line.marker === 'cert-authority')

@@ -93,9 +93,7 @@ export async function openControlMaster(
   }
 }
 
-/**
- * Starts `ssh` and waits until it has logged in or failed. Time spent on password prompts does not count as a timeout.
- */
+/** Starts `ssh` and waits until it has logged in or failed. The timeout excludes time spent on password prompts. */
 async function startMasterProcess(
   program: string,
   host: Host,
@@ -162,7 +160,7 @@ async function openShellOnChannel(
         channel.stderr.off('end', rejectAsLost)
         reject(explainClose(stderr.trim()))
       }
-      // The error text on stderr often arrives after the close event, so wait up to a second for the text.
+      // Wait up to a second for stderr to end, because the error message often arrives after the channel closes.
       const timer = setTimeout(rejectAsLost, 1000)
       if (channel.stderr.readableEnded) rejectAsLost()
       else channel.stderr.once('end', rejectAsLost)

@@ -25,7 +25,7 @@ export interface SshOptions {
   readonly host: (name: HostName) => Host | undefined
   /** Reads OpenSSH's configuration. If absent, that configuration is ignored. */
   readonly config?: ReadSshConfig
-  /** For each host, the settings that the playbook omits and OpenSSH's configuration may supply. */
+  /** For each host, the SSH settings that are not set in the playbook and may be taken from the OpenSSH config. */
   readonly open?: { readonly [host: HostName]: readonly UnsetSshField[] }
   /** Environment variables for all remote commands. These override the login environment. */
   readonly env?: { readonly [name: string]: string }

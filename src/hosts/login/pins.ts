@@ -4,9 +4,7 @@ import { Unreachable } from '../session.ts'
 /** The key that each host presented earlier, in the form 'ssh-ed25519 SHA256:…'. */
 export type PinnedHostKeys = { readonly [host: HostName]: string }
 
-/**
- * Returns an error if the host's key differs from the key saved in the plan, even if known_hosts trusts the new key.
- */
+/** Returns an error if the host's key differs from the key in the plan, even if known_hosts trusts the new key. */
 export function checkPinnedHostKey(
   host: HostName,
   hostLabel: string,

@@ -31,7 +31,7 @@ export function connectTimeoutError(attempt: ConnectAttempt): Unreachable {
   if (phase === 'connect') return timeoutError('no TCP connection', CONNECT_HELP.connect)
   if (phase === 'banner')
     return timeoutError('connected, but the SSH server did not finish its greeting', CONNECT_HELP.banner)
-  return timeoutError('the login did not end', CONNECT_HELP.slowLogin)
+  return timeoutError('the login did not finish', CONNECT_HELP.slowLogin)
 }
 
 export function explainConnectError(
@@ -65,13 +65,13 @@ export function loginRefusedError(
   serverText: string,
 ): Unreachable {
   const { host, where, tried, offered, wantsMore, unusable } = attempt
-  const ways = tried.length === 0 ? 'no key or password was available' : `tried ${tried.join(', ')}`
-  const takes = offered.length === 0 ? '' : `; the server takes ${offered.join(', ')}`
-  const notes = unusable.length === 0 ? '' : `; not usable: ${unusable.join('; ')}`
-  const why = serverText === '' ? '' : ` (${serverText})`
+  const triedMethods = tried.length === 0 ? 'no key or password was available' : `tried ${tried.join(', ')}`
+  const acceptedMethods = offered.length === 0 ? '' : `; the server accepts ${offered.join(', ')}`
+  const unusableKeys = unusable.length === 0 ? '' : `; not usable: ${unusable.join('; ')}`
+  const serverReason = serverText === '' ? '' : ` (${serverText})`
   const problem = wantsMore
-    ? `the server accepted the first authentication method and requires a second one (${offered.join(', ')})${why}: ${ways}${notes}`
-    : `the login was refused${why}: ${ways}${takes}${notes}`
+    ? `the server accepted the first authentication method and requires a second one (${offered.join(', ')})${serverReason}: ${triedMethods}${unusableKeys}`
+    : `the login was refused${serverReason}: ${triedMethods}${acceptedMethods}${unusableKeys}`
   const help = wantsMore ? CONNECT_HELP.secondWay : CONNECT_HELP.auth
   return new Unreachable(host, 'auth', `${where}: ${problem}`, help)
 }

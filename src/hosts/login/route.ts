@@ -53,7 +53,7 @@ export async function resolveRoute(host: Host, options: SshOptions, home: string
   const port = (unsetFields.includes('port') ? config?.port : undefined) ?? host.port
   // The %k token expands to HostKeyAlias, or else to the original host name. See TOKENS in ssh_config(5).
   const keyName = config?.hostKeyAlias ?? hostAddress
-  const tokens = { asked: hostAddress, hostname: address, port, user, home, keyName }
+  const tokens = { originalHost: hostAddress, hostname: address, port, user, home, keyName }
   const unusable: string[] = []
   const expand = (text: string): string[] => {
     const expanded = expandTokens(text, tokens)
@@ -121,12 +121,12 @@ export function expandHome(file: string, home: string): string {
 
 function assertConfigSupported(host: Host, config: SshConfig): void {
   // Ignoring KnownHostsCommand is safe, because that setting can only add trusted keys.
-  const unsupported = config.beyond.filter(setting => !setting.startsWith('KnownHostsCommand'))
+  const unsupported = config.unsupportedSettings.filter(setting => !setting.startsWith('KnownHostsCommand'))
   if (unsupported.length === 0) return
   throw new Unreachable(
     host.name,
     'connect',
-    `${host.name}: OpenSSH's configuration says "${unsupported.join('", "')}" for ${config.asked}, which the built-in SSH client does not support and cannot safely ignore`,
+    `${host.name}: OpenSSH's configuration says "${unsupported.join('", "')}" for ${config.originalHost}, which the built-in SSH client does not support and cannot safely ignore`,
     `In the playbook, ${USE_OPENSSH}.`,
   )
 }
@@ -153,14 +153,16 @@ function resolveProxy(host: Host, config: SshConfig | undefined, tokens: TokenVa
   if (config === undefined || host.jump !== undefined) return undefined
   if (config.proxyJump !== undefined) return { hops: config.proxyJump.split(',').map(parseJumpHop) }
   if (config.proxyCommand === undefined) return undefined
-  const unsafeValue = [tokens.asked, tokens.hostname, tokens.user].find(word => !SHELL_SAFE_WORD.test(word))
+  const unsafeValue = [tokens.originalHost, tokens.hostname, tokens.user].find(
+    word => !SHELL_SAFE_WORD.test(word),
+  )
   if (unsafeValue !== undefined) {
     const message = `${host.name}: ${JSON.stringify(unsafeValue)} contains characters that are unsafe in a ProxyCommand`
     throw new Unreachable(host.name, 'connect', message, 'Give the host a plain name and user.')
   }
   const command = expandTokens(config.proxyCommand, tokens)
   if (command !== undefined) return { command }
-  const message = `${host.name}: a token in ProxyCommand "${config.proxyCommand}" is not known here`
+  const message = `${host.name}: ProxyCommand "${config.proxyCommand}" has a % token that runbook does not support`
   throw new Unreachable(host.name, 'connect', message, `In the playbook, ${USE_OPENSSH}.`)
 }
 

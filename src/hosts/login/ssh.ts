@@ -78,7 +78,7 @@ interface SharedSshState {
   privateFolder: PrivateFolder | undefined
 }
 
-/** Creates a reconnecting link to one host. The link keeps the connection to its jump host open until it is closed. */
+/** Creates a connection to one host that reconnects automatically, through a jump host if there is one. */
 function createTargetLink(target: SshTarget, jumpChain: readonly string[], shared: SharedSshState): HostLink {
   const { options, home, limitHandshakes, trust, acquire } = shared
   const { host } = target
@@ -99,7 +99,7 @@ function createTargetLink(target: SshTarget, jumpChain: readonly string[], share
   }
   const connect = async (): Promise<SshConnection> => {
     if (options.transport === 'openssh') return connectWithOpenSsh()
-    // Start loading ssh2 now, while `ssh -G` runs in another process.
+    // Preload the ssh2 library to save time while `ssh -G` resolves the host's settings in another process.
     void import('ssh2').catch(() => undefined)
     route ??= await resolveRoute(host, targetOptions, home)
     const { proxy, ...directRoute } = route
@@ -107,7 +107,7 @@ function createTargetLink(target: SshTarget, jumpChain: readonly string[], share
     const name = jumpHost?.host.name ?? route.address
     if (jumpHost !== undefined) {
       jumpLink ??= acquire(jumpHost, [...jumpChain, target.key])
-      // Connect to the jump host before taking a handshake slot. Otherwise waiting hosts could occupy all slots.
+      // Connect to the jump host first, or the hosts behind it could use up the limit on concurrent handshakes.
       await jumpLink.link.connection()
     }
     return limitHandshakes(jumpHost === undefined ? name : `through ${name}`, () =>
@@ -143,9 +143,9 @@ interface AcquiredLink {
 interface SshTarget {
   readonly key: string
   readonly host: Host
-  /** For a jump host: the settings that its ProxyJump entry omits. */
+  /** The SSH settings that a jump host's ProxyJump entry leaves unset. */
   readonly open?: readonly UnsetSshField[]
-  /** For a jump host: the jump hosts before it in the ProxyJump list, which override its own proxy settings. */
+  /** The earlier jump hosts in the ProxyJump list, through which this jump host is reached. */
   readonly hops?: readonly JumpHop[]
 }
 

@@ -8,9 +8,9 @@ import { getOrCompute } from '../../plan/cached.ts'
 /** The OpenSSH settings for one host, as printed by `ssh -G`, that the built-in SSH client uses. */
 export interface SshConfig {
   /** The host name that was passed to `ssh -G`. */
-  readonly asked: string
+  readonly originalHost: string
   readonly hostname: string
-  /** Undefined if the configuration sets no User. */
+  /** The login name from the User setting. Undefined if the OpenSSH config has no such setting. */
   readonly user?: string
   readonly port: number
   /** Key files in the order to try. Tokens such as %h are not expanded yet. */
@@ -30,7 +30,7 @@ export interface SshConfig {
   readonly family?: 4 | 6
   readonly bindAddress?: string
   /** Security or routing settings that only the system's `ssh` supports, each as `Name value`. */
-  readonly beyond: readonly string[]
+  readonly unsupportedSettings: readonly string[]
 }
 
 /** The user and port from the playbook. Passed to `ssh -G`, because OpenSSH's configuration may depend on them. */
@@ -39,7 +39,10 @@ export interface PlaybookSshSettings {
   readonly port?: number | undefined
 }
 
-/** Resolves to undefined if `ssh` is not installed or cannot run as this user. @throws SshConfigError */
+/**
+ * Reads the OpenSSH settings for a host. Returns undefined if `ssh` is missing or cannot run as this user.
+ * @throws SshConfigError
+ */
 export type ReadSshConfig = (host: string, settings: PlaybookSshSettings) => Promise<SshConfig | undefined>
 
 /** `ssh -G` failed. The message is the error output of `ssh`, with file and line. */
@@ -87,7 +90,7 @@ export function createSshConfigReader(
     if (running >= MAX_CONCURRENT_READS) await new Promise<void>(start => waiting.push(start))
     running += 1
     try {
-      return await runProgram(program, args)
+      return await runSshConfigQuery(program, args)
     } catch (error) {
       // `ssh` refuses to run under a user id without an account, which is common in OpenShift containers.
       if (!(error instanceof SshConfigError) || !/no user exists|you don't exist/i.test(error.message))
@@ -111,7 +114,7 @@ export function createSshConfigReader(
     const output = await runSsh(['-v', ...fileArgs, ...loginArgs, '-G', '--', host])
     if (output === undefined) return undefined
     const { user: printedUser, ...config } = parseSshConfig(output.out, host)
-    // `ssh -G` prints the local user name even if no User is configured, so check whether User is really set.
+    // `ssh -G` prints the local user name as a default. Use that name only if the config really sets it.
     const configuredUser =
       user ?? (printedUser === me && !(await isUserConfigured(host)) ? undefined : printedUser)
     return {
@@ -129,7 +132,7 @@ export function createSshConfigReader(
     }
     const sharedResult = await first.catch(() => undefined)
     if (sharedResult?.appliesToAll === true && isPlainHostName(host))
-      return { ...sharedResult.config, asked: host, hostname: host }
+      return { ...sharedResult.config, originalHost: host, hostname: host }
     return (await read(host, settings))?.config
   }
   const isUserConfigured = async (host: string): Promise<boolean> => {
@@ -137,8 +140,8 @@ export function createSshConfigReader(
     const files = options.file === undefined ? ['~/.ssh/config', '/etc/ssh/ssh_config'] : [options.file]
     const placeholderUser = 'runbook-nobody'
     const text = [...files.map(file => `Include "${file}"`), 'Host *', `User ${placeholderUser}`].join('\n')
-    const asked = await runSshWithConfigText(program, text, host)
-    return parseSshConfig(asked?.out ?? '', host).user !== placeholderUser
+    const output = await runSshWithConfigText(program, text, host)
+    return parseSshConfig(output?.out ?? '', host).user !== placeholderUser
   }
   return (host, settings) => {
     const key = JSON.stringify([host, settings.user, settings.port])
@@ -153,10 +156,10 @@ function runSshWithConfigText(
   host: string,
 ): Promise<ProcessOutput | undefined> {
   const script = 'printf "%s\\n" "$1" | "$2" -F /dev/stdin -G -- "$3"'
-  return runProgram('sh', ['-c', script, 'runbook-ssh', configText, sshProgram, host])
+  return runSshConfigQuery('sh', ['-c', script, 'runbook-ssh', configText, sshProgram, host])
 }
 
-function runProgram(program: string, args: readonly string[]): Promise<ProcessOutput | undefined> {
+function runSshConfigQuery(program: string, args: readonly string[]): Promise<ProcessOutput | undefined> {
   return new Promise((resolve, reject) => {
     const child = execFile(program, [...args], { timeout: TIMEOUT_MS }, (error, out, err) => {
       if (error === null) resolve({ out, err })
@@ -173,7 +176,7 @@ function runProgram(program: string, args: readonly string[]): Promise<ProcessOu
 }
 
 /** Parses the `name value` lines that `ssh -G` prints. Unknown settings are ignored. */
-export function parseSshConfig(text: string, asked: string): SshConfig {
+export function parseSshConfig(text: string, originalHost: string): SshConfig {
   const valuesByName = new Map<string, string[]>()
   for (const line of text.split('\n')) {
     const spaceIndex = line.indexOf(' ')
@@ -199,7 +202,7 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
     bindInterface === undefined
       ? undefined
       : findInterfaceAddress(bindInterface, family === 'inet6' ? 'IPv6' : 'IPv4')
-  const beyond = [
+  const unsupportedSettings = [
     ...(bindInterface !== undefined && interfaceAddress === undefined
       ? [`BindInterface ${bindInterface}`]
       : []),
@@ -213,7 +216,7 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
   ]
   const optional = {
     user: firstValue('user'),
-    // Unlike for other settings, 'none' is kept for IdentityAgent, where it means that no ssh-agent may be used.
+    // Keep the value 'none' for IdentityAgent, because it disables the ssh-agent rather than meaning "unset".
     identityAgent: valuesByName.get('identityagent')?.[0],
     proxyJump: firstValue('proxyjump'),
     proxyCommand: firstValue('proxycommand'),
@@ -222,8 +225,8 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
     bindAddress: firstValue('bindaddress') ?? interfaceAddress,
   }
   return {
-    asked,
-    hostname: firstValue('hostname') ?? asked,
+    originalHost,
+    hostname: firstValue('hostname') ?? originalHost,
     port: Number.isInteger(port) && port > 0 && port < 65_536 ? port : 22,
     identityFiles: valuesByName.get('identityfile')?.filter(file => file !== 'none') ?? [],
     identitiesOnly: firstValue('identitiesonly') === 'yes',
@@ -231,7 +234,7 @@ export function parseSshConfig(text: string, asked: string): SshConfig {
     userKnownHostsFiles: files('userknownhostsfile'),
     globalKnownHostsFiles: files('globalknownhostsfile'),
     hostKeys: ['accept-new', 'false', 'no', 'off'].includes(strict) ? 'accept-new' : 'strict',
-    beyond,
+    unsupportedSettings,
     ...(Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)) as {
       [name in keyof typeof optional]?: NonNullable<(typeof optional)[name]>
     }),
@@ -243,7 +246,7 @@ function findInterfaceAddress(name: string, family: 'IPv4' | 'IPv6'): string | u
 }
 
 export interface TokenValues {
-  readonly asked: string
+  readonly originalHost: string
   readonly hostname: string
   readonly port: number
   readonly user: string
@@ -262,7 +265,7 @@ export function expandTokens(text: string, target: TokenValues): string | undefi
     k: target.keyName,
     L: localHostname.split('.')[0] ?? localHostname,
     l: localHostname,
-    n: target.asked,
+    n: target.originalHost,
     p: String(target.port),
     r: target.user,
     u: localUserName(),

@@ -15,10 +15,10 @@ export function shellStartCommand(sudo: Host['sudo']): string {
   return `exec sudo -H -S -p ${SUDO_PROMPT} sh -c 'echo ${READY_MARKER};exec sh'`
 }
 
-/** Exported so that the simulated SSH server can imitate sudo. */
+/** The marker strings printed during a sudo login. Exported so that the simulated SSH server can imitate sudo. */
 export const SUDO_MARKERS = { prompt: SUDO_PROMPT, ready: READY_MARKER }
 
-/** How long sudo may take: long enough for slow DNS or two-factor confirmation. Some setups would wait forever. */
+/** Timeout for sudo, which can hang forever. Long enough for slow DNS or a two-factor confirmation. */
 const SUDO_TIMEOUT_MS = 60_000
 
 /** Sends the password when sudo prompts for it, and resolves once the root shell has started. */

@@ -104,7 +104,7 @@ function readFileOrEmpty(file: string): string {
   }
 }
 
-/** Appends in the file's existing encoding. A single write keeps lines of concurrent processes from interleaving. */
+/** Appends a line to known_hosts in the file's own encoding. One write keeps concurrent appends from mixing. */
 function appendKnownHostsLine(file: string, line: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
   const existingText = readFileOrEmpty(file)

@@ -35,7 +35,7 @@ function appliesToAllHosts(line: string): boolean {
     case 'match':
     case 'hostname':
     case 'canonicalizehostname':
-    // Proxy settings differ per host, because `ssh` does not use a host as its own proxy.
+    // A proxy setting does not apply equally to all hosts, because `ssh` ignores it for the proxy host itself.
     case 'proxyjump':
     case 'proxycommand':
       return false

@@ -2,9 +2,9 @@ import { NOT_STARTED_CODE, type Session } from '../session.ts'
 import { jobFolderName } from './calls.ts'
 
 /**
- * Shell script that aborts a running job. Arguments: job folder, audit log line, message.
- * Writes the `aborted` marker file, then sends SIGTERM to the job's process group, and SIGKILL after ten seconds.
- * A command in a batch has no process group. A watcher in its shell sees the marker file and kills the command.
+ * Shell script that aborts a running job: sends SIGTERM to its process group, and SIGKILL after ten seconds.
+ * It first writes the file `aborted`, which also makes the shell of a batch kill its current command.
+ * Arguments: job folder, audit log line, message.
  */
 const ABORT_SCRIPT = `if [ "$(id -u)" = 0 ]; then home=/var/lib/runbook log=/var/log/runbook; else home=$HOME/.runbook log=$HOME/.runbook; fi
 dir=$home/jobs/$1
@@ -75,7 +75,7 @@ export async function abortJob(
   const line = { argv: ['sh', '-c', ABORT_SCRIPT, 'runbook-abort', ...scriptArgs], env: {} }
   const timeoutMs = ABORT_TIMEOUT_MS
   let exit = await session.exec(line, { job: abortJobName, timeoutMs, onLine: () => undefined })
-  // Starting a job fails on a full disk. Retry as a plain command without a job record, which needs no disk space.
+  // If the abort script could not start as a job (full disk), run it directly, which needs no disk space.
   if (exit.code === NOT_STARTED_CODE) [exit = exit] = await session.probe([line], { timeoutMs })
   const { code, stdout } = exit
   const [, state, exitCode] = /^(aborted|gone|unknown|ended)(?: (\d+))?$/m.exec(stdout) ?? []
@@ -85,7 +85,7 @@ export async function abortJob(
     : { state: state as Exclude<AbortResult['state'], 'ended'> }
 }
 
-/** Prevents a job from starting. A job's launcher must create the file `sup`, and gives up if that file exists. */
+/** Shell script that cancels an unstarted job by creating its `sup` file, which makes the job's launcher give up. */
 const CANCEL_SCRIPT = `home=/var/lib/runbook
 [ "$(id -u)" = 0 ] || home=$HOME/.runbook
 set -C

@@ -22,8 +22,9 @@ export interface BatchStep {
 }
 
 /**
- * Callbacks for the progress of each step in a batch. `results` are the outputs of the step's success checks.
- * `already` means that the step had nothing to do. If `lost` is true, an attempt before a reconnect may have done it.
+ * Callbacks that report the progress of each step in a batch.
+ * `already` is called for a step that had nothing to do, with the outputs of its checks in `results`.
+ * Its `lost` flag means that the step may have run before a reconnect.
  */
 export interface BatchListener {
   already(index: number, results: readonly Exit[], lost: boolean): void
@@ -36,15 +37,16 @@ export interface BatchListener {
 /** Steps that run in order until the first failure. */
 export interface Batch {
   readonly steps: readonly BatchStep[]
-  /** Job names of upcoming batches, so that the host can create all their job folders in one go. */
+  /** Names of jobs that later batches will run. The host creates their folders now, to save time later. */
   readonly soon?: readonly string[]
   readonly fence?: Fence
   readonly listener: BatchListener
 }
 
 /**
- * The step at which a batch stopped, and the phase: checks before the change ('look'), the change itself ('effect'), or
- * checks after it ('goal'). 'unable' means that the host cannot run batches.
+ * Where a batch stopped: the index of the step, and the phase within that step.
+ * - 'look', 'effect', 'goal': the checks before the change, the change itself, the checks after it
+ * - 'unable': the host cannot run batches
  */
 export interface BatchStop {
   readonly index: number

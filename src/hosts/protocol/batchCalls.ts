@@ -2,7 +2,7 @@ import { parsePathProbe } from '../../plan/pathProbe.ts'
 import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_TIMEOUT_SECONDS } from './batch.ts'
 import type { CommandLine } from '../session.ts'
 
-/** The purpose of a check: a precondition, a test of whether the step is needed, or verification after the step. */
+/** Why a step runs a check: as a precondition ('needs'), to skip finished work ('goal'), or to verify ('after'). */
 export type CheckRole = 'needs' | 'goal' | 'after'
 
 /** The remote calls that make up a batch. The host answers with a stream of progress events, not once per call. */
@@ -30,7 +30,7 @@ export type BatchCall =
       readonly known: readonly [string, string]
       readonly line: CommandLine
     }
-  /** Ends the initial checks of a step. With `always`, the step's commands run whatever the checks found. */
+  /** Separates a step's initial checks from its commands. `always` is set if the step has no success checks. */
   | { readonly call: 'act'; readonly always?: true }
   | { readonly call: 'effect'; readonly name: string; readonly seconds: number; readonly line: CommandLine }
   | { readonly call: 'put'; readonly path: string; readonly mode: string; readonly bytes: Uint8Array }

@@ -6,8 +6,8 @@ import { quote } from '../../plan/quote.ts'
 import type { CommandLine, ByteSource } from '../session.ts'
 
 /**
- * A call to one of the shell functions in hosts/agent, sent as the line `{ name arg arg; }`. A truncated line lacks the
- * closing brace, so the shell never runs half a command.
+ * A call to one of runbook's shell functions on a host, sent as the line `{ name arg arg; }`.
+ * The braces ensure that the shell never runs a line that was cut off in transit.
  */
 export type AgentCall =
   | BatchCall
@@ -25,7 +25,7 @@ export type AgentCall =
       readonly call: 'paths'
       readonly id: number
       readonly seconds: number
-      /** The first `files` entries of `paths` also get a checksum. */
+      /** Number of paths, from the start of `paths`, for which the host also computes a checksum. */
       readonly files: number
       readonly paths: readonly string[]
     }
@@ -37,7 +37,7 @@ export type AgentCall =
       readonly seconds: number
       readonly line: CommandLine
     }
-  /** Streams a job's output from the given byte offsets, polling after each delay (in seconds) until the job ends. */
+  /** Streams a job's output from the given byte offsets. `delays` lists the seconds to wait between polls. */
   | {
       readonly call: 'follow'
       readonly id: number
@@ -51,7 +51,7 @@ export type AgentCall =
   | { readonly call: 'close'; readonly id: number; readonly size: number }
   /** Defines additional shell functions on the host. */
   | { readonly call: 'more'; readonly text: string }
-  /** Makes the host reject the remaining calls of this message unless this lock (lease) is still the current one. */
+  /** Makes the host reject the calls that follow in this message if the run no longer holds the host's lock. */
   | { readonly call: 'fence'; readonly epoch: number; readonly nonce: string }
   | { readonly call: 'lease'; readonly id: number; readonly act: LeaseAction }
   | { readonly call: 'audit'; readonly id: number; readonly lines: number }
@@ -104,11 +104,11 @@ function callArguments(call: AgentCall): (string | number)[] {
     case 'probe':
     case 'joint':
     case 'fallback':
-      return [call.id, call.seconds, ...commandArguments(call.line)]
+      return [call.id, call.seconds, ...encodeCommandAsShellArguments(call.line)]
     case 'paths':
       return [call.id, call.seconds, call.files, ...call.paths]
     case 'job':
-      return [call.id, jobFolderName(call.name), call.seconds, ...commandArguments(call.line)]
+      return [call.id, jobFolderName(call.name), call.seconds, ...encodeCommandAsShellArguments(call.line)]
     case 'follow':
       return [call.id, jobFolderName(call.name), call.out, call.err, ...call.delays]
     case 'open':
@@ -120,14 +120,14 @@ function callArguments(call: AgentCall): (string | number)[] {
     case 'see':
       return [call.role, call.asks, call.holds, ...call.known, call.path]
     case 'glance':
-      return [call.role, call.seconds, call.holds, ...call.known, ...commandArguments(call.line)]
+      return [call.role, call.seconds, call.holds, ...call.known, ...encodeCommandAsShellArguments(call.line)]
     case 'act':
       return call.always === true ? ['always'] : []
     case 'step':
     case 'over':
       return []
     case 'effect':
-      return [jobFolderName(call.name), call.seconds, ...commandArguments(call.line)]
+      return [jobFolderName(call.name), call.seconds, ...encodeCommandAsShellArguments(call.line)]
     case 'put':
       return [call.path, call.mode, escapeBytes(call.bytes)]
     case 'data':
@@ -137,11 +137,11 @@ function callArguments(call: AgentCall): (string | number)[] {
     case 'fence':
       return [call.epoch, validateNonce(call.nonce)]
     case 'lease':
-      return [call.id, call.act.verb, ...leaseShellArguments(call.act)]
+      return [call.id, call.act.verb, ...encodeLeaseAction(call.act)]
     case 'audit':
       return [call.id, 'audit', call.lines]
     case 'keep':
-      return [call.id, call.act.verb, ...runStoreShellArguments(call.act)]
+      return [call.id, call.act.verb, ...encodeRunStoreAction(call.act)]
     case 'read':
       return [call.id, call.path, call.from, call.blocks]
     case 'take':
@@ -149,7 +149,7 @@ function callArguments(call: AgentCall): (string | number)[] {
   }
 }
 
-function leaseShellArguments(action: LeaseAction): (string | number)[] {
+function encodeLeaseAction(action: LeaseAction): (string | number)[] {
   switch (action.verb) {
     case 'look':
       return []
@@ -169,10 +169,10 @@ function leaseShellArguments(action: LeaseAction): (string | number)[] {
 
 const RUN_FILE_PATH = /^[A-Za-z0-9][A-Za-z0-9._-]*\/[a-z]+\.[a-z]+$/
 
-function runStoreShellArguments(action: RunStoreAction): (string | number)[] {
+function encodeRunStoreAction(action: RunStoreAction): (string | number)[] {
   if (action.verb === 'list') return ['-']
   if (!RUN_FILE_PATH.test(action.path))
-    throw new RangeError(`not the name of a file that a run keeps: ${JSON.stringify(action.path)}`)
+    throw new RangeError(`invalid path for a stored run record: ${JSON.stringify(action.path)}`)
   if (action.verb === 'new') return [action.path]
   const bytes = action.verb === 'put' ? [escapeBytes(action.bytes), action.bytes.length] : []
   return [action.path, action.offset, ...bytes]
@@ -188,7 +188,7 @@ function escapeSingleLine(text: string): string {
   return escapeBytes(new TextEncoder().encode(text))
 }
 
-function commandArguments(line: CommandLine): string[] {
+function encodeCommandAsShellArguments(line: CommandLine): string[] {
   if (line.argv.length === 0 || line.argv[0] === '') throw new RangeError('a command needs at least one word')
   const env = Object.entries(line.env)
   for (const [name] of env) {
@@ -203,14 +203,14 @@ function commandArguments(line: CommandLine): string[] {
   return [isLiteralDash ? '\\0055' : stdin, String(env.length), ...env.flat(), ...line.argv]
 }
 
-/** Longer names are shortened with a hash, because file names and systemd unit names are limited to 255 bytes. */
+/** Longer job folder names are shortened with a hash, because file and systemd unit names allow only 255 bytes. */
 const MAX_FOLDER_NAME_LENGTH = 200
 
 export function jobFolderName(jobName: string): string {
   const encodedName = jobName
     .replaceAll(/[^A-Za-z0-9._@-]/gu, char => encodeURIComponent(char).replace(/^[^%]$/, percentEncode))
     .replace(/^\./, '%2E')
-  if (encodedName === '') throw new RangeError('a job has a name')
+  if (encodedName === '') throw new RangeError('a job name must not be empty')
   if (encodedName.length <= MAX_FOLDER_NAME_LENGTH) return encodedName
   return `${encodedName.slice(0, 130).replaceAll('%', '_')}_${createHash('sha256').update(jobName).digest('hex')}`
 }

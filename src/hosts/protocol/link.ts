@@ -27,7 +27,7 @@ interface PooledConnection {
 
 /** A request is retried at least this many times after lost connections, even past the reconnect timeout. */
 const MIN_RETRIES_AFTER_LOSS = 5
-/** How often to try the first connection if sshd drops it under load (MaxStartups). Takes about 12 seconds. */
+/** Maximum attempts at the first connection, which a busy sshd may drop (MaxStartups). About 12 seconds in all. */
 const MAX_FIRST_CONNECT_TRIES = 8
 
 export function createHostLink(
@@ -103,7 +103,8 @@ export function createHostLink(
           losses += 1
           hasAnswered ||= error.greeted
           const isPastDeadline = performance.now() - lastProgressMs > options.reconnectSeconds * 1000
-          // If a shell worked earlier, the host is probably just short of memory or processes, so keep retrying.
+          // A shell that fails to start is fatal, unless one started earlier: then the host is probably just
+          // overloaded.
           const isRefused = !error.greeted && !connection.closed()
           if (isRefused && losses > 1 && (!hasAnswered || isPastDeadline)) throw options.refused(error.noise)
           if (!hasAnswered && losses > 1 && isPastDeadline)

@@ -46,7 +46,7 @@ export function splitPathResults(
     if (asks === 'path') return success(`${stat}\n`)
     const sum = sums.get(path)
     if (sum !== undefined) return success(`${stat}\n${sum}  -\n`)
-    // Symlinks and unreadable files have no checksum here and need a separate query.
+    // A symlink or unreadable file has no checksum in the combined output. Return undefined to query it alone.
     return /^(regular|symbolic)/.test(stat) ? undefined : success(`${stat}\n`)
   })
 }

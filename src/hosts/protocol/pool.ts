@@ -65,7 +65,7 @@ export function createShellPool(open: () => Promise<Shell>, maxShells = MAX_SHEL
         shell => {
           opening -= 1
           all.add(shell)
-          // Idle shells are taken from the end of the list. Prefer the older shells, which have finished starting up.
+          // Put the new shell at the front. The pool takes shells from the end, so fully started shells are used first.
           free.unshift(shell)
           dispatch()
         },

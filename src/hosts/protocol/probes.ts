@@ -16,7 +16,7 @@ type ProbeCall = Extract<AgentCall, { readonly call: 'probe' | 'joint' | 'fallba
 interface CallGroup {
   readonly lines: readonly CommandLine[]
   readonly calls: readonly ProbeCall[]
-  /** Returns one result per command line. An undefined result means that the command must be run again separately. */
+  /** Splits the calls' output into one result per query. Undefined marks a query that must be rerun on its own. */
   readonly split: (exits: readonly Exit[]) => readonly (Exit | undefined)[]
 }
 
@@ -34,11 +34,11 @@ export async function runProbes(
   options: ProbeOptions,
 ): Promise<readonly Exit[]> {
   const { timeoutMs } = options
-  const joints = joinShortcuts(lines).map(request => groupHttpRequestWithFallbacks(request, timeoutMs))
+  const joints = joinShortcuts(lines).map(request => buildCombinedCurlCallWithFallbacks(request, timeoutMs))
   const paths = groupPathQueries(lines, timeoutMs)
   const jointOf = new Map(joints.flatMap(group => group.lines.map(line => [line, group] as const)))
   const pathLines = new Set(paths.flatMap(group => group.lines))
-  // Keep the order of the queries, so that a hanging HTTP server cannot delay the queries listed before its own.
+  // Keep the queries in their original order, so that a hanging HTTP request cannot delay earlier queries.
   const ordered = lines.flatMap(line =>
     pathLines.has(line) ? [] : (jointOf.get(line) ?? groupAlone(line, timeoutMs)),
   )
@@ -57,7 +57,7 @@ export async function runLongPoll(
   timeoutMs: number,
 ): Promise<'ended' | 'expired' | 'failed'> {
   return link.use(async (shell, pool) => {
-    // If the server allows few shells, a long poll would delay queries, jobs and lock heartbeats.
+    // Skip long polling if the SSH server allows only a few shells, because the poll would block one of them.
     if (pool.limit() < MAX_SHELLS) return 'failed'
     const call = { call: 'joint', id: 0, seconds: ceilToSeconds(timeoutMs), line } as const
     const [exitCode] = (await sendAndAwaitResponse(shell, [call], 0, timeoutMs + RESPONSE_GRACE_MS)).status
@@ -74,7 +74,7 @@ function groupAlone(line: CommandLine, timeoutMs: number): CallGroup {
   return { lines: [line], calls: [buildCall('probe', line, timeoutMs)], split: exits => exits }
 }
 
-function groupHttpRequestWithFallbacks(request: JointRequest, timeoutMs: number): CallGroup {
+function buildCombinedCurlCallWithFallbacks(request: JointRequest, timeoutMs: number): CallGroup {
   return {
     lines: request.members,
     calls: [
@@ -92,7 +92,7 @@ function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): rea
       const query = toCombinablePathQuery(line)
       return query === undefined ? [] : [{ ...query, line }]
     })
-    // The `paths` call expects the paths that need a checksum first.
+    // Sort the paths that need a checksum to the front, as the remote shell function expects.
     .sort((query, other) => Number(other.asks === 'file') - Number(query.asks === 'file'))
   if (queries.length < 2) return []
   return Array.from({ length: Math.ceil(queries.length / MAX_PATHS_PER_CALL) }, (_, i) => {
@@ -108,7 +108,7 @@ function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): rea
   })
 }
 
-/** Spreads the queries over the idle shells. Uses one shell if the host's lock must be read before all queries. */
+/** Runs queries in parallel on the idle shells, or on one shell if the host's lock must be read before them. */
 async function spreadOverShells(
   link: HostLink,
   groups: readonly CallGroup[],
@@ -141,7 +141,7 @@ async function sendProbes(
   if (calls.length === 0) return []
   const leaseCalls: readonly AgentCall[] =
     onLease === undefined ? [] : [{ call: 'lease', id: calls.length, act: { verb: 'look' } }]
-  // Give combined HTTP requests extra time, so that their timeout does not use up the time of the other commands.
+  // Extend the timeout for each combined curl call, so that a slow one leaves the other commands their full time.
   const jointMs = calls.filter(({ call }) => call === 'joint').length * SHORTCUT_SECONDS * 1000
   return link.use(async shell => {
     const outputs = calls.map(() => ({ out: createOutputBuffer(), err: createOutputBuffer() }))

@@ -12,8 +12,8 @@ export function currentTimestamp(): Timestamp {
 }
 
 /**
- * False only if the host's uptime proves that it has not rebooted. A reboot can erase the host's record that a command
- * started, so resending the command could run it twice.
+ * True unless the host's uptime proves that it has not rebooted since the command was sent.
+ * After a reboot, resending is unsafe, because the host may have forgotten that it already started the command.
  */
 export async function mayHaveRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
   const now = currentTimestamp()

@@ -25,17 +25,22 @@ export function createRemoteSession(
     exec: (line, options) => runJob({ link, host, probe }, line, options),
     write: (path, content, mode, fence) => writeRemoteFile(link, path, content, mode, fence, host),
     batch: batch => sendBatch(link, batch, host),
-    // Resending a lock request after a lost connection is safe, because a host grants each lock number only once.
+    // A lock request is safe to resend after a lost connection, because the host never grants the same request twice.
     async lease(action) {
-      const { out, err, code, wasResent } = await sendBriefCall(link, { call: 'lease', id: 0, act: action })
+      const { out, err, code, wasResent } = await sendCallOnSharedShell(link, {
+        call: 'lease',
+        id: 0,
+        act: action,
+      })
       const status = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())
       return wasResent ? { ...status, again: true } : status
     },
     async keep(action) {
-      const { out, code } = await sendBriefCall(link, { call: 'keep', id: 0, act: action })
+      const { out, code } = await sendCallOnSharedShell(link, { call: 'keep', id: 0, act: action })
       return code === 0 ? out : undefined
     },
-    audit: async lines => (await sendBriefCall(link, { call: 'audit', id: 0, lines })).out.toString('utf8'),
+    audit: async lines =>
+      (await sendCallOnSharedShell(link, { call: 'audit', id: 0, lines })).out.toString('utf8'),
     read: (path, from, blocks) =>
       link.use(async shell => {
         const call = { call: 'read', id: 0, path, from, blocks } as const
@@ -89,7 +94,7 @@ async function writeRemoteFile(
 }
 
 /** Sends a remote call that the host answers immediately, and which can therefore share a shell with other calls. */
-async function sendBriefCall(link: HostLink, call: AgentCall) {
+async function sendCallOnSharedShell(link: HostLink, call: AgentCall) {
   const canShareShell = true
   let sendCount = 0
   return link.use(async shell => {

@@ -121,7 +121,7 @@ async function pollJob(
     }
     const ends = new Map<number, readonly string[]>()
     const timeoutMs = waitSeconds * 1000 + RESPONSE_GRACE_MS
-    // The host answers after every polling interval, so silence means that the connection is dead.
+    // A live host always answers a poll within the timeout, so treat no answer as a dead connection.
     if ((await shell.ask(calls, isStarted ? [1] : [0, 1], sink, timeoutMs, ends)) === 'late')
       throw responseTimeoutError(shell)
     return ends.get(follow.id) ?? []

@@ -21,7 +21,7 @@ export async function sendBatch(link: HostLink, batch: Batch, host: string): Pro
   let firstUnfinished = 0
   let lastStarted = -1
   let firstSentAt: Timestamp | undefined
-  /** Index of the step that last timed out. A second timeout at the same step suggests a hung disk and ends the batch. */
+  /** Index of the last step that timed out. If the same step times out again, the batch ends: the disk may be hung. */
   let timedOutStep: number | undefined
   return link.use(async (shell, _, progress) => {
     const lost = firstSentAt !== undefined
@@ -69,7 +69,8 @@ const COMMAND_OVERHEAD_SECONDS = 15
 
 function computeBatchTimeoutMs(calls: readonly BatchCall[]): number {
   const allowedSeconds = calls.map(call => {
-    if (call.call === 'glance') return call.seconds || QUICK_CHECK_SECONDS
+    const isCheckCommand = call.call === 'glance'
+    if (isCheckCommand) return call.seconds || QUICK_CHECK_SECONDS
     return call.call === 'effect' ? call.seconds + COMMAND_OVERHEAD_SECONDS : 1
   })
   return RESPONSE_GRACE_MS + 1000 * allowedSeconds.reduce((sum, seconds) => sum + seconds, 0)

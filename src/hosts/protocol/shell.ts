@@ -34,7 +34,7 @@ export interface CallResults {
   set(id: number, words: readonly string[]): unknown
 }
 
-/** Receives the progress of a batch: `tell` gets each event, and `hear` gets the output that follows the event. */
+/** Receives a host's reports on a running batch: progress events, and the output that follows each event. */
 export interface BatchReceiver {
   tell(words: readonly string[]): void
   hear(bytes: Uint8Array): void
@@ -43,7 +43,7 @@ export interface BatchReceiver {
 export type OutputSink = (id: number, stream: 'out' | 'err', bytes: Uint8Array) => void
 
 export interface Shell {
-  /** Sends the calls and waits for those with the `wanted` ids. On timeout, closes the shell and returns 'late'. */
+  /** Sends remote calls and awaits the replies to the `wanted` ids. A timeout closes the shell and returns 'late'. */
   ask(
     calls: readonly AgentCall[],
     wanted: readonly number[],
@@ -123,7 +123,8 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
           if (raw instanceof Uint8Array) channel.write(raw)
           else if (raw !== undefined)
             streamToChannel(channel, raw.read()).catch((error: unknown) => {
-              // The file to upload could not be read. Close the channel, or the host would wait forever for the rest.
+              // Reading the file to upload failed. Close the channel, or the host would wait forever for the missing
+              // bytes.
               message?.settle(toError(error))
               channel.destroy()
             })
@@ -161,7 +162,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
       return wanted.map(text => encodeCall({ call: 'more', text }))
     }
     parts.unshift(...loadScripts(Math.max(...calls.map(scriptsNeededBy))))
-    // A batch of steps usually follows locking the host, so send the shell functions for batches now.
+    // When locking a host, also send the shell functions that run batches, because a batch usually comes next.
     if (calls.some(call => call.call === 'lease' && call.act.verb === 'take')) parts.push(...loadScripts(1))
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {

@@ -1,6 +1,6 @@
 import type { CommandLine } from '../session.ts'
 
-/** Shell builtins and keywords, except those that cannot change the shell's state (echo, test, true, false). */
+/** Shell builtins and keywords. Omits echo, test, true and false, which cannot change the shell's state. */
 const SHELL_BUILTINS = new Set(
   (
     '! . : [ [[ ]] alias bg bind break builtin caller case cd chdir command compgen complete compopt continue coproc declare dirs disown do done ' +

@@ -85,7 +85,7 @@ test.each([
 
 test('%k is the name as it was asked for, unless there is an alias', async () => {
   const config = {
-    asked: 'm1',
+    originalHost: 'm1',
     hostname: '192.0.2.1',
     port: 22,
     identityFiles: ['/keys/%k'],
@@ -94,7 +94,7 @@ test('%k is the name as it was asked for, unless there is an alias', async () =>
     userKnownHostsFiles: [],
     globalKnownHostsFiles: [],
     hostKeys: 'strict' as const,
-    beyond: [],
+    unsupportedSettings: [],
   }
   const named = { ...host(), address: 'm1' }
   const keys = async (more: object) =>

@@ -212,7 +212,7 @@ test.skipIf(noSsh !== undefined)(
 )
 
 test('tokens', () => {
-  const at = { asked: 'n', hostname: 'h', port: 7, user: 'r', home: '/home', keyName: 'k' }
+  const at = { originalHost: 'n', hostname: 'h', port: 7, user: 'r', home: '/home', keyName: 'k' }
   expect(expandTokens('%d/%h-%n-%p-%r-%k-%%', at)).toBe('/home/h-n-7-r-k-%')
   expect(expandTokens('%X', at)).toBeUndefined()
   expect(expandTokens('100%', at)).toBeUndefined()
@@ -240,9 +240,9 @@ test('a path with spaces is one file, and an interface stands for its address', 
     '/home/a user/known',
     '~/.ssh/b',
   ])
-  expect(config('bindinterface lo')).toMatchObject({ bindAddress: '127.0.0.1', beyond: [] })
-  expect(config('bindinterface none0').beyond).toEqual(['BindInterface none0'])
-  expect(config('bindinterface none').beyond).toEqual([])
+  expect(config('bindinterface lo')).toMatchObject({ bindAddress: '127.0.0.1', unsupportedSettings: [] })
+  expect(config('bindinterface none0').unsupportedSettings).toEqual(['BindInterface none0'])
+  expect(config('bindinterface none').unsupportedSettings).toEqual([])
 })
 
 test('a user id without an account has no configuration, and is told so once', async () => {
