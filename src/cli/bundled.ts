@@ -2,14 +2,14 @@ import { createRequire } from 'node:module'
 import { isSea } from 'node:sea'
 import { compileFunction } from 'node:vm'
 import { ASKPASS_FLAG, ASKPASS_SCRIPT } from '../hosts/login/askpassScript.ts'
-import { codeCachePath, createChunkLoader } from './codeCache.ts'
+import { getV8CodeCachePath, createChunkLoader } from './codeCache.ts'
 import type * as startModule from './start.ts'
 
 /** File name of the bundled JavaScript chunk that contains start.ts. The build script defines this constant. */
 declare const START: string
 
 function runCommandLine(argv: readonly string[]): void {
-  const chunks = createChunkLoader(import.meta.dirname, codeCachePath(argv[0], process.env))
+  const chunks = createChunkLoader(import.meta.dirname, getV8CodeCachePath(argv[0], process.env))
   const { start } = chunks.load(START) as typeof startModule
   // If the event loop drains before the command has returned an exit code, report a failure.
   process.once('beforeExit', () => (process.exitCode ??= 1))

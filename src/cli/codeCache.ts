@@ -24,7 +24,7 @@ export interface ChunkLoader {
   readonly saveCache: () => void
 }
 
-/** @param cacheFile the path of the code cache, or undefined to disable caching */
+/** Creates a loader for runbook's bundled JavaScript files. Compiled code is cached in `cacheFile`, if given. */
 export function createChunkLoader(folder: string, cacheFile: string | undefined): ChunkLoader {
   const nodeRequire = createRequire(join(folder, 'main.cjs'))
   const hash = (bytes: Uint8Array): Buffer => {
@@ -40,7 +40,7 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
     if (existing !== undefined) return existing.module.exports
     const filename = join(folder, name)
     const cachedData = compiled.get(name)
-    const script = new Script(isSea() ? readEmbeddedChunk(name) : readChunkSource(filename), {
+    const script = new Script(isSea() ? readEmbeddedChunk(name) : readBundleChunkSource(filename), {
       filename,
       ...(cachedData !== undefined && { cachedData }),
     })
@@ -79,8 +79,8 @@ function readEmbeddedChunk(name: string): string {
 
 let readBuffer = Buffer.alloc(0)
 
-/** Reuses one buffer for all chunks, because allocating memory costs more than reading the file. */
-function readChunkSource(filename: string): string {
+/** Reads a bundled JavaScript file. All calls share one buffer, because allocating is slower than reading. */
+function readBundleChunkSource(filename: string): string {
   const file = openSync(filename, 'r')
   try {
     const { size } = fstatSync(file)
@@ -128,9 +128,9 @@ function readCodeCache(cacheFile: string, hash: (bytes: Uint8Array) => Buffer): 
   return codeByChunk
 }
 
-/** Returns the V8 code cache file of a command. Undefined for flags like --version, for `demo`, or without a home folder. */
-export function codeCachePath(verb: string | undefined, env: NodeJS.ProcessEnv): string | undefined {
-  if (verb === undefined || verb === 'demo' || !/^[a-z][a-z-]{0,30}$/.test(verb)) return undefined
+/** Returns the file that caches V8's compiled code for a runbook command, or undefined if no cache is used. */
+export function getV8CodeCachePath(command: string | undefined, env: NodeJS.ProcessEnv): string | undefined {
+  if (command === undefined || command === 'demo' || !/^[a-z][a-z-]{0,30}$/.test(command)) return undefined
   const folder = userFolder('cache', env)
-  return folder && join(folder, 'runbook', `${verb}.code`)
+  return folder && join(folder, 'runbook', `${command}.code`)
 }

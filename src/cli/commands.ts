@@ -14,8 +14,8 @@ const examples = `Examples:
   runbook demo                   all of it on a pretend cluster, needs nothing`
 
 /**
- * Thrown to stop yargs as soon as a command matches. Otherwise yargs formats the command's help text, which takes as
- * long as starting Node.
+ * Thrown to stop yargs as soon as a command matches. This saves startup time, because yargs would go on to format a
+ * help text that is never shown.
  */
 const COMMAND_MATCHED = new Error('a verb was found')
 

@@ -4,7 +4,7 @@ import { getCommandName, verbTable } from './verbTable.ts'
 
 export interface Completion {
   readonly words: readonly { readonly word: string; readonly about: string }[]
-  /** Glob patterns such as '*.yml' for files that the shell should offer itself. */
+  /** Glob patterns of the file names that the shell should offer as completions. */
   readonly files?: readonly string[]
 }
 
@@ -95,10 +95,10 @@ function toCandidates(words: readonly string[]): Completion['words'] {
   return words.map(word => ({ word, about: '' }))
 }
 
-function completeFlagNames({ flags: flagNames, instead }: VerbEntry): Completion['words'] {
+function completeFlagNames({ flags: flagNames, instead: flagOverrides }: VerbEntry): Completion['words'] {
   return flagNames.map(name => ({
     word: `--${name}`,
-    about: instead?.[name]?.describe ?? flags[name].describe,
+    about: flagOverrides?.[name]?.describe ?? flags[name].describe,
   }))
 }
 
@@ -113,8 +113,10 @@ const isFlagName = (name: string): name is FlagName => Object.hasOwn(flags, name
 
 /** Returns the name of the flag for an argument such as `--out` or `-o`. */
 function parseFlagName(word: string | undefined): FlagName | undefined {
-  const short = Object.entries(flags).find(([, flag]) => 'alias' in flag && word === `-${flag.alias}`)?.[0]
-  const name = short ?? (word?.startsWith('--') === true ? word.slice(2) : '')
+  const nameFromAlias = Object.entries(flags).find(
+    ([, flag]) => 'alias' in flag && word === `-${flag.alias}`,
+  )?.[0]
+  const name = nameFromAlias ?? (word?.startsWith('--') === true ? word.slice(2) : '')
   return isFlagName(name) ? name : undefined
 }
 

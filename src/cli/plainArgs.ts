@@ -11,8 +11,8 @@ interface Flag {
 }
 
 /**
- * Parses a simple command line exactly as yargs would, which saves the time to load yargs. Returns undefined for any
- * other command line, valid or not, so that yargs handles it.
+ * Parses a simple command line without the yargs library, which is slow to load. Returns undefined if the command line
+ * needs yargs.
  */
 export function parseSimpleArgs(
   argv: readonly string[],

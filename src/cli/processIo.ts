@@ -10,7 +10,7 @@ import { isInputDisabled, canPrompt } from '../workflow/terminal/interactive.ts'
 import { choosePager, showInPager } from '../workflow/terminal/pager.ts'
 import { createSteadyClock } from '../workflow/terminal/steadyClock.ts'
 
-/** @param colour forces coloured output on or off; if undefined, colour is used when the output is a terminal */
+/** Connects runbook to the process's standard streams. If `colour` is undefined, only terminals get colour. */
 export function createProcessIo(colour: boolean | undefined, noInput = false): Io {
   const { stdout, stderr, stdin } = process
   const env = noInput ? { ...process.env, RUNBOOK_NO_INPUT: '1' } : process.env

@@ -12,8 +12,8 @@ function findCommandWithSetFlag(argv: readonly string[]): string | undefined {
 }
 
 /**
- * Extracts all `--set NAME=VALUE` options before parsing, because the parser keeps only the last value of a flag.
- * Leaves the arguments unchanged for commands without `--set`.
+ * Separates the `--set NAME=VALUE` options from the other arguments. This happens before parsing, because the parser
+ * would keep only the last `--set`.
  */
 export function extractSetOptions(argv: readonly string[]): {
   readonly words: readonly string[]

@@ -67,23 +67,28 @@ const BOOLEAN_FLAGS = Object.entries(flags).flatMap(([name, flag]) =>
 )
 
 /**
- * Rejects arguments that yargs would silently misread: a boolean flag with a value such as `--dry-run=yes` (read as
- * false), and a repeated list flag (only the last is kept).
+ * Rejects flags that the yargs parser would silently misread:
+ * - `--dry-run=yes` would be read as false.
+ * - `--only a --only b` would lose the first value.
  */
 export function rejectAmbiguousFlags(argv: readonly string[]): void {
   const repeatedFlag = findRepeatedListFlag(argsBeforeSeparator(argv))
   if (repeatedFlag !== undefined)
     throw new Quit(
       'usage',
-      `--${repeatedFlag} stands there twice`,
-      `name all in one: --${repeatedFlag} ONE,OTHER`,
+      `--${repeatedFlag} was given twice`,
+      `list all values in one flag: --${repeatedFlag} ONE,OTHER`,
     )
   for (const arg of argsBeforeSeparator(argv)) {
     const [, dashes = '', flag = '', value = ''] = /^(--?)([^=]+)=(.*)$/s.exec(arg) ?? []
     const kebabCaseName = flag.replace(/^no-/, '').replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
     if (![...BOOLEAN_FLAGS, ...GLOBAL_FLAGS].includes(kebabCaseName) || ['true', 'false'].includes(value))
       continue
-    throw new Quit('usage', `${dashes}${flag} takes no '${value}'`, `${dashes}${flag} alone says yes`)
+    throw new Quit(
+      'usage',
+      `${dashes}${flag} does not accept the value '${value}'`,
+      `to enable it, write just ${dashes}${flag}`,
+    )
   }
 }
 

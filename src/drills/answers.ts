@@ -76,8 +76,8 @@ export function buildPlaceholderAnswers(drill: Drill): Answers {
 }
 
 /**
- * Checks all answers before the drill starts, because stopping midway for a missing answer would leave faults active.
- * @throws Quit 'unanswered' if an answer is missing and the terminal is not interactive
+ * Checks that every prompt of a drill can be answered, so that the drill cannot get stuck with faults active.
+ * @throws Quit if the answers file lacks an answer and there is no terminal to ask on
  */
 export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: readonly string[] = []): void {
   const requiredIds = [
@@ -89,8 +89,8 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
     const prepared = answers.get(phase.id)
     const problem = prepared === undefined ? undefined : findAnswerTypeMismatch(phase, prepared.answer)
     if (problem !== undefined) throw new Quit('invalid', `the answer to '${phase.id}' ${problem}`)
-    const refusal = prepared === undefined ? undefined : checkExcludedPerson(drill, prepared.by)
-    if (refusal !== undefined) throw new Quit('refused', refusal)
+    const exclusionMessage = prepared === undefined ? undefined : checkExcludedPerson(drill, prepared.by)
+    if (exclusionMessage !== undefined) throw new Quit('refused', exclusionMessage)
   }
   if (missing.length === 0 || io.interactive) return
   throw new Quit(
@@ -132,10 +132,10 @@ async function promptLine(question: string, io: Io): Promise<string> {
 
 async function promptForName(drill: Drill, io: Io): Promise<string> {
   for (;;) {
-    const name = (await promptLine('who answers? ', io)) || localUserName()
-    const refusal = checkExcludedPerson(drill, name)
-    if (refusal === undefined) return name
-    io.err(`${refusal}\n`)
+    const name = (await promptLine('who is answering? ', io)) || localUserName()
+    const exclusionMessage = checkExcludedPerson(drill, name)
+    if (exclusionMessage === undefined) return name
+    io.err(`${exclusionMessage}\n`)
   }
 }
 

@@ -7,14 +7,14 @@ import { createIdFolder } from '../workflow/runs/runFolder.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import { packageVersion } from '../workflow/terminal/package.ts'
 
-/** Contents of drill.json: the data besides the journal that resuming and reporting need. Contains no secrets. */
+/** Contents of drill.json, which stores the settings needed to resume or report on a drill. Contains no secrets. */
 export interface DrillRecord {
   readonly format: 'runbook.drill-run/1'
   readonly id: string
   readonly tool: string
   readonly drill: Drill
   readonly identity: DrillIdentity
-  /** Absolute path of the drill file. `playbook` is absolute too. */
+  /** Absolute path of the drill file. */
   readonly file: string
   readonly playbook: string
   readonly commit?: string

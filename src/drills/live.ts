@@ -35,7 +35,7 @@ export async function runDrillWithLocks(
     sessions,
     seen,
   } = await readHosts(playbook, products, 'change', io, undefined, backupSpec)
-  // Also load the fact definitions of the recovery procedures, which query things that a normal `apply` does not.
+  // Add the host queries (facts) of all recovery procedures, because a normal `apply` does not load them.
   const world = {
     ...base,
     facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]),

@@ -20,7 +20,7 @@ export function countDaysSinceLastCompletedDrill(
   return lastCompleted === undefined ? undefined : (nowMs - Date.parse(lastCompleted.endedAt)) / 86_400_000
 }
 
-/** Selects a cluster's drills by host address, because other clusters may store drills of the same name in this folder. */
+/** Builds the reports of the drills that ran on these hosts. Matches by address, as clusters may share drill names. */
 export function buildReportsOfDrillsOnHosts(
   hosts: Plan['hosts'],
   drills: readonly SavedDrill[],

@@ -43,9 +43,8 @@ export function buildUndoFaultsPlan(
 }
 
 /**
- * Builds the plan of a phase. Fault plans do not depend on host state. Recovery plans come from their recipe, as in
- * `runbook recover`.
- * @throws Error if a required host is unreachable or the recipe does not apply
+ * Builds the plan for one phase of a drill. A recovery phase is planned the same way as by `runbook recover`.
+ * @throws Error if a required host is unreachable, or the recovery procedure does not fit the failure
  */
 export async function buildPhasePlan(
   playbook: ValidPlaybook,
@@ -81,7 +80,7 @@ export async function buildPhasePlan(
   }
   const recipeProducts = findRecipeByName(recipe)?.products(lost) ?? products
   if (findRecipeByName(recipe)?.restores !== true) return planRecovery(recipeProducts)
-  // Like `runbook recover`, confirm that the data is lost before reading the whole backup.
+  // Plan once without the backup, to confirm that the data is really lost before the slow backup check.
   await planRecovery(recipeProducts, 'RB0866')
   const spec = requireBackupSpec(playbook)
   const store = world.openStore?.(spec.store, sessions)
@@ -93,8 +92,8 @@ export async function buildPhasePlan(
 }
 
 /**
- * Error codes that can appear for a few seconds after a failure, while hosts still report stale state. For example, a
- * swarm still lists its old leader, or a wiped node still looks alive.
+ * Error codes that may be temporary, because hosts report outdated state for a few seconds after a failure. For
+ * example, a swarm may still list its old leader.
  */
 const staleStateCodes = ['RB0862', 'RB0828']
 const STALE_STATE_TIMEOUT_MS = 120_000

@@ -22,15 +22,15 @@ interface SimulationResult {
   readonly events: readonly Event[]
   readonly outcome: DrillOutcome
   readonly calls: number
-  /** Injected faults that are still active after all undo timers have fired, each as 'HOST: FAULT'. */
+  /** Injected faults that remain active even after the hosts' automatic undo timeouts, each as 'HOST: FAULT'. */
   readonly activeFaults: readonly string[]
 }
 
 const LONGEST_TIMER_MS = 7 * 86_400_000
 
 /**
- * Simulates a drill once without errors, then repeatedly with failures injected into the controller's calls, resuming
- * each time like `drill resume`. Verifies that no fault stays active, however the drill ends.
+ * Checks that a drill never leaves a host broken, even if runbook itself is interrupted. Simulates the drill many
+ * times, each time with different calls to the hosts failing.
  */
 export async function rehearseDrillFaults(
   loaded: ValidDrill,
@@ -83,7 +83,7 @@ export async function rehearseDrillFaults(
   }
 }
 
-/** Simulates a drill, injecting one of the given failures per attempt and resuming. The last attempt has no failure. */
+/** Simulates a drill that is interrupted by each of the given failures in turn, and resumed after each. */
 async function simulateDrill(
   loaded: ValidDrill,
   before: Simulation,
@@ -115,7 +115,7 @@ async function simulateDrill(
         },
         { ...world, connect: failingConnect },
         openSessions(hosts, failingConnect),
-        'pretended',
+        'simulated',
       )
     } catch (error) {
       if (!(error instanceof ControllerKilled)) throw error

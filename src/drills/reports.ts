@@ -47,7 +47,7 @@ export function buildSavedDrillReport({ at: location, record, past: journal }: S
   )
 }
 
-/** The id of a drill run is DATE-TIME-NAME-SUFFIX. */
+/** Extracts the drill's name from a run id of the form DATE-TIME-NAME-SUFFIX. */
 function parseDrillName(id: string): string {
   return id.split('-').slice(2, -1).join('-')
 }

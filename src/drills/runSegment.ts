@@ -41,15 +41,15 @@ export interface DrillSegment {
 }
 
 /** Interval between cluster health checks. Each check queries every member. */
-const WATCH_SECONDS = { pretended: 15, real: 10 } as const
-const MAX_SLEEP_MS = { pretended: 3_600_000, real: 1_000 } as const
+const WATCH_SECONDS = { simulated: 15, real: 10 } as const
+const MAX_SLEEP_MS = { simulated: 3_600_000, real: 1_000 } as const
 const MAX_PARALLEL_STEPS = 10
 
 export async function runDrillSegment(
   job: DrillSegment,
   world: World,
   sessions: Sessions,
-  time: 'real' | 'pretended' = 'real',
+  time: 'real' | 'simulated' = 'real',
 ): Promise<DrillOutcome> {
   const { of, id, io, kept, keep } = job
   const { drill, playbook, identity } = of
@@ -64,7 +64,7 @@ export async function runDrillSegment(
     world,
     sessions,
     canaries,
-    quorums: listWatchedQuorums(playbook),
+    quorums: listQuorumsToMonitor(playbook),
     past: job.past,
     emit: job.emit,
     signal: job.signal,
@@ -94,11 +94,11 @@ export async function runDrillSegment(
   })
 }
 
-/** Lists the quorums with the members that the playbook declares, regardless of current membership. */
-function listWatchedQuorums({ topology, digest }: ValidPlaybook): readonly Quorum[] {
+/** Lists the quorums to monitor during a drill, with their members as declared in the playbook. */
+function listQuorumsToMonitor({ topology, digest }: ValidPlaybook): readonly Quorum[] {
   const { quorums } = compilePlan(topology, digest, products, new Map())
-  const installedProducts = products.filter(product => product.wanted(topology))
-  const replicaGroups = installedProducts.flatMap(product => product.alike?.(topology) ?? [])
+  const declaredProducts = products.filter(product => product.wanted(topology))
+  const replicaGroups = declaredProducts.flatMap(product => product.alike?.(topology) ?? [])
   return [...quorums, ...replicaGroups]
 }
 
@@ -111,7 +111,8 @@ export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simula
   const { models, facts, secret, file } = createSimulationStage(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectTwin(simulation, models, clock)
-  const ask = (question: string): Promise<never> => Promise.reject(new Error(`nobody answers: ${question}`))
+  const ask = (question: string): Promise<never> =>
+    Promise.reject(new Error(`cannot prompt during a simulation: ${question}`))
   const openStore = (): Store => createSimulatedStore(simulation)
   const { hosts } = playbook.topology
   return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
@@ -122,5 +123,5 @@ export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome
   const { playbook } = segment.of
   const { simulation } = await createSimulatedHosts(playbook, playbook)
   const world = createSimulatedWorld(playbook, simulation)
-  return runDrillSegment(segment, world, openSessions(world.hosts, world.connect), 'pretended')
+  return runDrillSegment(segment, world, openSessions(world.hosts, world.connect), 'simulated')
 }

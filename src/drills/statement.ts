@@ -5,7 +5,7 @@ import { toUtf8 } from '../plan/encoding.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { DrillReport } from './report/report.ts'
 
-/** Type identifiers from github.com/in-toto/attestation and github.com/secure-systems-lab/dsse. */
+/** Type identifiers that the in-toto attestation and DSSE (signing envelope) specifications prescribe. */
 const STATEMENT = 'https://in-toto.io/Statement/v1'
 const PREDICATE = 'https://in-toto.io/attestation/test-result/v0.1'
 const PAYLOAD_TYPE = 'application/vnd.in-toto+json'
@@ -43,13 +43,13 @@ export function buildInTotoStatement(report: DrillReport, json: string): object 
 export function signDsseEnvelope(statement: object, keyFile: string): string {
   const key = readPrivateKey(keyFile)
   const body = Buffer.from(JSON.stringify(statement))
-  const signed = Buffer.concat([
+  const preAuthEncoding = Buffer.concat([
     Buffer.from(`DSSEv1 ${PAYLOAD_TYPE.length} ${PAYLOAD_TYPE} ${body.length} `),
     body,
   ])
   const isEdwards = key.asymmetricKeyType === 'ed25519' || key.asymmetricKeyType === 'ed448'
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' })
-  const sig = sign(isEdwards ? null : 'sha256', signed, key).toString('base64')
+  const sig = sign(isEdwards ? null : 'sha256', preAuthEncoding, key).toString('base64')
   const signatures = [{ keyid: sha256(publicKey), sig }]
   const envelope = { payload: body.toString('base64'), payloadType: PAYLOAD_TYPE, signatures }
   return `${JSON.stringify(envelope, null, 1)}\n`

@@ -70,6 +70,6 @@ export function helpForAnsibleKey(key: string): string | undefined {
 /** In Ansible, `block` is a list of tasks. In runbook it is a step that edits a file, so Ansible users need a hint. */
 export function helpForAnsibleBlock(path: readonly (string | number)[], value: unknown): string | undefined {
   return path.at(-1) === 'block' && Array.isArray(value)
-    ? "that is Ansible's word; write 'steps': a group"
+    ? "'block' is Ansible's word; write 'steps' to group steps"
     : undefined
 }

@@ -11,7 +11,7 @@ const plainTags = new Set(
   ['str', 'int', 'float', 'bool', 'null', 'map', 'seq'].map(name => `tag:yaml.org,2002:${name}`),
 )
 
-/** A converted node and the number of values it contains. */
+/** A YAML node converted to a plain value, and the number of values nested in it. */
 interface Converted {
   readonly placed: LocatedNode
   readonly size: number
@@ -165,7 +165,7 @@ function convertScalar(node: Node, range: Range, text: string, report: Report): 
   }
   if (isPlain && /^(?:yes|no|on|off)$/i.test(written)) {
     const help = `write true or false, or quote it ('${written}') when the text is meant`
-    report('RB0115', range, `${written} is a text in YAML 1.2, not a truth value`, help)
+    report('RB0115', range, `${written} is a string in YAML 1.2, not a boolean`, help)
   }
   if (typeof value === 'string' && value.includes('\0')) {
     const help = `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`

@@ -109,7 +109,7 @@ const excerptMax = 120
 const CHARS_BEFORE_COLUMN = 40
 const SECRET_KEY_LOOKBEHIND = 500
 
-/** Shortens a long source line to the part around the error. Secrets are masked first, as the cut may remove their key. */
+/** Cuts a long source line to the part around the error. Masks secrets first, while their key is still visible. */
 function extractMaskedExcerpt(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
   const start = Math.max(0, Math.min(column - 1 - CHARS_BEFORE_COLUMN, line.length - excerptMax))
   const maskingStart = Math.max(0, start - SECRET_KEY_LOOKBEHIND)
@@ -120,25 +120,25 @@ function extractMaskedExcerpt(line: string, column: number): Pick<Diagnostic, 'e
 /** Masks passwords and keys, so that an error message does not leak them into a log. */
 function maskSecrets(line: string): string {
   return line
-    .replace(secretLine, replaceWithAsterisks)
-    .replace(secretMember, replaceWithAsterisks)
-    .replace(secretFlag, replaceWithAsterisks)
+    .replace(SECRET_YAML_LINE, replaceWithAsterisks)
+    .replace(SECRET_INLINE_PROPERTY, replaceWithAsterisks)
+    .replace(SECRET_COMMAND_FLAG, replaceWithAsterisks)
     .replace(URL_PASSWORD, replaceWithAsterisks)
 }
 
 const secretName = String.raw`(?:[\w-]{0,40}(?:${SECRET_WORDS})|identity|keyFile|unlockKey|key)["']?\s*:\s*`
-/** Skips values that are no secrets: references, paths of key files, booleans, and the name of a variable or fact. */
-const noReference = `(?!${[
+/** Regex lookahead that exempts harmless values from masking: secret references, key paths, booleans, variables. */
+const NOT_A_HARMLESS_VALUE = `(?!${[
   /(?:env|file|age|cmd|prompt):|files?\/|[&*]?[\w./-]*\.(?:pem|asc|gpg|key)\b/.source,
   /(?:true|false|["']?\$\{\{ *[\w.]+ *\}\}["']?) *(?:[,}]|$)/.source,
 ].join('|')})`
 /** Matches a YAML line such as `password: value`, whose secret extends to the end of the line. */
-const secretLine = new RegExp(`^([\\s-]*${secretName})${noReference}([^\\s{}].*)`, 'i')
-const secretMember = new RegExp(
-  `(${secretName})${noReference}("(?:[^"\\\\]|\\\\.)*"?|'[^']*'?|[^\\s,{}][^,}#]*)`,
+const SECRET_YAML_LINE = new RegExp(`^([\\s-]*${secretName})${NOT_A_HARMLESS_VALUE}([^\\s{}].*)`, 'i')
+const SECRET_INLINE_PROPERTY = new RegExp(
+  `(${secretName})${NOT_A_HARMLESS_VALUE}("(?:[^"\\\\]|\\\\.)*"?|'[^']*'?|[^\\s,{}][^,}#]*)`,
   'gi',
 )
-const secretFlag = new RegExp(`(--[a-z-]{0,40}(?:${SECRET_WORDS}|key)=)([^'"\\s,\\]]+)`, 'g')
+const SECRET_COMMAND_FLAG = new RegExp(`(--[a-z-]{0,40}(?:${SECRET_WORDS}|key)=)([^'"\\s,\\]]+)`, 'g')
 
 function replaceWithAsterisks(_: string, name: string, value: string): string {
   return name + '*'.repeat(value.trimEnd().length) + ' '.repeat(value.length - value.trimEnd().length)

@@ -24,13 +24,13 @@ export interface Draft {
 const SECTION_ORDER =
   'runbook name ssh hosts roles varsFiles vars facts docker ucp swarm dtr registry storage loadBalancer absent accept'
 
-/** Renders a generated playbook as YAML with its remarks as comments. `schema` is the JSON schema's path, for editors. */
+/** Renders a generated playbook as commented YAML. `schema` is the JSON schema that editors should validate against. */
 export function renderDraft({ playbook, remarks, head }: Draft, schema: string): string {
   const { steps, ...others } = playbook
   const places = Object.fromEntries(SECTION_ORDER.split(' ').map(name => [name, undefined]))
   const document = new Document({ ...places, ...others, steps })
-  for (const path of [['hosts'], ['dtr', 'replicas']]) useFlowStyleForItems(document.getIn(path))
-  useFlowStyleForActions(document.getIn(['steps']))
+  for (const path of [['hosts'], ['dtr', 'replicas']]) putEachItemOnOneLine(document.getIn(path))
+  putShortStepActionsOnOneLine(document.getIn(['steps']))
   visit(document, {
     Seq: (_, node) => {
       if (node.items.every(item => isScalar(item))) node.flow = true
@@ -50,7 +50,7 @@ export function renderDraft({ playbook, remarks, head }: Draft, schema: string):
 }
 
 /** Formats each item of a collection on one line, as in `{ address: … }`. */
-function useFlowStyleForItems(node: unknown): void {
+function putEachItemOnOneLine(node: unknown): void {
   if (!isMap(node) && !isSeq(node)) return
   for (const item of node.items) {
     const value: unknown = isPair(item) ? item.value : item
@@ -60,13 +60,13 @@ function useFlowStyleForItems(node: unknown): void {
 
 const MAX_FLOW_LENGTH = 90
 
-/** Formats the action of each step on one line if it is short enough. */
-function useFlowStyleForActions(steps: unknown): void {
+/** Formats each step's action as one-line YAML, as in `file: { path: … }`, if it is short enough. */
+function putShortStepActionsOnOneLine(steps: unknown): void {
   if (!isSeq(steps)) return
   for (const step of steps.items) {
     if (!isMap(step)) continue
     for (const { key, value } of step.items) {
-      if (isScalar(key) && key.value === 'steps') useFlowStyleForActions(value)
+      if (isScalar(key) && key.value === 'steps') putShortStepActionsOnOneLine(value)
       else if (isMap(value)) {
         const text = JSON.stringify(value)
         value.flow = text.length <= MAX_FLOW_LENGTH && !text.includes('\\n')

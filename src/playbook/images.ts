@@ -1,6 +1,6 @@
 import { isVersionAtLeast, parseVersionNumbers } from '../plan/version.ts'
 
-/** First version of each minor release line whose images are in the `mirantis` repository. */
+/** For each minor release of UCP and DTR, the first version published under `mirantis` instead of `docker`. */
 const FIRST_MIRANTIS_VERSIONS = {
   /** The UCP versions are taken from Mirantis Launchpad's source file mke_config.go. */
   ucp: { '3.1': '3.1.15', '3.2': '3.2.8', '3.3': '3.3.2' },
@@ -14,7 +14,7 @@ export function getPublicRepository(
   product: 'ucp' | 'dtr',
   version: string,
 ): 'docker' | 'mirantis' | 'registry.mirantis.com/msr' {
-  // With MSR 2.10 the images moved to Mirantis' own registry.
+  // Since version 2.10, DTR (renamed MSR) is published in Mirantis' own registry instead of on Docker Hub.
   if (product === 'dtr' && isVersionAtLeast(version, '2.10.0')) return 'registry.mirantis.com/msr'
   if (isVersionAtLeast(version, MIRANTIS_ONLY_SINCE[product])) return 'mirantis'
   const releaseLine: string = parseVersionNumbers(version).slice(0, 2).join('.')

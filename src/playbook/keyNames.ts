@@ -1,6 +1,6 @@
 import type { Path } from './placed.ts'
 
-/** Describes the keys of a YAML mapping for error messages: what they name and which characters are allowed. */
+/** Text for errors about an invalid key in a playbook: what the key names, and which characters it may contain. */
 interface KeyNames {
   readonly of: string
   readonly form: string

@@ -6,9 +6,9 @@ import type { LocalFile } from './topology.ts'
 
 export interface ReadLocal {
   /** Reads a file relative to the playbook. Returns the bytes, or a string with the reason for the failure. */
-  (name: string): Uint8Array | 'missing' | 'unreadable' | 'too big' | 'of git'
+  (name: string): Uint8Array | 'missing' | 'unreadable' | 'too big' | 'inside .git'
   /** Streams a file to compute its hash and size. Returns undefined if the file is unreadable or too large. */
-  readonly sum?: (name: string) => { readonly sha256: string; readonly bytes: number } | undefined
+  readonly hash?: (name: string) => { readonly sha256: string; readonly bytes: number } | undefined
   /** Returns the file size in bytes, or undefined if the file does not exist. */
   readonly size?: (name: string) => number | undefined
   /** Lists a folder recursively, sorted, parents first. Returns undefined if the path is not a folder. */
@@ -18,7 +18,7 @@ export interface ReadLocal {
 }
 
 export interface TreeEntry {
-  /** Path relative to the folder, such as 'css/a.css'. */
+  /** Path of the entry, relative to the listed folder. */
   readonly name: string
   readonly kind: 'file' | 'folder' | 'link'
   /** True if the file is executable. */
@@ -40,7 +40,7 @@ export function inspectLocalFile(
     const why = {
       missing: 'is not there',
       unreadable: 'cannot be read',
-      'of git': 'is inside .git, where CI jobs keep their checkout token',
+      'inside .git': 'is inside .git, where CI jobs keep their checkout token',
       'too big': kind === 'text' ? 'is too big' : 'is bigger than 1 MiB',
     }[content]
     const help = 'paths are relative to the playbook, not to where runbook is started'
@@ -94,7 +94,7 @@ function findContentProblem(text: string, file: string, kind: LocalFileKind): Un
       'is no certificate in PEM form',
       "it should have a line '-----BEGIN CERTIFICATE-----'; `openssl x509 -inform der` turns the binary form into it",
     )
-  // UCP and DTR return certificates with exactly one trailing newline, so any other file would always look changed.
+  // Require exactly one trailing newline, as UCP and DTR store it. Otherwise the certificate would always look changed.
   if (text === `${text.trim()}\n`) return undefined
   return problem(
     'has whitespace before or after the certificate',

@@ -3,7 +3,7 @@ import type { ReadLocal } from './localFile.ts'
 /** Maximum number of files that one name pattern may match. */
 const MAX_FILES = 1000
 
-/** Lists the local files that a path such as `conf/${{ host.name }}.yml` may refer to, treating each expression as a wildcard. */
+/** Lists the local files that match a path template, treating each `${{ … }}` expression as a wildcard. */
 export function findFilesMatchingPathTemplate(
   pathTemplate: string,
   { list }: Pick<ReadLocal, 'list'>,
@@ -15,7 +15,7 @@ export function findFilesMatchingPathTemplate(
     const pattern = new RegExp(`^${part.split('\0').map(escapeRegExp).join('[^/]+')}$`, 's')
     const isLast = i === parts.length - 1
     matches = matches.flatMap(folder => {
-      // Do not check that the path exists before its first wildcard, so that a missing file is later reported by name.
+      // Accept path segments before the first wildcard unchecked, so that a later error can name the missing file.
       if (!parts.slice(0, i + 1).some(segment => segment.includes('\0')))
         return [`${folder}${part}${isLast ? '' : '/'}`]
       const names = list?.(folder === '' ? '.' : folder) ?? []
@@ -25,8 +25,8 @@ export function findFilesMatchingPathTemplate(
   return matches.slice(0, MAX_FILES)
 }
 
-/** Finds files for a path with one `${{ … }}` expression, by trying each string of the playbook in place of the expression. */
-export function findFilesNamedByValues(
+/** Guesses which files a path with one `${{ … }}` expression refers to, by substituting each string in the playbook. */
+export function findFilesBySubstitutingValues(
   pathTemplate: string,
   values: unknown,
   { size: getFileSize }: Pick<ReadLocal, 'size'>,

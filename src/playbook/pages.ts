@@ -1,7 +1,7 @@
 import type { RulePage } from '../plan/finding.ts'
 import { textPages } from './textPages.ts'
 
-/** Pages for `runbook explain`: syntax and schema errors (RB01xx), broken references (RB02xx) and related findings. */
+/** Help pages that `runbook explain` shows for playbook errors, such as bad syntax or unknown host names. */
 export const playbookPages: readonly RulePage[] = [
   ...textPages,
   {
@@ -242,8 +242,8 @@ export const playbookPages: readonly RulePage[] = [
   },
 ]
 
-export function getSeverity(code: string): RulePage['severity'] {
+export function getSeverityOfCode(code: string): RulePage['severity'] {
   const page = playbookPages.find(candidate => candidate.code === code)
-  if (page === undefined) throw new Error(`problem ${code} has no page`)
+  if (page === undefined) throw new Error(`problem ${code} has no help page`)
   return page.severity
 }

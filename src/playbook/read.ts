@@ -26,7 +26,7 @@ import {
 } from './diagnostic.ts'
 import { findLineStarts } from './lines.ts'
 import type { ReadLocal, TreeEntry } from './localFile.ts'
-import { getSeverity } from './pages.ts'
+import { getSeverityOfCode } from './pages.ts'
 import { type LocatedNode, findSourceRange } from './placed.ts'
 import type { UnlocatedProblem } from './problem.ts'
 import { resolvePlaybook } from './resolve.ts'
@@ -50,7 +50,7 @@ export interface LoadedPlaybook {
   readonly findings?: readonly Finding[]
   /** The resolved playbook. Present only if there are no errors. */
   readonly topology?: Topology
-  /** Hash of the topology. Editing comments or reordering hosts does not change it. */
+  /** Hash of the resolved playbook. Editing comments or reordering hosts does not change the hash. */
   readonly digest?: Digest
   /** Git repositories from which the playbook includes steps. Absent if the playbook has syntax or schema errors. */
   readonly gitSources?: readonly GitSource[]
@@ -62,11 +62,11 @@ export interface LoadedPlaybook {
 
 type Rules = (topology: Topology) => readonly Finding[]
 
-/** Loads and checks a playbook. Problems are returned as diagnostics, not thrown. `given` holds the `--set` overrides. */
+/** Loads and checks a playbook, and returns problems instead of throwing. `setOptions` holds the `--set` values. */
 export function loadPlaybook(
   path: string,
   rules: Rules = () => [],
-  given: readonly string[] = [],
+  setOptions: readonly string[] = [],
 ): LoadedPlaybook {
   const text = readText(path)
   if (typeof text !== 'string') {
@@ -79,7 +79,7 @@ export function loadPlaybook(
     }
     return loaded
   }
-  return readPlaybook(text, path, createLocalReader(dirname(path)), rules, given)
+  return readPlaybook(text, path, createLocalReader(dirname(path)), rules, setOptions)
 }
 
 /** Like `loadPlaybook`, but takes the playbook text instead of reading a file. */
@@ -88,19 +88,19 @@ export function readPlaybook(
   file: string,
   read: ReadLocal,
   rules: Rules = () => [],
-  given: readonly string[] = [],
+  setOptions: readonly string[] = [],
 ): LoadedPlaybook {
   const origin = { file, source, lines: findLineStarts(source) }
   const { root, problems } = parseYaml(source)
   const shape = root === undefined ? { problems: [] } : checkShape(root, source)
   const schemaErrorOffsets = new Set(shape.problems.map(({ range }) => range.start))
-  // Skip YAML warnings (unquoted `no`, `1.10` read as 1.1) for values that the schema has already rejected.
+  // Drop warnings about ambiguous YAML values, such as an unquoted `no`, if the value already has a schema error.
   const isAmbiguousScalar = (code: string) => code === 'RB0114' || code === 'RB0115'
   const fromText = problems.filter(
     ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
   )
   const placed = [...fromText, ...shape.problems].map(problem =>
-    createDiagnostic(origin, problem.range, { ...problem, severity: getSeverity(problem.code) }),
+    createDiagnostic(origin, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
   )
   const mainSource = { ...origin, root: root ?? EMPTY_NODE }
   if (shape.playbook === undefined) {
@@ -111,7 +111,11 @@ export function readPlaybook(
     return loaded
   }
   const sources = new Sources(file, read, shape.playbook.bundle)
-  const { topology, findings, placeOf } = resolvePlaybook(shape.playbook, { read, sources, given })
+  const { topology, findings, placeOf } = resolvePlaybook(shape.playbook, {
+    read,
+    sources,
+    given: setOptions,
+  })
   const place = (laterFindings: readonly Finding[]) =>
     sortDiagnostics(
       laterFindings.map(finding => {
@@ -146,7 +150,7 @@ export function readPlaybook(
   return under(rules)
 }
 
-/** Findings have a key path but no line number, so the line of a YAML syntax problem goes into the message. */
+/** Converts a diagnostic to a finding. Findings have no field for a line number, so it goes into the message. */
 function toFinding({ code, severity, message, help, file, line }: Diagnostic): Finding {
   const messageWithLine = `${basename(file)}:${line}: ${message}`
   return { code, severity, path: [], message: messageWithLine, ...(help !== undefined && { help }) }
@@ -161,12 +165,12 @@ const EMPTY_NODE: LocatedNode = { value: null, range: { start: 0, end: 0 } }
 export function createLocalReader(directory: string): ReadLocal {
   const resolvePath = (name: string): string => (isAbsolute(name) ? name : join(directory, name))
   const read = (name: string): ReturnType<ReadLocal> => {
-    if (isInsideGitFolder(resolvePath(name))) return 'of git'
+    if (isInsideGitFolder(resolvePath(name))) return 'inside .git'
     const content = readFileBytes(resolvePath(name), localBytesMax)
     return content instanceof Uint8Array ? content : content.why
   }
   return Object.assign(read, {
-    sum: (name: string) => hashFile(resolvePath(name)),
+    hash: (name: string) => hashFile(resolvePath(name)),
     size: (name: string) => getFileSize(resolvePath(name)),
     list: (folder: string) => listFolder(resolvePath(folder)),
     tree: (folder: string) => listFolderTree(resolvePath(folder)),
@@ -190,10 +194,10 @@ function listFolder(folder: string): readonly string[] {
   }
 }
 
-/** Folder listing stops here, one entry above the limit of 1000, so that an oversized folder can be detected. */
+/** Maximum number of folder entries to list. One more than the 1000 allowed, so that too many can be detected. */
 const MAX_ENTRIES = 1001
 
-/** Lists a folder recursively without `.git`. Fails as a whole on any error, since a partial list would look like deletions. */
+/** Lists a folder recursively, except `.git`. Returns undefined on any error, as a partial list would imply deletions. */
 function listFolderTree(folder: string): readonly TreeEntry[] | undefined {
   const tree: TreeEntry[] = []
   const visit = (subfolder: string): void => {
@@ -268,7 +272,7 @@ export function readText(
     return {
       code: 'RB0102',
       message: `'${path}' cannot be read: ${detail}`,
-      help: 'name a playbook that is a regular file, and that you have permission to read',
+      help: 'give the path of a regular file that you have permission to read',
     }
   }
   const bytes = toUtf8(content)
@@ -279,7 +283,7 @@ export function readText(
 function describeEncodingError(bytes: Buffer): string {
   if (detectUtf16Order(bytes) !== undefined) return 'begins as UTF-16, but is cut off or damaged'
   if (bytes.includes(0))
-    return 'is no text in UTF-8: it holds bytes of value 0, as UTF-16 does without a byte order mark'
+    return 'is not UTF-8 text: it contains NUL bytes, so it may be UTF-16 without a byte order mark'
   return `is not UTF-8: the first wrong byte is on line ${bytes.toString().split('\uFFFD')[0]?.split('\n').length ?? 1}`
 }
 

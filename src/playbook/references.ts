@@ -61,7 +61,7 @@ function reportDuplicateHosts(playbook: Playbook, report: ReportFinding): void {
   for (const [path, hosts] of hostLists)
     for (const [i, host] of hosts.entries())
       if (hosts.indexOf(host) < i)
-        report('RB0206', [...path, i], `host '${host}' stands in this list twice`, 'delete one of the two')
+        report('RB0206', [...path, i], `host '${host}' appears twice in this list`, 'delete one of the two')
 }
 
 const MIN_HIGHLY_AVAILABLE_REPLICAS = 3
@@ -75,8 +75,8 @@ function reportWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, report: Report
       const message = `'${host}' is a manager and cannot join as a worker too`
       report('RB0212', path, message, 'name it in one of the two lists')
     } else if (replicaHosts.length >= MIN_HIGHLY_AVAILABLE_REPLICAS && replicaHosts.includes(host)) {
-      const help = 'delete it here: hosts of replicas join as workers by themselves'
-      report('RB0317', path, `'${host}' carries a replica and applications`, help)
+      const help = 'remove it from this list: DTR hosts join as workers automatically'
+      report('RB0317', path, `'${host}' would run both a DTR replica and applications`, help)
     }
   }
 }
@@ -120,12 +120,12 @@ function reportInvalidJumpHosts({ hosts }: Playbook, report: ReportFinding): voi
     const path = ['hosts', name, 'jump']
     if (jump !== undefined && !Object.hasOwn(hosts, jump)) {
       const otherHosts = Object.keys(hosts).filter(other => other !== name)
-      report('RB0202', path, `no host '${jump}' to connect through`, suggestName(jump, otherHosts, 'hosts'))
+      report('RB0202', path, `the jump host '${jump}' is not defined`, suggestName(jump, otherHosts, 'hosts'))
     }
     const cycle = findJumpCycle(name, hosts)
     if (cycle === undefined) continue
-    const message = `to reach '${name}' one would have to go through itself: ${cycle.join(' → ')}`
-    report('RB0203', path, message, 'let one of them be reached directly: delete its jump')
+    const message = `the jump hosts of '${name}' form a cycle: ${cycle.join(' → ')}`
+    report('RB0203', path, message, "delete 'jump' from one of these hosts, so that it is reached directly")
   }
 }
 
@@ -140,7 +140,7 @@ function findJumpCycle(startHost: HostName, hosts: Playbook['hosts']): readonly 
 }
 
 function reportReservedRoles(playbook: Playbook, report: ReportFinding): void {
-  // The role name `registry` is reserved only in playbooks with a `registry` section: older ones use it as a custom role.
+  // Reserve the role name `registry` only if the playbook has a `registry` section, to keep older playbooks valid.
   const reservedRoles: readonly string[] = [...BUILT_IN_ROLES, ...(playbook.registry ? ['registry'] : [])]
   for (const [name, { roles }] of Object.entries(playbook.hosts))
     for (const [i, role] of (roles ?? []).entries()) {

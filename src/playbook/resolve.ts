@@ -37,7 +37,7 @@ export const EMPTY_RESOLVE_CONTEXT: ResolveContext = {
   given: [],
 }
 
-/** Resolves a playbook: applies defaults, expands roles and hashes local files. Do not plan with it if there are errors. */
+/** Applies a playbook's defaults, expands its roles and hashes its local files. Errors are returned as findings. */
 export function resolvePlaybook(
   playbook: Playbook,
   { read, sources, given }: ResolveContext,
@@ -80,7 +80,7 @@ export function resolvePlaybook(
     ...(swarm !== undefined && { swarm }),
     ...(dtr !== undefined && { dtr }),
     ...(registry !== undefined && { registry }),
-    // Only the open-source registry gets the extra NFS mount option. For DTR, a new option would reconfigure every replica.
+    // Disable NFS caching of missing files for the open-source registry only. On DTR that would reconfigure every replica.
     storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {
@@ -117,7 +117,7 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
   const managers = unique(cluster?.managers ?? [])
   const roles: { [role: string]: HostName[] } = {
     manager: managers,
-    // Hosts of DTR replicas join as workers, unless they are already managers (an error that is reported elsewhere).
+    // DTR hosts join the swarm as workers, unless they are also listed as managers (which is reported as an error).
     worker:
       cluster === undefined
         ? []

@@ -13,7 +13,7 @@ export interface LocalFileAccess {
   readonly copy: (file: string, path: Path) => LocalFile
   /** Lists the local files that a path containing `${{ … }}` expressions may refer to. */
   readonly like: (name: string, path: Path) => readonly string[]
-  /** The folder of the step file with a trailing slash, or '' in the playbook itself. */
+  /** Folder of the included step file, with a trailing slash. Empty for steps written in the playbook itself. */
   readonly folder: string
   /** Lists a local folder recursively. Returns undefined if the path is not a folder. */
   readonly tree: (folder: string) => readonly TreeEntry[] | undefined
@@ -21,7 +21,7 @@ export interface LocalFileAccess {
   readonly lineEnds: (file: string, path: Path, isForLinux: (text: string) => boolean) => void
 }
 
-/** A step's actions (`file`, `command`, …) without those that are given as one `${{ … }}` expression. */
+/** The actions of a step, such as `file` or `command`, written as maps rather than as a `${{ … }}` expression. */
 export type Actions = { readonly [Key in keyof OwnStep]: Exclude<OwnStep[Key], string> }
 
 type ActionResolvers = {

@@ -14,7 +14,7 @@ export interface BundleList {
   readonly packages: readonly Omit<BundledPackage, 'wrong'>[]
 }
 
-/** Reads an offline bundle's manifest. Missing or truncated files are only marked, as they matter only if a step needs them. */
+/** Reads the manifest of an offline bundle. Missing or truncated files are flagged, and only fail a step that uses them. */
 export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddress): BundleSpec {
   const name = `${folder.replace(/\/+$/, '')}/${BUNDLE_LIST}`
   const location = { folder, ...(store && { store }) }
@@ -49,7 +49,7 @@ export function parseBundleList(text: string): BundleList | undefined {
   const { archives, packages } = list
   const isValid =
     Array.isArray(archives) &&
-    archives.every(isArchive) &&
+    archives.every(isBundledImageArchive) &&
     Array.isArray(packages) &&
     packages.every(isPackage)
   return isValid ? { format: 'runbook.bundle/1', archives, packages } : undefined
@@ -68,7 +68,7 @@ function isBundledFile(entry: unknown): entry is BundledFile & { readonly [key: 
   )
 }
 
-function isArchive(entry: unknown): entry is BundledArchive {
+function isBundledImageArchive(entry: unknown): entry is BundledArchive {
   if (!isBundledFile(entry)) return false
   const { product, version, image, unpackedBytes } = entry
   return (

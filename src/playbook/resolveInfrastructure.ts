@@ -48,7 +48,7 @@ export function resolveBalancer(section: LoadBalancerSection, hosts: Playbook['h
     section.kind === 'external' || section.address === undefined
       ? undefined
       : resolveVirtualAddress(section.address, section.hosts, hosts)
-  // The wildcard address `*` listens on IPv4 only, so a load balancer with an IPv6 virtual address must bind to `::`.
+  // Listen on `::` if the virtual IP is IPv6, because the load balancer's default wildcard covers only IPv4.
   const wildcardBind = address?.ip.includes(':') ? '::' : '*'
   const frontends = {
     ...(section.ucp !== undefined && { ucp: resolveFrontend(section.ucp, wildcardBind) }),

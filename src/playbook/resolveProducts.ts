@@ -31,7 +31,7 @@ export function resolveDocker(
   const members = unique([...(roles['manager'] ?? []), ...(roles['worker'] ?? []), ...(roles['dtr'] ?? [])])
   if (docker === undefined) return { version: '', hosts: [] }
   const { install } = docker
-  // Load balancers do not need Docker if it is only installed to run the registry containers.
+  // If the registry runs in containers, hosts that are only load balancers do not need Docker.
   const balancersOnly =
     registry?.image === undefined
       ? []
@@ -160,7 +160,7 @@ function resolveRepository(
   const expected = getPublicRepository(product, version)
   if (repository === undefined) return expected
   if (isPublicRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
-    const help = `${product} ${version} is in '${expected}'; delete 'repository' to go by the rule`
+    const help = `${product} ${version} is in '${expected}'; delete 'repository' to use that default`
     report('RB0404', [product, 'repository'], `'${repository}' does not hold ${product}:${version}`, help)
   }
   return repository

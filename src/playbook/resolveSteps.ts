@@ -4,7 +4,7 @@ import type { HostName } from '../plan/step.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import { helpForAnsibleKey } from './ansibleWords.ts'
 import { expandFolderCopy } from './folderSteps.ts'
-import { findFilesNamedByValues } from './matchingFiles.ts'
+import { findFilesBySubstitutingValues } from './matchingFiles.ts'
 import { inspectLocalFile } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
@@ -49,7 +49,7 @@ export function resolveSteps(
   const copy = (file: string, path: Path): LocalFile => {
     const content = read(file)
     const isSent = typeof content === 'string' ? content === 'too big' : !isUtf8(content)
-    const sum = isSent ? read.sum?.(file) : undefined
+    const sum = isSent ? read.hash?.(file) : undefined
     return sum === undefined ? text(file, path).pinned : { file, ...sum }
   }
   const lineEnds: StepContext['lineEnds'] = (file, path, isForLinux) => {
@@ -66,11 +66,11 @@ export function resolveSteps(
       sources.listContents(),
       given.map(assignment => assignment.replace(/^.*?=/, '')),
     ]
-    // Skip files that a step may not copy, such as private keys. The playbook may name them for another purpose.
-    const named = findFilesNamedByValues(name, values, read).filter(
+    // Ignore candidate files that steps may not copy, such as private keys that the playbook names for another purpose.
+    const named = findFilesBySubstitutingValues(name, values, read).filter(
       file => read(file) === 'too big' || inspectLocalFile(file, 'text', read).problem === undefined,
     )
-    // A path that is just `${{ … }}` would match every file in the folder, so prefer the files that the playbook names.
+    // A path that is only an expression would match every file, so prefer files whose names appear in the playbook.
     const matching = /^\$\{\{[^/]*\}\}$/.test(name) && named.length > 0 ? [] : sources.listExisting(name)
     return [...new Set([...matching, ...named])]
   }
@@ -105,7 +105,7 @@ function resolveStep(
   context: StepContext,
 ): StepSpec {
   const { when, risk, onChange, atOnce, mayFail, drain, retries, uses } = step
-  // Treat a misspelt `forEach` as present, to avoid a second error about an undefined `item`.
+  // Treat a misspelt `forEach` key as present, so that the loop variable `item` is not also reported as undefined.
   const forEach = step.forEach ?? (Object.keys(step).some(isMisspeltForEach) ? [] : undefined)
   const name = step.name ?? (uses === undefined ? path.join(' ') : stepNameFromFile(uses))
   const used = uses === undefined ? undefined : loadStepFile(step, path, inherited.within, context)
@@ -119,10 +119,10 @@ function resolveStep(
   const groupHosts = new Set(inherited.hosts)
   const hosts = wanted.filter(host => groupHosts.has(host))
   const here = { ...(before !== undefined && { before }), ...(after !== undefined && { after }), hosts }
-  const { written, whole } = splitLiteralAndExpressionActions(step)
+  const { literalActions: written, expressionActions: whole } = splitLiteralAndExpressionActions(step)
   for (const { kind, keys } of whole)
     if (!/^\$\{\{[^]*\}\}$/.test(keys)) {
-      const message = `'${formatKeyPath([...path, kind])}' should be a map, but is a text`
+      const message = `'${formatKeyPath([...path, kind])}' should be a map, but is a string`
       context.report('RB0121', [...path, kind], message, 'write its keys out, or ${{ }} that gives a map')
     }
   const files = resolveFilesRelativeTo(inherited.within.at(-1), context)
@@ -194,15 +194,15 @@ function isActionKey(key: string): boolean {
 }
 
 function splitLiteralAndExpressionActions(step: OwnStep): {
-  readonly written: Partial<Actions>
-  readonly whole: readonly WholeAction[]
+  readonly literalActions: Partial<Actions>
+  readonly expressionActions: readonly WholeAction[]
 } {
   const isExpression = ([key, value]: readonly [string, unknown]): boolean =>
     typeof value === 'string' && isActionKey(key)
   const entries: readonly (readonly [string, unknown])[] = Object.entries(step)
   return {
-    written: Object.fromEntries(entries.filter(entry => !isExpression(entry))),
-    whole: entries.filter(isExpression).map(([kind, keys]) => ({ kind, keys }) as WholeAction),
+    literalActions: Object.fromEntries(entries.filter(entry => !isExpression(entry))),
+    expressionActions: entries.filter(isExpression).map(([kind, keys]) => ({ kind, keys }) as WholeAction),
   }
 }
 
@@ -217,7 +217,7 @@ function expandHostsAndRoles(
     if (roleHosts !== undefined) return roleHosts
     const validNames = [...hostNames, ...Object.keys(roles)]
     const help = suggestName(name, validNames, 'hosts and roles')
-    report('RB0201', [...path, i], `no host and no role is called '${name}'`, help)
+    report('RB0201', [...path, i], `there is no host or role named '${name}'`, help)
     return []
   })
   return [...new Set(hosts)]

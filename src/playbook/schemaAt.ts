@@ -33,7 +33,7 @@ export function resolveSchemaRef(
   return name === undefined ? node : rootSchema.$defs[name]
 }
 
-/** Returns the sub-schema for a key path. The validator's own `schemaPath` is wrong inside `oneOf`, so it is not used. */
+/** Returns the JSON schema of the value at a key path. Needed because the validator's `schemaPath` is wrong in `oneOf`. */
 export function findSchemaAt(
   path: Path,
   data: unknown,
@@ -56,7 +56,7 @@ export function findSchemaAt(
   return node
 }
 
-export function listSectionKinds(section: SchemaNode | undefined): readonly string[] {
+export function listAllowedKindValues(section: SchemaNode | undefined): readonly string[] {
   return (section?.oneOf ?? []).flatMap(variant =>
     listAllowedValues(resolveSchemaRef(variant)?.properties?.['kind']),
   )

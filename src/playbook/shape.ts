@@ -13,7 +13,7 @@ import {
   isRecord,
 } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { listSectionKinds, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
+import { listAllowedKindValues, playbookSchema, type Schema, findSchemaAt } from './schemaAt.ts'
 import type { Playbook } from './schema.gen.ts'
 import { describeValueType, suggestFixForWrongType, describeSchemaType } from './typeWords.ts'
 import { findInvalidUrls } from './urls.ts'
@@ -45,13 +45,13 @@ const problemsMax = 1000
 export function checkShape(root: LocatedNode, source: string): Shape {
   const wrongFileType = detectOtherFileType(root)
   if (wrongFileType !== undefined) return { problems: [wrongFileType] }
-  const emptyErrors = lacksAnyProductOrSteps(root.value) ? [MISSING_DOCKER_ERROR] : []
+  const emptyPlaybookErrors = declaresNothingToInstall(root.value) ? [MISSING_DOCKER_ERROR] : []
   const schemaErrors = validate(root.value) ? [] : (validate.errors ?? [])
-  const errors = [...emptyErrors, ...schemaErrors, ...findInvalidUrls(root, schemaErrors)]
-  const { problems, isTyped } = describeSchemaErrors(errors, root, source)
+  const errors = [...emptyPlaybookErrors, ...schemaErrors, ...findInvalidUrls(root, schemaErrors)]
+  const { problems, hasValidTypes } = describeSchemaErrors(errors, root, source)
   return {
     problems,
-    ...(isTyped && errors.every(isNonFatalSchemaError) && { playbook: root.value as Playbook }),
+    ...(hasValidTypes && errors.every(isNonFatalSchemaError) && { playbook: root.value as Playbook }),
   }
 }
 
@@ -65,12 +65,12 @@ function isNonFatalSchemaError({ keyword, instancePath }: SchemaProblem): boolea
 const otherFiles = [
   {
     key: 'drill',
-    is: 'a drill',
+    description: 'a drill',
     help: '`runbook drill plan FILE` checks the drill and shows what it would do',
   },
   {
     key: 'apiVersion',
-    is: 'a file of another tool',
+    description: 'a file of another tool',
     help: '`runbook import FILE` converts a Mirantis Launchpad file into a playbook',
   },
 ]
@@ -81,7 +81,7 @@ function detectOtherFileType(root: LocatedNode): Problem | undefined {
   if (fileType === undefined) return undefined
   return {
     code: 'RB0122',
-    message: `this file is not a playbook: it has the key '${fileType.key}', so it appears to be ${fileType.is}`,
+    message: `this file is not a playbook: it has the key '${fileType.key}', so it appears to be ${fileType.description}`,
     help: fileType.help,
     range: findKeyRange(root, [], fileType.key),
   }
@@ -93,12 +93,12 @@ export function describeSchemaErrors(
   root: LocatedNode,
   source: string,
   fileKind: FileKind = playbookKind,
-): { readonly problems: readonly Problem[]; readonly isTyped: boolean } {
+): { readonly problems: readonly Problem[]; readonly hasValidTypes: boolean } {
   return {
     problems: dropRedundantErrors(errors)
       .slice(0, problemsMax)
       .map(error => describeSchemaError(error, root, source, fileKind)),
-    isTyped: errors.every(error => TYPE_PRESERVING_KEYWORDS.has(error.keyword)),
+    hasValidTypes: errors.every(error => TYPE_PRESERVING_KEYWORDS.has(error.keyword)),
   }
 }
 
@@ -109,7 +109,7 @@ export interface FileKind {
 }
 const playbookKind: FileKind = { schema: playbookSchema, name: 'playbook' }
 
-/** Wrapper in which a part of a playbook, such as one step, can be validated against the playbook's schema. */
+/** The smallest valid playbook. A fragment, such as one step, is validated by inserting it into this playbook. */
 export const MINIMAL_PLAYBOOK = { runbook: 1, name: 'x', hosts: { x: { address: 'x' } } }
 
 const MISSING_DOCKER_ERROR: SchemaProblem = {
@@ -119,7 +119,7 @@ const MISSING_DOCKER_ERROR: SchemaProblem = {
   params: { missingProperty: 'docker' },
 }
 
-function lacksAnyProductOrSteps(playbook: unknown): boolean {
+function declaresNothingToInstall(playbook: unknown): boolean {
   return isRecord(playbook) && !['docker', 'steps', 'ucp', 'dtr', 'registry'].some(key => key in playbook)
 }
 
@@ -159,7 +159,7 @@ function describeSchemaError(
   fileKind: FileKind,
 ): Problem {
   const invalidValue = locateInvalidValue(error, root, source, fileKind)
-  const { path, schema, subject, value, range, written, exampleHint } = invalidValue
+  const { path, schema, subject, value, range, sourceText, exampleHint } = invalidValue
   switch (error.keyword) {
     case 'additionalProperties': {
       const key = String(error.params['additionalProperty'])
@@ -190,7 +190,8 @@ function describeSchemaError(
       return {
         code: 'RB0121',
         message: `${subject} should be ${describeSchemaType(wanted)}, but is ${describeValueType(value)}`,
-        help: helpForAnsibleBlock(path, value) ?? suggestFixForWrongType(wanted, value, written, exampleHint),
+        help:
+          helpForAnsibleBlock(path, value) ?? suggestFixForWrongType(wanted, value, sourceText, exampleHint),
         range: shortenHighlightOfLongCollection(range, value),
       }
     }
@@ -198,7 +199,7 @@ function describeSchemaError(
     case 'enum': {
       const isTag = error.keyword === 'discriminator'
       const choices = isTag
-        ? listSectionKinds(schema)
+        ? listAllowedKindValues(schema)
         : (error.params['allowedValues'] as readonly unknown[]).map(String)
       const tagPath = isTag ? [...path, 'kind'] : path
       const actual = String(getNodeAt(root, tagPath)?.value)
@@ -229,7 +230,7 @@ interface InvalidValue {
   readonly subject: string
   readonly value: unknown
   readonly range: Range
-  readonly written: string
+  readonly sourceText: string
   readonly exampleHint: string
 }
 
@@ -244,17 +245,17 @@ function locateInvalidValue(
   const subject = path.length === 0 ? `the ${fileKind.name}` : `'${formatKeyPath(path)}'`
   const value = getNodeAt(root, path)?.value
   const range = findSourceRange(root, path)
-  const written = source.slice(range.start, range.end)
+  const sourceText = source.slice(range.start, range.end)
   const example = schema?.examples?.[0]
   const exampleText = typeof example === 'string' ? `'${example}'` : JSON.stringify(example)
   const exampleHint = example === undefined ? '' : `, as in ${exampleText}`
-  return { root, path, schema, subject, value, range, written, exampleHint }
+  return { root, path, schema, subject, value, range, sourceText, exampleHint }
 }
 
 /** Describes a value that has the right type but violates a pattern, length, range or size constraint. */
 function describeConstraintError(
   error: SchemaProblem,
-  { root, path, schema, subject, value, range, written, exampleHint }: InvalidValue,
+  { root, path, schema, subject, value, range, sourceText, exampleHint }: InvalidValue,
 ): Problem {
   switch (error.keyword) {
     case 'pattern':
@@ -274,7 +275,7 @@ function describeConstraintError(
         return createPlaintextSecretProblem(subject, exampleHint, range)
       return {
         code: 'RB0125',
-        message: `${subject} has an invalid format: '${written.replace(/^(['"])(.*)\1$/, '$2')}'`,
+        message: `${subject} has an invalid format: '${sourceText.replace(/^(['"])(.*)\1$/, '$2')}'`,
         help: `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim(),
         range,
       }
@@ -304,7 +305,7 @@ function describeConstraintError(
       return {
         code: 'RB0127',
         message: `${subject} may have only one of these keys, but has ${Object.keys(value ?? {}).join(' and ')}`,
-        help: 'keep only one of the conflicting keys in this list item, and move the other into a new list item',
+        help: 'split this list item in two, with one of the conflicting keys in each',
         range,
       }
     default:

@@ -5,7 +5,7 @@ import { type Diagnostic, createDiagnostic } from './diagnostic.ts'
 import { type Lines, findLineStarts } from './lines.ts'
 import { type ReadLocal, inspectLocalFile } from './localFile.ts'
 import { findFilesMatchingPathTemplate } from './matchingFiles.ts'
-import { getSeverity } from './pages.ts'
+import { getSeverityOfCode } from './pages.ts'
 import type { Path, LocatedNode } from './placed.ts'
 import type { ReportFinding, UnlocatedProblem } from './problem.ts'
 import { type GitSource, locateCheckout } from './stepLock.ts'
@@ -68,7 +68,7 @@ export class Sources {
     return false
   }
 
-  /** Lists the existing files that a name could refer to. The name may contain expressions. */
+  /** Lists the existing files that match a path, in which `${{ … }}` expressions act as wildcards. */
   listExisting(name: string): readonly string[] {
     return findFilesMatchingPathTemplate(name, this.#read).filter(
       file => this.#read.size?.(file) !== undefined,
@@ -79,12 +79,12 @@ export class Sources {
     return [...this.#loaded.values()].map(source => source?.root.value)
   }
 
-  /** Records that the content below this playbook path was loaded from a separate file. */
+  /** Records that a section of the playbook comes from an included file, so that errors can point to that file. */
   mount(at: Path, source: Source): void {
     this.#mounts.push({ at, source })
   }
 
-  /** Maps a playbook path to the included file that defines it and the path within that file. */
+  /** For a key path in the playbook, returns the included file that defines it and the key path within that file. */
   placeOf(path: Path): { readonly path: Path; readonly source: Source } | undefined {
     const [nearest] = this.#mounts
       .filter(
@@ -104,7 +104,7 @@ export class Sources {
     const { root, problems } = parseYaml(source)
     for (const problem of problems.filter(({ code }) => code !== EMPTY_FILE_CODE))
       this.diagnostics.push(
-        createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
       )
     return root && { ...at, root }
   }

@@ -5,7 +5,7 @@ import type { ReadLocal } from './localFile.ts'
 import type { UnlocatedProblem } from './problem.ts'
 
 export const LOCK_FILE = 'runbook.lock'
-/** The folder beside the playbook that holds the files of each pinned commit. */
+/** Name of the folder, next to the playbook, that holds the step files downloaded from git. */
 export const CHECKOUTS_FOLDER = 'runbook.steps'
 /** The folder inside an offline bundle that holds the files of each pinned git commit. */
 export const BUNDLED_CHECKOUTS_FOLDER = 'steps'
@@ -52,7 +52,7 @@ export function formatLock(pins: readonly Pin[]): string {
   return `${JSON.stringify({ format: LOCK_FORMAT, steps }, null, 2)}\n`
 }
 
-export function digestCheckout(folder: string, { tree, sum: hashFile }: ReadLocal): string | undefined {
+export function digestCheckout(folder: string, { tree, hash: hashFile }: ReadLocal): string | undefined {
   const filesAndLinks = tree?.(folder)?.filter(({ kind }) => kind !== 'folder')
   const fingerprints = filesAndLinks?.map(({ name, runs: isExecutable = false, target: linkTarget }) => {
     const contentHash = linkTarget === undefined ? (hashFile?.(`${folder}/${name}`)?.sha256 ?? '') : null
@@ -61,7 +61,7 @@ export function digestCheckout(folder: string, { tree, sum: hashFile }: ReadLoca
   return fingerprints && digest(fingerprints)
 }
 
-/** Finds the folder that holds a git source's pinned commit, beside the playbook or in the bundle, and verifies its checksum. */
+/** Finds the local copy of step files included from git, and verifies it against the checksum in runbook.lock. */
 export function locateCheckout(
   source: GitSource,
   read: ReadLocal,

@@ -10,7 +10,7 @@ export type PlainValue = string | number | boolean | readonly (string | number |
 /** A user-defined step with its hosts and files resolved. Expressions and `when` are not yet evaluated. */
 export interface StepSpec {
   readonly name: string
-  /** Runs this step before the named product or built-in step. Without `before` or `after`, the step runs last. */
+  /** Built-in step or component (such as 'ucp') that this step must precede. By default, custom steps run last. */
   readonly before?: string
   readonly after?: string
   readonly hosts: readonly HostName[]
@@ -21,14 +21,14 @@ export interface StepSpec {
   readonly risk?: Risk
   /** Names of earlier steps. This step runs only if one of them changed something. */
   readonly onChange?: readonly string[]
-  /** Takes each host out of a load balancer while the group's steps run on it. `true` uses the playbook's own balancer. */
+  /** How to take each host out of the load balancer while it is changed. `true` means the playbook's own load balancer. */
   readonly drain?: DrainSpec | boolean
   /** Number or percentage of the group's hosts that may fail before the run stops. */
   readonly mayFail?: number | string
   readonly retries?: number
   /** The step's actions. A valid step has exactly one, and a group has none. */
   readonly actions: readonly ActionSpec[]
-  /** Actions given as a single `${{ … }}` expression instead of a map. */
+  /** Actions whose settings are all computed by one `${{ … }}` expression, instead of being written as a map. */
   readonly whole?: readonly WholeAction[]
   /** Child steps, if this step is a group. Children run on the group's hosts or a subset of them. */
   readonly steps?: readonly StepSpec[]
@@ -97,11 +97,11 @@ export interface FactSpec extends CommandLine {
   readonly format: 'text' | 'lines' | 'json'
   /** True if the output is secret. A secret is read just before use and never stored in a plan. */
   readonly secret?: true
-  /** Step, group or product that must finish before the command can run. */
+  /** Step, step group or component (such as 'ucp') that must be finished before this command can run. */
   readonly after?: string
 }
 
-/** A read-only check and its expected output. Without `output`, exit code 0 means success. */
+/** A read-only command that tests a condition. It must print `output` or, if that is absent, exit with code 0. */
 export interface LookSpec extends CommandLine {
   readonly output?: Interpolated
 }
@@ -115,7 +115,7 @@ export interface CommandSpec extends CommandLine {
   readonly unless?: CommandLine
   readonly undo?: CommandLine
   readonly timeoutSeconds: number
-  /** User to run the commands as. Defaults to the login user, or root with sudo. */
+  /** User that runs the step's commands. Defaults to the SSH login user, or to root if sudo is enabled. */
   readonly user?: Interpolated
   /** Exit codes that count as success. Defaults to 0 only. */
   readonly exits?: readonly number[]
@@ -139,11 +139,11 @@ export interface FileSpec extends FileAttributes, Validated {
   readonly target?: Interpolated
   readonly content?: Interpolated
   readonly source?: LocalFile
-  /** File or folder to extract from the archive. '.' extracts everything. */
+  /** If the source file is an archive, the file or folder to extract from it. '.' extracts everything. */
   readonly extract?: Interpolated
-  /** Entries to keep in the folder. All others are deleted. */
+  /** Names of the files to keep in the folder on the host. All other files in that folder are deleted. */
   readonly keep?: readonly string[]
-  /** Set if the `source` path contains expressions: that path, and the local files that it may refer to. */
+  /** Used when the `source` path contains `${{ … }}` expressions. Holds the path and all local files that could match. */
   readonly sourceOf?: { readonly name: Interpolated; readonly files: readonly LocalFile[] }
 }
 
@@ -155,12 +155,12 @@ export interface Template {
 
 export interface TemplateSpec extends Template, FileAttributes, Validated {
   readonly kind: 'template'
-  /** Set if the `source` path contains expressions: the template files that it may refer to. */
+  /** All template files that could match the `source` path. Only set if that path contains `${{ … }}` expressions. */
   readonly candidates?: readonly Template[]
   readonly variables: { readonly [name: string]: PlainValue }
 }
 
-/** The keys of every step that edits an existing file. */
+/** Settings shared by all step types that edit an existing file. */
 export interface EditSpec extends FileAttributes, Validated {}
 
 interface PlacedText extends EditSpec {
@@ -195,7 +195,7 @@ export interface ReplaceSpec extends EditSpec {
   readonly kind: 'replace'
   readonly match: Interpolated
   readonly with: Interpolated
-  /** Regular expressions that limit the replacement to the text after one match and before another. */
+  /** Regular expression. Only the text after its match is searched for replacements. */
   readonly after?: Interpolated
   readonly before?: Interpolated
 }
@@ -209,7 +209,7 @@ export interface PermissionsSpec extends FileAttributes {
 
 export interface FirewallSpec {
   readonly kind: 'firewall'
-  /** Ports such as 443, '53/udp' or '8000-8100/tcp'. */
+  /** Firewall ports or port ranges, such as 443 or '8000-8100', optionally followed by a slash and 'tcp' or 'udp'. */
   readonly ports: readonly (number | Interpolated)[]
   readonly from?: Interpolated
   readonly state: 'open' | 'absent'
@@ -264,7 +264,7 @@ export interface PackageSourceSpec {
   readonly components?: readonly Interpolated[]
   readonly architectures?: readonly Interpolated[]
   readonly key?: LocalFile
-  /** URL from which the host downloads the key. */
+  /** URL from which the host downloads the package repository's signing key. */
   readonly keyUrl?: Interpolated
   readonly keySha256?: Interpolated
   /** Path of a key that is already on the host. */
@@ -307,7 +307,7 @@ export interface UserSpec {
   readonly comment?: Interpolated
   /** Lines to add to authorized_keys. Existing lines are kept. */
   readonly authorizedKeys?: readonly Interpolated[]
-  /** Password hash, given as a secret or a secret reference. */
+  /** Hash of the user account's password, supplied as a secret. */
   readonly password?: Interpolated
 }
 

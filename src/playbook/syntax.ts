@@ -98,8 +98,8 @@ function suggestFixForYamlError(error: YAMLError): string {
   const helps: { [code: string]: string } = {
     TAB_AS_INDENT: 'indent with spaces',
     BAD_SCALAR_START: 'quote the value',
-    BLOCK_AS_IMPLICIT_KEY: "one 'key: value' a line; quote a value that holds ': '",
-    BAD_INDENT: 'indent what belongs together by the same number of spaces',
+    BLOCK_AS_IMPLICIT_KEY: "write one 'key: value' per line; quote a value that contains ': '",
+    BAD_INDENT: 'indent entries of the same level by the same number of spaces',
   }
   return helps[error.code] ?? 'look at this line and the one above it'
 }

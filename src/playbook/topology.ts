@@ -21,11 +21,11 @@ export interface Topology {
   readonly bundle?: BundleSpec
   /** Replicas and nodes that the playbook wants removed. */
   readonly absent?: AbsentSpec
-  /** The playbook file itself, for inclusion in pre-upgrade backups. Set only if the playbook has a `backup` section. */
+  /** The playbook file itself, which is saved in the backup made before an upgrade. Absent if backups are not set up. */
   readonly playbook?: LocalFile
   /** Set by `--prune`: removes members that are no longer in the playbook instead of only reporting them. */
   readonly prune?: true
-  /** True if `runbook status` must not write anything. The registry is then tested with a pull only, without a push. */
+  /** True if the health check of `runbook status` must only pull from the registry, and not push a test layer. */
   readonly withoutPush?: true
   /** Set by `--may-fail`: number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
@@ -71,7 +71,7 @@ export interface BundledFile {
   readonly file: string
   readonly sha256: string
   readonly bytes: number
-  /** Why the bundled file is unusable: it is missing or has the wrong size. Its hash is checked later, before upload. */
+  /** Error text if the file is missing from the offline bundle or has the wrong size. */
   readonly wrong?: string
 }
 
@@ -79,7 +79,7 @@ export interface BundledFile {
 export interface BundledArchive extends BundledFile {
   readonly product: 'ucp' | 'dtr'
   readonly version: string
-  /** Name of the bootstrapper image in the archive. */
+  /** Name of the UCP or DTR installer image in the archive. */
   readonly image: string
   /** Uncompressed size, which is the disk space that the loaded images need. */
   readonly unpackedBytes: number
@@ -151,7 +151,7 @@ export interface SshSpec {
   readonly passphrase?: SecretReference
   /** Host key fingerprints recorded at plan time, such as 'ssh-ed25519 SHA256:…'. Hosts must still present these keys. */
   readonly pins?: { readonly [host: HostName]: string }
-  /** For each host, the SSH settings that the playbook does not set, so that ~/.ssh/config may supply them. */
+  /** For each host, which of SSH user and port the playbook leaves unset. The user's SSH config file may supply those. */
   readonly open?: { readonly [host: HostName]: readonly ('user' | 'port')[] }
 }
 
@@ -176,7 +176,7 @@ export interface DockerSpec {
     readonly manager: PackageManager
     /** Packages with versions in the package manager's syntax, such as 'docker-ee=5:19.03.15'. */
     readonly packages: readonly string[]
-    /** A line for /etc/apt/sources.list.d/runbook-docker.list, or the text of a .repo file. */
+    /** Definition of the Docker package repository: an apt sources line, or the text of a yum .repo file. */
     readonly source?: string
     readonly key?: LocalFile
   }
@@ -201,7 +201,7 @@ export interface UcpSpec {
   readonly version: string
   /** Repository of the UCP images: 'docker', 'mirantis' or a private registry prefix. */
   readonly repository: string
-  /** Full name of the bootstrapper image, such as 'docker/ucp:3.2.6'. */
+  /** Full name of the UCP installer image, including its repository and version tag. */
   readonly image: string
   /** Manager hosts. UCP is installed on the first one. */
   readonly managers: readonly HostName[]
@@ -272,7 +272,7 @@ export interface DtrSpec {
   readonly image: string
   /** DTR replicas. DTR is installed on the first one and the others join it. */
   readonly replicas: readonly ReplicaSpec[]
-  /** URL that clients use, in the form https://host[:port]. */
+  /** HTTPS URL under which clients reach DTR: a host name and optional port, without a path. */
   readonly externalUrl: string
   readonly certificates?: CertificateSpec
   readonly extraFlags: readonly string[]
@@ -286,7 +286,7 @@ export interface RegistrySpec {
   /** Shared secret that signs upload state, so that any instance can continue an upload. */
   readonly secret: SecretReference
   readonly port: number
-  /** URL that clients use, in the form http(s)://host[:port]. */
+  /** HTTP or HTTPS URL under which clients reach the registry: a host name and optional port, without a path. */
   readonly externalUrl: string
   /** True if the playbook sets `externalUrl`. Otherwise the URL is derived from the balancer or the first host. */
   readonly isUrlStated?: true
@@ -365,14 +365,14 @@ export type StorageSpec =
       readonly region?: string
     }
 
-/** The load balancer endpoint for one product. */
+/** The load balancer's endpoint for one service: UCP, DTR or the registry. */
 export interface Frontend {
-  /** Address that the load balancer listens on: '*', '::' or a specific IP. */
+  /** IP address that the load balancer listens on, or a wildcard for all IPv4 or IPv6 addresses. */
   readonly bind: string
   /** Host name or address that clients use. */
   readonly name: string
   readonly port: number
-  /** Servers ('address:port', by name) to which the load balancer forwards instead of to the product's own hosts. */
+  /** Replacement backends, as 'address:port' by name. If set, traffic goes there instead of to the playbook's hosts. */
   readonly servedBy?: { readonly [name: string]: string }
 }
 
@@ -404,10 +404,10 @@ export type LoadBalancerSpec =
       readonly kind: 'external'
       /** Host on which the `add`, `remove` and `list` commands run. */
       readonly host: HostName
-      /** Command that adds a backend. The placeholders {product}, {host}, {address} and {port} are substituted. */
+      /** Command that adds a host to the external load balancer. May contain {product}, {host}, {address} and {port}. */
       readonly add: readonly string[]
       readonly remove: readonly string[]
-      /** Command that prints a product's backends, one host per line. */
+      /** Command that prints the hosts that the external load balancer forwards to, one per line. */
       readonly list: readonly string[]
       readonly ucp?: Frontend
       readonly dtr?: Frontend

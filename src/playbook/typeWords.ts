@@ -20,7 +20,7 @@ export function suggestFixForWrongType(
 /** Translates a JSON Schema type for messages, for example 'array' to 'a list'. */
 export function describeSchemaType(type: string): string {
   const names: { [type: string]: string } = {
-    string: 'a text',
+    string: 'a string',
     integer: 'a whole number',
     number: 'a number',
     boolean: 'true or false',
@@ -38,6 +38,6 @@ export function describeValueType(value: unknown): string {
   if (value === null || value === undefined) return 'empty'
   if (Array.isArray(value)) return 'a list'
   if (typeof value === 'object') return 'a map'
-  if (typeof value === 'string') return 'a text'
-  return typeof value === 'number' ? `the number ${value}` : `the truth value ${value === true}`
+  if (typeof value === 'string') return 'a string'
+  return typeof value === 'number' ? `the number ${value}` : `the boolean ${value === true}`
 }

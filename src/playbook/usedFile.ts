@@ -1,7 +1,7 @@
 import { basename, dirname, join } from 'node:path'
 import { suggestName } from '../plan/nearest.ts'
 import { createDiagnostic } from './diagnostic.ts'
-import { getSeverity } from './pages.ts'
+import { getSeverityOfCode } from './pages.ts'
 import { findKeyRange, type Path } from './placed.ts'
 import type { LocalFileAccess } from './resolveActions.ts'
 import type { OwnStep } from './schema.gen.ts'
@@ -20,27 +20,28 @@ export interface UsedFile {
   readonly steps: readonly OwnStep[]
 }
 
-/** Derives a step name from a file path: 'lib/node-exporter.steps.yml' becomes 'node-exporter'. */
+/** Derives a step name from the name of a step file: 'node-exporter.steps.yml' becomes 'node-exporter'. */
 export function stepNameFromFile(uses: NonNullable<OwnStep['uses']>): string {
   return basename(typeof uses === 'string' ? uses : uses.path).replace(/(\.steps)?\.(ya?ml|json)$/, '')
 }
 
-/** Loads the step file named by `uses`, or reports why it cannot. `within` lists the including files, to detect cycles. */
+/** Loads the file that a step includes with `uses`. `includers` lists the including files, to detect cycles. */
 export function loadStepFile(
-  { uses = '', with: given = {} }: OwnStep,
+  { uses = '', with: passedVars = {} }: OwnStep,
   path: Path,
-  within: readonly string[],
+  includers: readonly string[],
   { sources, report }: LoadContext,
 ): UsedFile | undefined {
   // Never pass an invalid URL or version to git. The playbook's schema check has already reported it.
   if (typeof uses !== 'string' && !validate({ ...MINIMAL_PLAYBOOK, steps: [{ uses }] })) return undefined
   const here = [...path, 'uses']
-  const folder = typeof uses === 'string' ? dirname(within.at(-1) ?? '') : sources.locate(uses, here, report)
+  const folder =
+    typeof uses === 'string' ? dirname(includers.at(-1) ?? '') : sources.locate(uses, here, report)
   if (folder === undefined) return undefined
   const file = join(folder, typeof uses === 'string' ? uses : uses.path)
   if (!sources.checkStaysInRepository(`${folder}/`, file, here, report)) return undefined
-  if (within.includes(file)) {
-    const cycle = [...within.slice(within.indexOf(file)), file]
+  if (includers.includes(file)) {
+    const cycle = [...includers.slice(includers.indexOf(file)), file]
     const message = `${file} uses ${cycle.slice(1).join(', which uses ')}`
     report('RB0225', here, message, 'let one of them do without the other')
     return undefined
@@ -52,12 +53,12 @@ export function loadStepFile(
   if (content === undefined) return undefined
   const { steps } = content
   const vars = mergeLayers(loadSectionLayers(content, path, { sources, report }, dirname(file)))
-  for (const name of Object.keys(given))
+  for (const name of Object.keys(passedVars))
     if (!Object.hasOwn(vars, name)) {
       const help = suggestName(name, Object.keys(vars), 'its vars')
       report('RB0226', [...path, 'with', name], `${file} has no '${name}'`, help)
     }
-  const missing = Object.keys(vars).filter(name => vars[name] === null && !Object.hasOwn(given, name))
+  const missing = Object.keys(vars).filter(name => vars[name] === null && !Object.hasOwn(passedVars, name))
   for (const name of missing) report('RB0226', here, `${file} needs '${name}'`, "add it under 'with'")
   // Fill missing parameters with empty strings to avoid follow-up errors.
   return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps }
@@ -75,7 +76,7 @@ function validateStepFile(
   const value = root.value as VariableSection & { readonly steps?: readonly OwnStep[] }
   const report = (code: string, message: string, help: string, range = { start: 0, end: 1 }): void => {
     sources.diagnostics.push(
-      createDiagnostic(source, range, { code, severity: getSeverity(code), message, help }),
+      createDiagnostic(source, range, { code, severity: getSeverityOfCode(code), message, help }),
     )
   }
   if (root.members === undefined || !Array.isArray(value.steps)) {
@@ -93,17 +94,17 @@ function validateStepFile(
   const { vars = {}, varsFiles = [], steps } = value
   const wrapper = { ...MINIMAL_PLAYBOOK, vars, varsFiles, steps }
   if (validate(wrapper)) return { vars, varsFiles, steps }
-  const { problems, isTyped } = describeSchemaErrors(validate.errors ?? [], root, source.source)
+  const { problems, hasValidTypes } = describeSchemaErrors(validate.errors ?? [], root, source.source)
   for (const { code, message, help, range } of problems) report(code, message, help ?? '', range)
-  return isTyped ? { vars, varsFiles, steps } : undefined
+  return hasValidTypes ? { vars, varsFiles, steps } : undefined
 }
 
-/** Returns file accessors that resolve names relative to the including step file. */
+/** Wraps the functions that read local files, so that paths are relative to the step file in which they appear. */
 export function resolveFilesRelativeTo(
-  within: string | undefined,
+  stepFile: string | undefined,
   { text, copy, like, lineEnds, tree, sources, report }: LocalFileAccess & LoadContext,
 ): LocalFileAccess {
-  const folder = dirname(within ?? '')
+  const folder = dirname(stepFile ?? '')
   if (folder === '.') return { text, copy, like, lineEnds, tree, folder: '' }
   const resolve = (file: string, path: Path): string => {
     sources.checkStaysInRepository(`${folder}/`, join(folder, file), path, report)

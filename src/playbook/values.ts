@@ -13,7 +13,7 @@ import {
 } from './varsFiles.ts'
 import { parseYaml } from './yaml.ts'
 
-/** Variable definitions for all hosts, per role and per host. Each list starts with the highest precedence. */
+/** A playbook's variables, grouped by scope: all hosts, one role, or one host. Earlier list entries take precedence. */
 interface Layers {
   readonly common: readonly Layer[]
   readonly roles: { readonly [role: string]: readonly Layer[] }
@@ -25,7 +25,7 @@ export interface Values {
   readonly vars?: NamedValues
   /** Per-host variables, which extend or override `vars`. */
   readonly hostVars?: { readonly [host: HostName]: NamedValues }
-  /** Finds the file and path where a variable such as ['hosts', 'w1', 'vars', 'port'] is actually defined. */
+  /** Finds where a variable is defined (file and key path), since it may come from an included variable file. */
   readonly placeOf: (path: Path) => Pick<Layer, 'path' | 'source'> | undefined
 }
 
@@ -35,7 +35,7 @@ interface VariableContext extends LoadContext {
   readonly given: readonly string[]
 }
 
-/** Resolves variables in order of precedence: `--set`, host, role, playbook. At each level, `vars` beats `varsFiles`. */
+/** Resolves a playbook's variables. Precedence from highest to lowest: `--set`, host, role, whole playbook. */
 export function resolveValues(playbook: Playbook, context: VariableContext): Values {
   const { roles } = context
   const loadLayersByName = (key: 'roles' | 'hosts'): Layers['roles'] => {
@@ -147,7 +147,7 @@ function parseSetFlagOverrides(layers: Layers, { given, report }: VariableContex
       const help = `${suggestName(name, variableNames, 'vars')}${variableNames.length === 0 ? ': write it under vars first' : ''}`
       report('RB0223', ['vars'], `--set ${name}: no value has that name`, help)
     }
-    // If the variable is a string in the playbook, keep the override as a string, so that 1.10 does not become 1.1.
+    // Keep the `--set` value as a string if the playbook's own value is one, so that version 1.10 does not become 1.1.
     values[name] = existing.some(value => typeof value === 'string') ? text : parseOverrideValue(text)
   }
   return values

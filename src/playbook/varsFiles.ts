@@ -6,7 +6,7 @@ import { type NamedValues, overlayValues, wrapFileChoice } from '../plan/valuesB
 /** Variables defined in one place: a `vars` section or a variable file. */
 export interface Layer {
   readonly values: NamedValues
-  /** Path of the variables within the playbook, or within `source` if set. */
+  /** Key path at which the variables are defined, in the included file if there is one, or else in the playbook. */
   readonly path: Path
   readonly source?: Source
 }
@@ -43,7 +43,7 @@ export function loadSectionLayers(
   return [...own, ...files.reverse()]
 }
 
-/** Merges sets of variables. On a name clash, the earlier set wins. */
+/** Merges several sets of variables into one. If a name occurs twice, the earlier definition wins. */
 export function mergeLayers(layers: readonly Layer[]): NamedValues {
   return layers.reduceRight((lower, { values }) => overlayValues(lower, values), {})
 }
@@ -53,11 +53,11 @@ function loadVariableFile(file: string, path: Path, { sources, report }: LoadCon
   if (source === undefined) return []
   if (source.root.members !== undefined)
     return [{ values: source.root.value as NamedValues, path: [], source }]
-  report('RB0205', path, `'${file}' has no names with values, as in 'port: 80'`, 'give each value a name')
+  report('RB0205', path, `'${file}' is not a map of variables, as in 'port: 80'`, 'give each value a name')
   return []
 }
 
-/** Loads every variable file that the names could refer to. Which file applies is decided later, per host. */
+/** Loads all variable files that match the path templates. The right file for each host is chosen later. */
 function loadPerHostVariableFiles(
   pathTemplates: readonly string[],
   path: Path,

@@ -22,14 +22,14 @@ export function parseYaml(text: string): Parsed {
   return convertYamlDocument(document, text, lines)
 }
 
-/** Problem codes that only apply to playbooks: custom tags, lossy numbers and unquoted yes/no. */
+/** YAML problems that matter only in playbooks: custom tags, numbers that lose digits, and an unquoted `yes` or `no`. */
 const PLAYBOOK_ONLY_CODES = new Set(['RB0110', 'RB0114', 'RB0115'])
 
 /** Parses YAML written for another tool, with a playbook's size and depth limits but without its style rules. */
 export function parseForeignYaml(
   text: string,
 ): { readonly root?: LocatedNode } | { readonly line: number; readonly message: string } {
-  // Turn a leading directive into a comment of the same length, so that offsets stay valid.
+  // Comment out a leading directive such as `%YAML 1.1`. Replacing just the `%` keeps all text offsets valid.
   const withoutDirective = text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#')
   const { root, problems } = parseYaml(withoutDirective)
   const problem = problems.find(({ code }) => !PLAYBOOK_ONLY_CODES.has(code))
@@ -66,13 +66,13 @@ function findYamlDirectiveProblem(text: string): Problem | undefined {
     code: 'RB0108',
     message: `the YAML directive '${directive.trim()}' is not allowed: a playbook is always read as YAML 1.2`,
     help: /^%YAML\s+1\.1/.test(directive)
-      ? "delete the line; in YAML 1.1 'no', '0644' and '12:30' mean other things than they seem to"
+      ? "delete the line; YAML 1.1 would read 'no' as false, '0644' as octal and '12:30' as a number"
       : 'delete the line',
     range: { start: throughDirective.length - directive.length, end: throughDirective.length },
   }
 }
 
-/** Other tools treat a lone carriage return as a line break and this parser does not, so it could hide text in a comment. */
+/** Reports a carriage return without a line feed. Editors show it as a line break, but this YAML parser does not. */
 function findLoneCarriageReturnProblem(text: string): Problem | undefined {
   const start = text.search(/\r(?!\n)/)
   if (start < 0) return undefined

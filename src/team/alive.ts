@@ -57,8 +57,7 @@ export async function holdWorkerLock(url: string, workerId: string): Promise<Wor
     await connection.query(
       'SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 4',
     )
-    // The worker's lock may be taken briefly by another worker's liveness check, or by a lost session until it times
-    // out.
+    // Retry, because another worker's liveness check or this worker's own lost connection may briefly hold the lock.
     while (!(await tryWorkerLock(connection, workerId))) await sleep(POLL_INTERVAL_MS / 10)
     return { connection, backendPid: await readBackendPid(connection) }
   } catch (error) {
@@ -77,9 +76,9 @@ export async function countLiveWorkers(database: Database): Promise<number> {
 }
 
 /**
- * Keeps this worker's lock, and reassigns the workflows of dead workers. If a worker is wrongly declared dead, host leases
- * still prevent concurrent changes.
- * @throws if the lock can no longer be held
+ * Keeps the database lock that shows this worker is alive, and takes over the workflows of dead workers. A mistaken
+ * takeover is safe, because a host can be locked by only one run at a time.
+ * @throws if this worker can no longer hold its database lock
  */
 export async function watchWorkers(
   url: string,
@@ -150,7 +149,7 @@ const listPendingWorkflows = (DBOS: Dbos['DBOS'], executorId?: string) =>
     ...(executorId !== undefined && { executorId }),
   })
 
-/** CallApi only while holding the dead worker's lock, so that two workers do not take over the same workflows. */
+/** Takes over a dead worker's workflows. The caller must hold that worker's lock, so that only one takeover happens. */
 async function resumeWorkflowsOf(
   deadWorker: string,
   DBOS: Dbos['DBOS'],

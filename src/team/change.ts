@@ -43,7 +43,7 @@ export interface ChangeStages {
 
 type ApprovedPlanArgs = [id: string, request: ChangeRequest, plan: string, approvals: readonly Approval[]]
 
-/** An event about a change request that the team is notified of. The same event may be reported several times. */
+/** An event in the life of a change request, used to notify the team. An event may be emitted more than once. */
 export type ChangeEvent = {
   readonly id: string
   readonly request: ChangeRequest
@@ -62,12 +62,12 @@ export type ChangeEvent = {
 )
 
 const APPROVAL_TIMEOUT_SECONDS = 30 * 86_400
-/** Maximum number of times to plan when the cluster keeps changing before the plan is applied. */
+/** Maximum number of plans for one change request. A new plan is needed whenever the cluster changes before `apply`. */
 const MAX_REPLANS = 20
 
 /**
- * Creates the durable workflow that plans a change, waits for approvals and applies the plan. The workflow engine
- * (DBOS) stores step results by position, so adding a step would break the changes that are in progress.
+ * Creates the durable workflow that plans a change, waits for approvals and applies the plan.
+ * Adding a step here breaks changes in progress, because the workflow engine (DBOS) stores step results by position.
  */
 export function createChangeWorkflow(
   { DBOS }: Dbos,

@@ -11,7 +11,7 @@ export interface ChildResult {
   readonly err: string
 }
 
-/** Keeps more lines of stdout if the child process failed, because they explain the failure. */
+/** Returns the last lines of a child process's output. Keeps more of stdout if the process failed. */
 export function formatOutputTail({ code, out, err }: ChildResult): string {
   const lastLines = (text: string, count: number): readonly string[] =>
     text.trimEnd().split('\n').slice(-count)
@@ -31,8 +31,8 @@ const READ_ONLY_COMMANDS = [['plan'], ['lock', 'status'], ['drill', 'check'], ['
 const MAX_TRIES = 5
 
 /**
- * Runs runbook as a child process. Never rejects. Never resolves once the worker is stopping, so that the step stays
- * unfinished and another worker picks it up.
+ * Runs runbook as a child process. During worker shutdown the promise stays pending on purpose, so that the work counts
+ * as unfinished and another worker takes it over.
  */
 export async function spawnRunbook(args: readonly string[], cwd: string): Promise<ChildResult> {
   const isSingleExecutable = isSea()
@@ -44,7 +44,7 @@ export async function spawnRunbook(args: readonly string[], cwd: string): Promis
   }
 }
 
-/** Runs a program with `input` on stdin. Never resolves once the worker is stopping. */
+/** Runs a program and collects its output. During worker shutdown, the promise stays pending on purpose. */
 export async function spawnProgram(
   program: string,
   args: readonly string[],

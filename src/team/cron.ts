@@ -22,7 +22,7 @@ function splitCronByDayFields(expression: string): readonly string[] {
   return [`${time} ${dayOfMonth} ${month} *`, `${time} * ${month} ${weekday}`]
 }
 
-/** Searches backwards from now in growing windows, because a long downtime may span millions of due times. */
+/** Finds a schedule's most recent due time. Searches backwards, because a long downtime may span millions of them. */
 export function findLastDueTime(
   nextDueTime: NextDueTime,
   sinceMs: number,

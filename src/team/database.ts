@@ -9,9 +9,9 @@ import { TEAM_DIR } from './stages.ts'
 const DATABASE_VARIABLE = 'RUNBOOK_TEAM_DATABASE'
 
 /**
- * Returns the configured database URL, or else the URL of this folder's local PostgreSQL server.
- * @param databaseFlag a reference such as `env:NAME` or `file:PATH`, or a URL without a password
- * @throws Quit if there is no database or the URL on the command line contains a password
+ * Returns the URL of the team's database. Defaults to the local PostgreSQL server of the current folder.
+ * @param databaseFlag the value of `--database`: a URL, or a secret reference such as `env:NAME`
+ * @throws Quit if there is no database, or if the flag contains a password
  */
 export async function resolveDatabaseUrl(databaseFlag: string | undefined, io: Io): Promise<string> {
   return (await configuredDatabaseUrl(databaseFlag, io)) ?? requireLocalDatabaseUrl(io)
@@ -27,7 +27,7 @@ export async function resolveOrStartDatabase(databaseFlag: string | undefined, i
   return url
 }
 
-/** For root, the data goes under /var/lib, because the postgres user usually cannot read root's folders. */
+/** Returns PostgreSQL's data folder. Root gets a system folder, because the postgres user cannot enter root's home. */
 function localPostgresFolder({ cwd }: Io): string {
   if (process.getuid?.() !== 0) return join(cwd, TEAM_DIR, 'postgres')
   return join('/var/lib/runbook-team', createHash('sha256').update(cwd).digest('hex').slice(0, 16))

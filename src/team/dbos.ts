@@ -39,7 +39,7 @@ export function loadDbos(): Dbos {
 
 type CronMatcher = new (expression: string, timezone: string) => { nextWakeupTime(afterMs: number): Date }
 
-/** Uses the DBOS workflow engine's internal cron parser, because other parsers would reject some stored schedules. */
+/** Loads the cron parser of the DBOS workflow engine. Other parsers would reject some schedules that teams already use. */
 export function loadCronMatcher(): CronMatcher {
   return (loadPackageOrQuit(CRON_MODULE) as { readonly TimeMatcher: CronMatcher }).TimeMatcher
 }
@@ -52,7 +52,7 @@ function loadPackageOrQuit(name: typeof DBOS_PACKAGE | typeof CRON_MODULE): unkn
     throw new Quit(
       'usage',
       `team mode needs ${name}, which is not installed`,
-      `npm install --no-save ${DBOS_PACKAGE}@5.3 in ${findPackageRoot()}, or beside a runbook that npm installed`,
+      `run npm install --no-save ${DBOS_PACKAGE}@5.3 in ${findPackageRoot()}, or in the npm project where you installed runbook`,
     )
   }
 }
@@ -93,7 +93,7 @@ function createPostgresClient(kind: 'Client' | 'Pool', url: string): DatabaseCon
 export function databaseUnreachableError(message: string): Quit {
   return new Quit(
     'unreachable',
-    `the database of the team does not answer: ${message}`,
+    `the team database does not answer: ${message}`,
     'only `runbook team` commands need the database; runbook team start starts the local database of this folder',
   )
 }

@@ -6,7 +6,7 @@ import { type TeamChange, TeamClient, type ScheduleStatus, type ChangeStage } fr
 const REFRESH_INTERVAL_MS = 15_000
 const MAX_CHANGES_COUNTED = 100
 
-/** Rewrites the metrics file periodically. While the database is unreachable, the file is left unchanged. */
+/** Periodically rewrites the Prometheus metrics file. Leaves the file unchanged while the database is unreachable. */
 export async function writeMetrics(url: string, path: string, io: Pick<Io, 'err'>): Promise<never> {
   for (let lastError = ''; ;) {
     try {

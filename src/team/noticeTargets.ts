@@ -7,12 +7,12 @@ import { formatOutputTail, spawnProgram } from './child.ts'
 import type { Notice } from './noticeTexts.ts'
 import { TEAM_FILE, type TeamSettings, type TellSettings } from './settings.ts'
 
-/** Sends a notice to one target. @throws Error whose message contains no secret */
+/** Sends a notification by mail, webhook or command. Any error that it throws is free of secrets. */
 type Send = (notice: Notice) => Promise<void>
 export type NoticeTargets = ReadonlyMap<keyof TellSettings, Send>
 
 type TargetIo = Pick<Io, 'cwd' | 'env' | 'err'>
-/** A notification with control characters escaped. `text` joins its subject, body and link. */
+/** A notification that is ready to send, with control characters escaped. `text` is the complete message. */
 type Message = Notice & { readonly link?: string; readonly text: string }
 
 const TIMEOUT_MS = 60_000
@@ -89,7 +89,7 @@ function addSmtpDefaultsToUrl(server: string): string {
   return url.href
 }
 
-/** Posts JSON whose `text` suits the incoming webhooks of Slack and Mattermost. The other members are for programs. */
+/** Posts a notification as JSON to a webhook, in a format that Slack and Mattermost accept. */
 async function postWebhook(url: string, message: Message, { env }: TargetIo): Promise<void> {
   const { subject, body, link = '' } = message
   // Use a code block and HTML entities, so that chat services do not turn names and output into mentions or links.
@@ -109,7 +109,7 @@ async function postWebhook(url: string, message: Message, { env }: TargetIo): Pr
     redirect: 'manual',
     signal: AbortSignal.timeout(TIMEOUT_MS),
   }).catch((error: unknown) => {
-    // The error's message can contain the URL, which is a secret.
+    // Report only the error code, because the error message may contain the secret webhook URL.
     const { name, cause } = error as Error & { readonly cause?: { readonly code?: string } }
     throw new Error(`the webhook cannot be reached: ${cause?.code ?? name}`)
   })

@@ -56,7 +56,7 @@ export function buildScheduleNotice(
   { name, does: task, file }: Schedule,
   { code, wrong: problems, said: output }: ScheduleResult,
 ): Notice {
-  const status = problems.length === 0 ? 'all is well again' : `${problems.length} to look at`
+  const status = problems.length === 0 ? 'all is well again' : `${problems.length} to investigate`
   const body = joinParagraphs(problems.map(problem => `- ${problem}`).join('\n'), output)
   return {
     id,

@@ -8,13 +8,13 @@ const FIRST_RETRY_SECONDS = 2
 const LONGEST_RETRY_SECONDS = 1800
 /** Maximum number of delivery attempts. With the retry delays, these take about a day. */
 const MAX_TRIES = 57
-/** Time after which another worker takes over a notification whose sender has died. Longer than every target's timeout. */
+/** Seconds that a worker has to send a notification before another worker retries it. Exceeds all send timeouts. */
 const CLAIM_SECONDS = 300
 
 /** Stores a notification for any worker to send. Retries while the database is unreachable. */
 export async function enqueueNotice(database: Database, notice: Notice): Promise<void> {
   const insert = 'INSERT INTO runbook.notices (id, content) VALUES ($1, $2) ON CONFLICT DO NOTHING'
-  // Retry forever. If the database fails permanently, the worker notices that elsewhere and exits.
+  // Retrying forever is safe, because the worker process exits if the database fails permanently.
   for (;;) {
     try {
       await database.query(insert, [notice.id, JSON.stringify(notice)])

@@ -59,7 +59,7 @@ export async function startLocalPostgres(folder: string): Promise<LocalPostgres>
   if (!isUp() && !pgCtl('-w', '-l', join(folder, 'log'), 'start') && !isUp()) {
     const log = join(folder, 'log')
     const logTail = existsSync(log) ? readFileSync(log, 'utf8').trim().split('\n').slice(-3).join('\n') : ''
-    throw new Quit('usage', `PostgreSQL does not start in ${data}\n${logTail}`, `its log: ${log}`)
+    throw new Quit('usage', `could not start the PostgreSQL server in ${data}\n${logTail}`, `its log: ${log}`)
   }
   const url = readLocalPostgresUrl(folder)
   if (url === undefined)

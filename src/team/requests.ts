@@ -11,7 +11,7 @@ import type { Schedule } from './settings.ts'
 import { isMissingTable } from './tables.ts'
 import { readTimetable } from './timetable.ts'
 
-/** The stage of a change request. Each cluster processes one change at a time, so 'planning' can include waiting. */
+/** The stage of a change request, from queued ('waiting') to finished ('over'). */
 export type ChangeStage = 'waiting' | 'planning' | 'to approve' | 'applying' | 'over'
 
 export interface TeamChange {
@@ -26,7 +26,7 @@ export interface TeamChange {
   /** All approvals received. Only approvals whose digest matches the current plan are valid. */
   readonly approvals: readonly { readonly by: string; readonly digest: string }[]
   readonly missing?: string
-  /** Number of times the approvals have been checked. */
+  /** Number of times that a worker has checked this change request's approvals. */
   readonly counts: number
   readonly steps: number
   readonly worker?: string
@@ -155,7 +155,7 @@ export class TeamClient {
     const plan = lastStepOutput(steps, workflowNames.plan) as PlanResult | undefined
     const missing = lastStepOutput(steps, workflowNames.approvals) as StageResult | null | undefined
     const result = getResultIfFinished(workflow)
-    // List only the approvals that a worker has checked, not those that arrived after its last check.
+    // Ignore approvals that arrived after a worker last checked them, because they are not verified yet.
     const lastCheckIndex = steps.findLastIndex(({ name }) => name === workflowNames.approvals)
     const counted = steps.slice(0, lastCheckIndex)
     const approvals = counted.flatMap(({ output }, i) => {
@@ -194,7 +194,8 @@ export class TeamClient {
 function deriveChangeStage({ status }: StoredWorkflow, steps: readonly StoredStep[]): ChangeStage {
   const lastStep = steps.findLast(({ name }) => !name.startsWith('DBOS.'))
   if (lastStep === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
-  if (lastStep.name === workflowNames.apply) return 'planning'
+  const isReplanning = lastStep.name === workflowNames.apply
+  if (isReplanning) return 'planning'
   const isFullyApproved = lastStep.name === workflowNames.approvals && !lastStep.output
   return isFullyApproved ? 'applying' : 'to approve'
 }
@@ -225,7 +226,7 @@ function lastStepOutput(steps: readonly StoredStep[], name: string): unknown {
   return steps.findLast(step => step.name === name)?.output
 }
 
-/** Returns undefined while the workflow is running. An exception in the worker is reported as a bug in runbook. */
+/** Returns a workflow's result, or undefined while it is running. A workflow that threw an exception counts as a bug. */
 function getResultIfFinished({ status, output, error }: StoredWorkflow): StageResult | undefined {
   if (status === 'SUCCESS') return output as StageResult
   if (status === 'PENDING' || status === 'ENQUEUED' || status === 'DELAYED') return undefined

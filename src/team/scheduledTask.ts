@@ -13,7 +13,7 @@ import { runOrResume, toPathArgument, ensureWorkflowFolder } from './stages.ts'
 
 export interface ScheduleResult {
   readonly code: number
-  /** Problems that the scheduled task found. The texts are stable, so comparing two runs shows whether anything is new. */
+  /** Problems that the scheduled task found. Compared with the previous run's texts to detect new problems. */
   readonly wrong: readonly string[]
   readonly said: string
   /** The cluster's state as seen by a scheduled drift check. Absent if planning failed. */
@@ -26,11 +26,11 @@ export interface ScheduleResult {
 }
 
 /**
- * Runs a scheduled task once.
- * @param id identifies this occurrence, so that another worker can continue it after a crash
+ * Runs a scheduled task, such as a backup or drift check, once.
+ * @param id unique id of this execution, by which another worker can continue it after a crash
  */
 export async function runScheduledTask(
-  { does, file }: Schedule,
+  { does: taskKind, file }: Schedule,
   id: string,
   io: Io,
 ): Promise<ScheduleResult> {
@@ -42,9 +42,9 @@ export async function runScheduledTask(
     return { code: exits[error.exit], wrong: [error.message], said: '' }
   }
   const folder = ensureWorkflowFolder('schedules', id, io.cwd)
-  const result = await runTask(does, target, folder, io)
+  const result = await runTask(taskKind, target, folder, io)
   // Keep the folder of a failed backup, so that an operator can resume the backup.
-  if (does !== 'backup' || result.code === exits.ok) rmSync(folder, { recursive: true, force: true })
+  if (taskKind !== 'backup' || result.code === exits.ok) rmSync(folder, { recursive: true, force: true })
   return result
 }
 
@@ -81,8 +81,10 @@ async function runTask(
       return toScheduleResult(child, problems)
     }
     case 'backup': {
-      const begin = ['backup', 'create', target, '--yes']
-      return toScheduleResult(await runOrResume({ runsDir: join(folder, 'runs'), file: target, begin }, io))
+      const startArgs = ['backup', 'create', target, '--yes']
+      return toScheduleResult(
+        await runOrResume({ runsDir: join(folder, 'runs'), file: target, startArgs }, io),
+      )
     }
   }
 }
@@ -105,8 +107,10 @@ function describeCluster(planJson: string): NonNullable<ScheduleResult['cluster'
 function listDriftedSteps(planJson: string): readonly string[] {
   const { plan, facts } = readSavedPlan(planJson)
   const titles = new Map(plan.steps.map(step => [step.id, step.title]))
-  return forecastPlan(plan, new Map(Object.entries(facts))).flatMap(({ step, will }) =>
-    will === 'hold' ? [] : [`${will === 'run' ? 'would run' : 'may run'}: ${titles.get(step) ?? step}`],
+  return forecastPlan(plan, new Map(Object.entries(facts))).flatMap(({ step, will: forecast }) =>
+    forecast === 'hold'
+      ? []
+      : [`${forecast === 'run' ? 'would run' : 'may run'}: ${titles.get(step) ?? step}`],
   )
 }
 
@@ -117,7 +121,7 @@ function listFailedGuards(drillReportJson: string): readonly string[] {
       ok === true ? [] : [`${guard}: ${ok === null ? 'not told' : 'no'}`],
     )
   } catch {
-    // There is no report, because the drill was rejected before it started.
+    // The output is not JSON if the drill was rejected before it started, so there are no failed checks to list.
     return []
   }
 }

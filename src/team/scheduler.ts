@@ -9,7 +9,7 @@ import { readTimetable } from './timetable.ts'
 
 type ScheduleWorkflow = (at: Date, schedule: Schedule) => Promise<ScheduleResult>
 
-/** Creates the workflow for one occurrence of a schedule. Posts a notice if the problems differ from the last run. */
+/** Creates the workflow that runs a scheduled task once, and notifies the team if the task's problems have changed. */
 export function createScheduleWorkflow(
   { DBOS }: Dbos,
   post: (notice: Notice) => Promise<void>,
@@ -32,9 +32,8 @@ export function createScheduleWorkflow(
 }
 
 /**
- * Creates a function that starts each schedule's most recent due run, unless an earlier run is unfinished.
- * If several due times were missed, only the newest runs.
- * The workflow id contains the due time, so it runs once even if several workers start it.
+ * Creates a function that starts the scheduled tasks that are due and not already running. A task that missed several
+ * due times runs only once, even if several workers call the function.
  */
 export function createScheduleStarter(
   { DBOS }: Dbos,

@@ -5,7 +5,7 @@ import schema from '../../schemas/team.schema.json' with { type: 'json' }
 import { createDiagnostic, sortDiagnostics } from '../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
 import { findLineStarts } from '../playbook/lines.ts'
-import { getSeverity } from '../playbook/pages.ts'
+import { getSeverityOfCode } from '../playbook/pages.ts'
 import { readText } from '../playbook/read.ts'
 import type { Schema } from '../playbook/schemaAt.ts'
 import { describeSchemaErrors } from '../playbook/shape.ts'
@@ -37,7 +37,7 @@ interface Commit {
 
 /** Where a worker read team.yml from: a Git commit, or an uncommitted file in a local folder. */
 export type SettingsSource =
-  | { readonly commit: Commit; readonly isAtLeast: (other: Commit) => boolean }
+  | { readonly commit: Commit; readonly isSameOrNewerThan: (other: Commit) => boolean }
   | { readonly folder: string }
 
 export interface TeamSettings {
@@ -51,8 +51,8 @@ export interface TeamSettings {
 type SettingsIo = Pick<Io, 'cwd' | 'err' | 'coloured'>
 
 /**
- * Reads team.yml from the branch, or else from the folder. Returns undefined if neither has one.
- * @throws Quit after printing all errors
+ * Reads the team's settings (team.yml) from the Git branch, falling back to the working folder.
+ * @throws Quit if the file is invalid, after printing all errors
  */
 export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings | undefined {
   const path = join(io.cwd, TEAM_FILE)
@@ -69,7 +69,7 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
       )
     return {
       ...parseTeamFile(committedText, `${branch}:${TEAM_FILE}`, io),
-      source: buildCommitSource(hash, io.cwd),
+      source: buildSettingsSourceFromCommit(hash, io.cwd),
     }
   }
   if (localText === undefined) return undefined
@@ -77,25 +77,23 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
   return { ...parseTeamFile(localText, TEAM_FILE, io), source: { folder: `${hostname()}:${io.cwd}` } }
 }
 
-/**
- * Returns undefined if the branch is missing or the folder is not a Git checkout, where a worker can still run
- * schedules.
- */
+/** Returns the latest commit of a Git branch, or undefined if the branch is missing or the folder is not a Git checkout. */
 export function findBranchCommit(branch: string, folder: string): string | undefined {
   try {
     return resolveCommit(folder, branch)
   } catch (error) {
-    if (error instanceof Quit && !error.message.includes('dubious ownership')) return undefined
+    const isUnsafeRepository = error instanceof Quit && error.message.includes('dubious ownership')
+    if (error instanceof Quit && !isUnsafeRepository) return undefined
     throw error
   }
 }
 
-function buildCommitSource(hash: string, folder: string): SettingsSource {
+function buildSettingsSourceFromCommit(hash: string, folder: string): SettingsSource {
   const atSeconds = Number(readGit(folder, ['log', '-1', '--no-show-signature', '--format=%ct', hash]))
   return {
     commit: { hash, atSeconds },
     // Order commits by Git ancestry, or by date if neither descends from the other (shallow clone, forced push).
-    isAtLeast: other =>
+    isSameOrNewerThan: other =>
       isAncestor(folder, other.hash, hash) ||
       (!isAncestor(folder, hash, other.hash) && atSeconds > other.atSeconds),
   }
@@ -116,7 +114,7 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
     const at = { file, source, lines: findLineStarts(source) }
     const diagnostics = sortDiagnostics(
       all.map(problem =>
-        createDiagnostic(at, problem.range, { ...problem, severity: getSeverity(problem.code) }),
+        createDiagnostic(at, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
       ),
     )
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)

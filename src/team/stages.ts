@@ -13,16 +13,13 @@ import { type ChildResult, formatOutputTail, spawnRunbook } from './child.ts'
 export const TEAM_DIR = '.runbook/team'
 
 const LOCK_WAIT_MS = 3_600_000
-/** How long to wait for this change's own run, which may still be running after its worker died. */
+/** How long to wait for host locks held by a run of the same change, which a dead worker may have left running. */
 const OWN_RUN_WAIT_MS = 86_400_000
-/** Stop retrying after this many kills (for example by the out-of-memory killer), so that an operator investigates. */
+/** How often to restart a runbook process that keeps getting killed, for example for lack of memory. */
 const MAX_KILLS = 20
 const RETRY_DELAY_MS = 3000
 
-/**
- * Implements the plan, approval and apply stages of a change request by running runbook as a child process. Progress is
- * recorded in the run's journal and on the hosts, not in the database.
- */
+/** Implements the stages of a change request (plan, check approvals, apply) by running runbook as a child process. */
 export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
   const folderOf = (id: string): string => ensureWorkflowFolder('changes', id, io.cwd)
   /** Writes the plan and its signatures to the files that `runbook apply` reads. */
@@ -68,8 +65,8 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
       const { digest } = readSavedPlan(plan)
       const runsDir = join(folderOf(id), 'runs')
       const file = toPathArgument(request.file, io.cwd)
-      const begin = ['apply', path, '--yes', `--approvals-from=${rulesBranch}`]
-      const result = await runOrResume({ runsDir, file, digest, begin }, io)
+      const startArgs = ['apply', path, '--yes', `--approvals-from=${rulesBranch}`]
+      const result = await runOrResume({ runsDir, file, digest, startArgs }, io)
       return {
         code: result.code,
         said: formatOutputTail({ ...result, out: dropPlanHeader(result.out, digest) }),
@@ -78,7 +75,7 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
   }
 }
 
-/** Removes the plan from the output of `apply`, because its closing "nothing was changed" would mislead after the run. */
+/** Removes the plan preview from the output of `runbook apply`, since it says "nothing was changed" and would mislead. */
 function dropPlanHeader(out: string, digest: string): string {
   return out.replace(new RegExp(`^(?:.*\\n)*?plan ${digest.slice(0, 12)}, .*\\n`), '')
 }
@@ -148,23 +145,23 @@ function planFlags({ prune, without, only }: ChangeRequest): readonly string[] {
 
 /** A runbook command that changes hosts and must be started at most once. */
 interface ResumableCommand {
-  /** Folder for run journals. No other command uses it, so any run found there was started by this command. */
+  /** Folder for the journals of this command only, so that any run found there is an earlier attempt of the command. */
   readonly runsDir: string
   readonly file: string
-  /** Digest of the saved plan. Host locks record it, which identifies a run that was started on another machine. */
+  /** Hash of the saved plan. Host locks store this hash, which reveals a run of the plan started on another machine. */
   readonly digest?: string
-  readonly begin: readonly string[]
+  readonly startArgs: readonly string[]
 }
 
 /**
- * Starts the command, or resumes its run if an earlier worker already started it. Retries if the child process is
- * killed or the hosts are locked.
+ * Runs a runbook command, or resumes it if another worker had already started it. Retries if the process is killed or
+ * the hosts are locked.
  */
 export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>): Promise<ChildResult> {
   const dir = `--runs-dir=${command.runsDir}`
   const startMs = performance.now()
   for (let kills = 0; ;) {
-    const run = findNewestRun(command.runsDir)
+    const run = pruneAndFindNewestRun(command.runsDir)
     const { host, failure } = run === undefined ? await findHostLockedByPlan(command, io.cwd) : {}
     if (failure !== undefined) return failure
     const isBegun = run !== undefined || host !== undefined
@@ -174,10 +171,11 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
     const isWaiting =
       result.code === exits.locked && performance.now() - startMs < (isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS)
     if (result.isKilled) kills += 1
-    // A dead worker's child process started the same run just before this one did, so loop again and resume that run.
-    if (result.code === exits.stale && !isBegun && findNewestRun(command.runsDir)?.isBegun === true) continue
+    // If a process left over from a dead worker has just started the same run, loop again to resume that run.
+    if (result.code === exits.stale && !isBegun && pruneAndFindNewestRun(command.runsDir)?.isBegun === true)
+      continue
     if (isAbandoned || (result.isKilled && kills < MAX_KILLS)) continue
-    // Once the run has started, report a stale plan as a failure: replanning half-done work needs an operator.
+    // If the plan became outdated in mid-run, report a failure, because half-done work must not be replanned automatically.
     if (!isWaiting) return isBegun && result.code === exits.stale ? { ...result, code: exits.failed } : result
     await sleep(RETRY_DELAY_MS)
   }
@@ -188,9 +186,9 @@ function startOrResumeArgs(
   run: RunFolder | undefined,
   lockedHost: string | undefined,
 ): readonly string[] {
-  // A run that was killed before its first step may still lock hosts. Abandon that run, then start again.
+  // Resume an earlier run. If it was killed before its first step, abandon it instead, to release its host locks.
   if (run !== undefined) return run.isBegun ? ['resume', run.id] : ['abandon', run.id, '--yes']
-  return lockedHost === undefined ? command.begin : ['resume', `--from-host=${lockedHost}`, command.file]
+  return lockedHost === undefined ? command.startArgs : ['resume', `--from-host=${lockedHost}`, command.file]
 }
 
 interface RunFolder {
@@ -198,8 +196,8 @@ interface RunFolder {
   readonly isBegun: boolean
 }
 
-/** Returns the newest run in the folder. A run without a journal has not started but may still lock hosts. */
-function findNewestRun(runsDir: string): RunFolder | undefined {
+/** Returns the newest run in the folder, and deletes any newer run folders that were never completely created. */
+function pruneAndFindNewestRun(runsDir: string): RunFolder | undefined {
   if (!existsSync(runsDir)) return undefined
   for (const id of readdirSync(runsDir).sort().reverse()) {
     if (existsSync(join(runsDir, id, 'journal.jsonl'))) return { id, isBegun: true }
@@ -211,8 +209,8 @@ function findNewestRun(runsDir: string): RunFolder | undefined {
 }
 
 /**
- * Finds a host whose lock belongs to an active or interrupted run of this plan. If no host tells its lock, the run may
- * have begun on another machine, so `failure` has the reason and nothing may be started.
+ * Finds a host that is locked by a run of this plan, which means that the run has already begun somewhere. Returns
+ * `failure` if the locks cannot be read, in which case the run must not be started.
  */
 async function findHostLockedByPlan(
   { digest, file }: ResumableCommand,

@@ -5,15 +5,15 @@ export function describeStage({ stage, missing: missingApprovals, code, digest }
   const plan = digest === undefined ? '' : ` plan ${digest.slice(0, 12)}`
   switch (stage) {
     case 'waiting':
-      return 'waits for a worker, or for another change of this cluster'
+      return 'is waiting for a worker, or for another change of this cluster'
     case 'planning':
       return 'is being planned'
     case 'to approve':
       return missingApprovals === undefined
-        ? `approvals of${plan} are counted`
+        ? `approvals of${plan} are being checked`
         : missingApprovals.trim().replaceAll(/\s*\n\s*/g, '; ')
     case 'applying':
-      return `applies${plan}`
+      return `is applying${plan}`
     case 'over':
       return code === exits.ok ? 'done' : `ended with exit code ${code ?? exits.bug}`
   }

@@ -32,7 +32,7 @@ export function isPermanentFailure(error: unknown): boolean {
 
 const getErrorCode = (error: unknown): string => (error as { readonly code?: string }).code ?? ''
 
-/** runbook's own tables are missing in a database that only older versions have used. */
+/** Runs a query, and returns no rows if its table is missing, as in databases created by older versions of runbook. */
 export async function readRowsIfTableExists(database: Database, query: string) {
   try {
     return (await database.query(query)).rows

@@ -10,7 +10,7 @@ export interface Timetable {
 }
 
 export interface StoredSchedule extends Schedule {
-  /** Time at which the schedule took effect. Runs that would have been due earlier are not made up for. */
+  /** Time at which the schedule took effect. Due times before that are not treated as missed runs. */
   readonly sinceMs: number
   /** The machine and folder of the uncommitted team.yml that defined the schedule. */
   readonly folder?: string
@@ -34,7 +34,7 @@ export async function createTimetable(database: Database, { DBOS }: Dbos): Promi
   for (const { scheduleName } of legacySchedules) await DBOS.deleteSchedule(scheduleName)
 }
 
-/** Returns log messages that say which shared schedules were removed, or why this worker's schedules were ignored. */
+/** Merges this worker's schedules into the shared database. Returns log messages about removed or ignored schedules. */
 export async function mergeSchedulesIntoDatabase(
   database: Database,
   workerSchedules: readonly Schedule[],
@@ -42,19 +42,19 @@ export async function mergeSchedulesIntoDatabase(
 ): Promise<readonly string[]> {
   for (;;) {
     const stored = (await readTimetable(database)) ?? { schedules: [] }
-    const { timetable, remarks } = mergeTimetable(stored, workerSchedules, source, Date.now())
+    const { timetable, remarks: logMessages } = mergeTimetable(stored, workerSchedules, source, Date.now())
     const { rows } = await database.query(
       'UPDATE runbook.timetable SET content = $1 WHERE content = $2 RETURNING id',
       [JSON.stringify(timetable), JSON.stringify(stored)],
     )
     // If no row was updated, another worker changed the timetable concurrently.
-    if (rows.length > 0) return remarks
+    if (rows.length > 0) return logMessages
   }
 }
 
 /**
- * Merges a worker's schedules into the timetable. The newest commit wins.
- * An uncommitted file can neither replace committed schedules nor remove those of another folder.
+ * Merges the schedules from a worker's team.yml into those shared by all workers. The newest Git commit wins. An
+ * uncommitted team.yml cannot replace committed schedules, or remove schedules that came from another folder.
  */
 export function mergeTimetable(
   stored: Timetable,
@@ -62,7 +62,7 @@ export function mergeTimetable(
   source: SettingsSource,
   nowMs: number,
 ): { readonly timetable: Timetable; readonly remarks: readonly string[] } {
-  if (stored.commit !== undefined && !('commit' in source && source.isAtLeast(stored.commit))) {
+  if (stored.commit !== undefined && !('commit' in source && source.isSameOrNewerThan(stored.commit))) {
     const isSame =
       offered.length === stored.schedules.length &&
       offered.every(schedule => findIdenticalSchedule(stored, schedule))
@@ -78,15 +78,18 @@ export function mergeTimetable(
   const others = stored.schedules.filter(({ name }) => !offered.some(schedule => schedule.name === name))
   const foreignSchedules = 'folder' in source ? others.filter(({ folder }) => folder !== source.folder) : []
   const removed = others.filter(schedule => !foreignSchedules.includes(schedule))
-  const remarks: string[] = []
+  const logMessages: string[] = []
   if (removed.length > 0)
-    remarks.push(`schedules that ${TEAM_FILE} no longer has are ended: ${listNames(removed)}`)
+    logMessages.push(`schedules that ${TEAM_FILE} no longer has are ended: ${listNames(removed)}`)
   if (foreignSchedules.length > 0)
-    remarks.push(
+    logMessages.push(
       `schedules of other workers stay, although this ${TEAM_FILE} lacks them: ${listNames(foreignSchedules)}; to end them, commit ${TEAM_FILE}`,
     )
   const schedules = [...workerSchedules, ...foreignSchedules]
-  return { timetable: { ...('commit' in source && { commit: source.commit }), schedules }, remarks }
+  return {
+    timetable: { ...('commit' in source && { commit: source.commit }), schedules },
+    remarks: logMessages,
+  }
 }
 
 function findIdenticalSchedule(

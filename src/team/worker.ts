@@ -35,8 +35,8 @@ interface Configuration {
 }
 
 /**
- * Processes changes and schedules until SIGINT or SIGTERM, or until the worker can no longer work. Ends the process
- * without shutting DBOS down, because a shutdown would mark the interrupted workflows as failed.
+ * Runs a team worker until a signal or a fatal error stops it. Then exits without shutting down the workflow engine
+ * (DBOS), because a shutdown would mark the interrupted workflows as failed.
  */
 export async function runWorker(url: string, branch: string, io: Io): Promise<never> {
   const sdk = loadDbos()
@@ -125,7 +125,7 @@ async function repeatUntilFatalError(intervalMs: number, task: () => Promise<voi
     try {
       await task()
     } catch (error) {
-      // Other errors are retried silently, because the DBOS workflow engine already logs an unreachable database.
+      // Rethrow permanent errors. Retry the others silently, since the workflow engine already logs database outages.
       if (error instanceof Quit || isPermanentFailure(error)) throw error
     }
     await sleep(intervalMs)
@@ -142,7 +142,7 @@ function requireUsableWorkerFolder(cwd: string): void {
   } catch (error) {
     throw new Quit(
       'usage',
-      `a worker cannot work in ${cwd}: ${(error as Error).message}`,
+      `a team worker cannot use the folder ${cwd}: ${(error as Error).message}`,
       `start it again in the folder of the playbooks, as a user who may write to ${TEAM_DIR}`,
     )
   }
@@ -176,8 +176,8 @@ async function reloadSettingsOnNewCommit(
 
 async function publishSchedules(database: Database, { settings }: Configuration, io: Io): Promise<void> {
   if (settings === undefined) return
-  for (const remark of await mergeSchedulesIntoDatabase(database, settings.schedules, settings.source))
-    io.err(`${remark}\n`)
+  for (const logMessage of await mergeSchedulesIntoDatabase(database, settings.schedules, settings.source))
+    io.err(`${logMessage}\n`)
 }
 
 /** Creates the tables and starts DBOS. A lock prevents two workers from creating the tables at the same time. */
@@ -185,8 +185,7 @@ async function launchDbos(url: string, sdk: Dbos): Promise<void> {
   const connection = createDatabaseConnection(url)
   await connection.connect()
   try {
-    // Poll for the lock: a blocked query would deadlock with the holder, whose index creation waits for all open
-    // queries.
+    // Poll for the lock instead of blocking. A blocked query would deadlock with the lock holder's CREATE INDEX.
     while (!(await trySetupLock(connection))) await sleep(200)
     await createTables(connection)
     await sdk.DBOS.launch()

@@ -213,7 +213,7 @@ it('makes no set of a name that there is: nothing would be done, or half of it b
   const before = readFileSync(kept('SHA256SUMS'), 'utf8')
   await expect(cluster.run(io => backup({ ...create, set: 'first' }, io))).rejects.toMatchObject({
     exit: 'usage',
-    message: 'backup set first is there already; no backup was made',
+    message: 'backup set first already exists; no backup was made',
   })
   renameSync(kept('.'), `${kept('.')}-aside`)
   await expect(cluster.run(io => backup({ ...create, set: 'first' }, io))).rejects.toMatchObject({

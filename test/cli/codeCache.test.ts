@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeEach, describe, expect, it } from 'vitest'
-import { codeCachePath, createChunkLoader } from '../../src/cli/codeCache.ts'
+import { getV8CodeCachePath, createChunkLoader } from '../../src/cli/codeCache.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'runbook-pieces-'))
 const kept = join(folder, 'cache', 'apply.code')
@@ -73,9 +73,9 @@ describe('the pieces of the shipped program', () => {
   })
 
   it('are kept by verb, in the folder for such things', () => {
-    expect(codeCachePath('apply', { XDG_CACHE_HOME: '/c' })).toBe('/c/runbook/apply.code')
-    expect(codeCachePath('apply', {})).toMatch(/\/\.cache\/runbook\/apply\.code$/)
+    expect(getV8CodeCachePath('apply', { XDG_CACHE_HOME: '/c' })).toBe('/c/runbook/apply.code')
+    expect(getV8CodeCachePath('apply', {})).toMatch(/\/\.cache\/runbook\/apply\.code$/)
     for (const other of [undefined, '--help', '../x', 'site.yml', 'demo'])
-      expect(codeCachePath(other, {})).toBeUndefined()
+      expect(getV8CodeCachePath(other, {})).toBeUndefined()
   })
 })

@@ -25,11 +25,11 @@ const wrong: readonly (readonly [string, string, RegExp | undefined])[] = [
   ['plan diff a b --offline', 'plan diff has no flag --offline', /it belongs to plan$/],
   ['drill plan x.yml --mod live', 'unknown flag --mod', /did you mean --mode\?/],
   ['drill stop', 'drill stop needs a drill or a playbook', undefined],
-  ['apply x.yml --dry-run=yes --yes', "--dry-run takes no 'yes'", /--dry-run alone says yes/],
-  ['apply x.yml --dryRun=1', "--dryRun takes no '1'", undefined],
-  ['apply x.yml -y=no', "-y takes no 'no'", undefined],
+  ['apply x.yml --dry-run=yes --yes', "--dry-run does not accept the value 'yes'", /write just --dry-run/],
+  ['apply x.yml --dryRun=1', "--dryRun does not accept the value '1'", undefined],
+  ['apply x.yml -y=no', "-y does not accept the value 'no'", undefined],
   ['exec m1 hostname', "exec takes no 'hostname'", /the command stands behind --/],
-  ['plan x.yml --without d3 --without=w1', '--without stands there twice', /--without ONE,OTHER/],
+  ['plan x.yml --without d3 --without=w1', '--without was given twice', /--without ONE,OTHER/],
   ['plan x.yml -o', 'Not enough arguments following: o', undefined],
 ]
 

@@ -109,7 +109,7 @@ it('says of every code whether it can be accepted, as validate then holds it', (
     )
   for (const { code } of codePages)
     expect(said(code).includes(`\naccept:\n  - code: ${code}\n    reason: `), code).toBe(!refused(code))
-  expect(said('RB0209')).toContain('\n\nIt cannot be accepted.\n')
+  expect(said('RB0209')).toContain('\n\nThis finding cannot be waived with `accept`.\n')
 })
 
 it('shows a step of the shipped example where there is one', () => {

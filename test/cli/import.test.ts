@@ -30,8 +30,8 @@ async function run(args: Partial<ImportArgs>): Promise<{ code: number; out: stri
 it('writes a playbook, names file and line of all that is not as it was, and counts', async () => {
   const said = await run({})
   expect(said.out).toMatch(/^made\.yml: 1 host, /)
-  expect(said.out).toMatch(/v1\.6-minimal\.yaml:18: spec\.mke\.adminPassword: in other words: not copied/)
-  expect(said.out).toMatch(/\n\d+ values: \d+ carried over, \d+ in other words, \d+ not carried over\n$/)
+  expect(said.out).toMatch(/v1\.6-minimal\.yaml:18: spec\.mke\.adminPassword: converted: not copied/)
+  expect(said.out).toMatch(/\n\d+ values: \d+ carried over, \d+ converted, \d+ not carried over\n$/)
   expect(said.out).not.toMatch(/secret$/m)
   expect(said.code).toBe(0)
   expect(said.err).toMatch(/next: runbook validate made\.yml\n$/)
@@ -70,7 +70,7 @@ it('makes a drill of an experiment of Chaos Toolkit that can be planned as it is
     /json:26: method\.0\.provider: not carried over: not called: .*`do: stop-containers`/,
   )
   expect(said.out).toMatch(/json:6: secrets: not carried over/)
-  expect(said.out).toMatch(/\n18 values: \d+ carried over, \d+ in other words, \d+ not carried over\n$/)
+  expect(said.out).toMatch(/\n18 values: \d+ carried over, \d+ converted, \d+ not carried over\n$/)
   const text = readFileSync(join(folder, 'drill.yml'), 'utf8')
   expect(`${said.out}${said.err}${text}`).not.toContain('hunter2')
   const { drill } = await loadValidDrill('drill.yml', { cwd: folder, err: () => undefined } as unknown as Io)

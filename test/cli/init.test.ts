@@ -31,7 +31,7 @@ it('writes a playbook whose plan is empty, and changes nothing', async () => {
   const before = normalizeSimulation(cluster.simulation)
   const said = await cluster.run(io => init(args, io))
   expect(said.out).toMatch(
-    /^found\.yml: 2 hosts, 1 thing to look at\n {2}TODO loadBalancer: [^]*its plan is empty/,
+    /^found\.yml: 2 hosts, 1 TODO to review\n {2}TODO loadBalancer: [^]*its plan is empty/,
   )
   expect(said.err).toBe('next: runbook status found.yml\n')
   expect(said.code).toBe(0)

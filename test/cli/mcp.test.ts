@@ -80,7 +80,7 @@ describe('an assistant beside a cluster', () => {
   it('is refused what would change something, with the reason', async () => {
     for (const name of ['apply', 'reset', 'exec'])
       expect(await assistant.call(name, { playbook: 'minimal.yml' })).toEqual({
-        text: expect.stringContaining('this server only looks') as string,
+        text: expect.stringContaining('this MCP server is read-only') as string,
         isError: true,
       })
   })
@@ -90,7 +90,7 @@ describe('an assistant beside a cluster', () => {
     appendFileSync(join(cluster.folder, 'minimal.yml'), '\nfacts: { keys: { argv: [cat, /etc/shadow] } }\n')
     const { text, isError } = await assistant.call('plan', { playbook: 'minimal.yml' })
     expect(isError).toBe(true)
-    expect(text).toContain('is not what it was when this server was started')
+    expect(text).toContain('has changed since this server was started')
   })
 })
 

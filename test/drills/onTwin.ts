@@ -67,7 +67,7 @@ export async function rehearse(
     },
     world,
     openSessions(hosts, connect),
-    'pretended',
+    'simulated',
   )
   return { of, events, outcome, simulation }
 }

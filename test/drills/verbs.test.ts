@@ -53,7 +53,7 @@ describe('the verbs of drills', () => {
   it('talk one through at a table, and keep what was said', async () => {
     const args = { file, mode: 'tabletop', answers: 'answers.yml', yes: false, drillsDir }
     expect(await drillRun(args, io)).toBe(exits.ok)
-    expect(heard()).toContain('an objective could not be told (tabletop)')
+    expect(heard()).toContain('an objective could not be measured (tabletop)')
     const [id = ''] = readdirSync(drillsDir)
     expect(readdirSync(join(drillsDir, id)).sort()).toEqual(
       [

@@ -77,7 +77,7 @@ steps:
   it('pin a copied file of any kind and size by what was read piece by piece', () => {
     const sum = { sha256: 'ab'.repeat(32), bytes: 50_000_000 }
     const large = Object.assign((name: string) => (name === 'large' ? 'too big' : read(name)), {
-      sum: () => sum,
+      hash: () => sum,
     })
     const sourceOf = (name: string) =>
       readPlaybook(`${head}steps: [{ name: t, file: { source: ${name}, path: /etc/x } }]`, 'toy.yml', large)
@@ -103,7 +103,7 @@ steps:
     [
       'steps: [{ name: t, hosts: [rock], pause: { message: x } }]',
       'RB0201',
-      "no host and no role is called 'rock'",
+      "there is no host or role named 'rock'",
       'rack',
     ],
     ['steps: [{ name: t, template: { source: y, path: /etc/x } }]', 'RB0204', "'y' is not there", ''],
@@ -119,13 +119,13 @@ steps:
     [
       'steps: [{ name: t, waitFor: { port: [1] } }]',
       'RB0121',
-      'should be a whole number or a text, but is a list',
+      'should be a whole number or a string, but is a list',
       '22',
     ],
     [
       'steps: [{ name: t, service: x }]',
       'RB0121',
-      "'steps[0].service' should be a map, but is a text",
+      "'steps[0].service' should be a map, but is a string",
       '${{ }}',
     ],
     ['steps: [{ command: { argv: [x] } }]', 'RB0123', "has no 'name'", ''],

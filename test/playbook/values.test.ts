@@ -73,7 +73,7 @@ describe('values', () => {
     ],
     [
       'varsFiles: [list.yml]',
-      "site/toy.yml:8:13 RB0205 'list.yml' has no names with values, as in 'port: 80'; give each value a name",
+      "site/toy.yml:8:13 RB0205 'list.yml' is not a map of variables, as in 'port: 80'; give each value a name",
     ],
     [
       'varsFiles: [no.yml]',

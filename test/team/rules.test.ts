@@ -46,7 +46,7 @@ describe('the timetable', () => {
   const schedule = (name: string) => ({ name, at: '@daily', does: 'drift' as const, file: 'site.yml' })
   const commit = (atSeconds: number) => ({
     commit: { hash: String(atSeconds), atSeconds },
-    isAtLeast: (other: { readonly atSeconds: number }) => atSeconds >= other.atSeconds,
+    isSameOrNewerThan: (other: { readonly atSeconds: number }) => atSeconds >= other.atSeconds,
   })
   const namesOf = ({ schedules }: Timetable): string[] => schedules.map(({ name }) => name)
   const both = [schedule('drift'), schedule('backup')]

@@ -30,7 +30,7 @@ it.each([
     .mocked(spawnRunbook)
     .mockReset()
     .mockResolvedValue({ code, out, err: 'why', isKilled: false })
-  const command = { runsDir: '/nowhere', file: 'site.yml', digest: 'd', begin: ['apply'] }
+  const command = { runsDir: '/nowhere', file: 'site.yml', digest: 'd', startArgs: ['apply'] }
   expect(await runOrResume(command, { cwd: '/' })).toMatchObject({ code, err: 'why' })
   expect(spawn.mock.calls.map(([args]) => args[0]).join(' ')).toBe(commands)
 })

@@ -107,7 +107,7 @@ schedules: { drift: { drift: ${playbook}, at: '*/20 * * * * *' } }
       rmSync(folder, { recursive: true })
       await until('the worker ends', () => worker.child.exitCode !== null, 200, 60_000)
       expect((await worker.ended).code).toBe(64)
-      expect(worker.said()).toContain(`a worker cannot work in ${folder}`)
+      expect(worker.said()).toContain(`a team worker cannot use the folder ${folder}`)
       expect(await here.ask(0, 'list')).toContain('no worker is running')
     } finally {
       await here.close()

@@ -1,5 +1,5 @@
 import {
-  createOwnCommentCheck,
+  createIsTokenOwnerCheck,
   createApiClient,
   type Forge,
   type CiJob,
@@ -34,7 +34,7 @@ export function createAzureForge(job: CiJob): Forge {
     `${pullsUrl}/${number}`
   const callApi = createApiClient(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
   const account = `${collection.replace(/\/$/, '')}/_apis/connectionData`
-  const isOwnComment = createOwnCommentCheck(callApi, account, 'id', 'authenticatedUser')
+  const isOwnComment = createIsTokenOwnerCheck(callApi, account, 'id', 'authenticatedUser')
   return {
     name: 'azure',
     commentBudget: 140_000,
@@ -60,7 +60,7 @@ export function createAzureForge(job: CiJob): Forge {
     async create(body) {
       await callApi('POST', `${pull()}/threads?${VERSION}`, {
         comments: [{ parentCommentId: 0, content: body, commentType: 1 }],
-        // Status 4 is "closed". An open comment thread could block the merge of the pull request.
+        // Create the thread as "closed" (Azure DevOps status 4), because an open thread could block the merge.
         status: 4,
       })
     },
@@ -90,8 +90,8 @@ const LOWEST_APPROVING_VOTE = 5
 const SERVICE_IDENTITY = '00000002-0000-8888-8000-000000000000'
 
 /**
- * Finds the pull request and its approvals. Azure's votes have no time or commit, so the time is read from the
- * system thread that records the vote, and the commit from the push (iteration) that was current then.
+ * Finds the Azure DevOps pull request of a commit, with its approvals. Azure stores no time or commit with a reviewer's
+ * vote, so both are reconstructed from the pull request's history of comments and pushes.
  * @see https://learn.microsoft.com/en-us/rest/api/azure/devops/git/pull-request-threads/list
  * @see https://learn.microsoft.com/en-us/rest/api/azure/devops/git/pull-request-iterations/list
  */

@@ -1,5 +1,5 @@
 import {
-  createOwnCommentCheck,
+  createIsTokenOwnerCheck,
   createApiClient,
   type Forge,
   toUniqueIdentifier,
@@ -35,13 +35,13 @@ export function createBitbucketForge(job: CiJob): Forge {
   const comments = (number = requireEnvVars(env, 'BITBUCKET_PR_ID')[0]): string =>
     `${base}/pullrequests/${number}/comments`
   const callApi = createApiClient(job, { Authorization: `Bearer ${token}`, Accept: 'application/json' })
-  const isOwnComment = createOwnCommentCheck(callApi, `${api}/user`, 'uuid')
+  const isOwnComment = createIsTokenOwnerCheck(callApi, `${api}/user`, 'uuid')
   return {
     name: 'bitbucket',
     commentBudget: 30_000,
     html: false,
     async find(marker, pullNumber) {
-      for await (const comment of readLinkedPages(callApi, `${comments(pullNumber)}?pagelen=100`)) {
+      for await (const comment of readPaginatedItems(callApi, `${comments(pullNumber)}?pagelen=100`)) {
         const body = getStringField(comment, 'content', 'raw')
         if (
           body.startsWith(marker) &&
@@ -62,7 +62,7 @@ export function createBitbucketForge(job: CiJob): Forge {
     async check({ name, state, title }) {
       const [sha] = requireEnvVars(env, 'BITBUCKET_COMMIT')
       const status = {
-        // A status replaces an earlier one with the same key. Keys are limited to 40 characters.
+        // Bitbucket identifies a build status by its key, which is limited to 40 characters, so shorten long names.
         // https://developer.atlassian.com/cloud/bitbucket/rest/api-group-commit-statuses/
         key: toUniqueIdentifier(name, name.length > 40 ? name.slice(0, 31) : name),
         name,
@@ -75,7 +75,7 @@ export function createBitbucketForge(job: CiJob): Forge {
   }
 }
 
-function readLinkedPages(callApi: CallApi, firstUrl: string): AsyncGenerator<JsonObject, void> {
+function readPaginatedItems(callApi: CallApi, firstUrl: string): AsyncGenerator<JsonObject, void> {
   let pageQuery = new URL(firstUrl).search
   return readPages(async () => {
     if (pageQuery === '') return []
@@ -91,8 +91,8 @@ function readLinkedPages(callApi: CallApi, firstUrl: string): AsyncGenerator<Jso
 const RECENT_PULL_REQUESTS = 50
 
 /**
- * Finds a commit's pull request among the recent ones, because Bitbucket's direct lookup needs an add-on.
- * Bitbucket does not record which commit was approved, so that is derived from the activity log.
+ * Searches the recent pull requests for a commit, because Bitbucket's direct lookup needs an add-on. The commit that
+ * each reviewer approved is derived from the pull request's activity log.
  * @see https://developer.atlassian.com/cloud/bitbucket/rest/api-group-pullrequests/
  */
 async function findPullRequest(
@@ -117,7 +117,7 @@ async function findPullRequest(
   // Bitbucket's list of pull requests omits the reviewers, so fetch the full pull request.
   const pull = await callApi('GET', `${base}/pullrequests/${number}`)
   const activity = await collect(
-    readLinkedPages(callApi, `${base}/pullrequests/${number}/activity?pagelen=50`),
+    readPaginatedItems(callApi, `${base}/pullrequests/${number}/activity?pagelen=50`),
   )
   const pushes = activity.map(({ update }) => ({
     atMs: getTimeField(update, 'date'),

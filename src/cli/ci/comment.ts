@@ -4,7 +4,7 @@ import { escapeMarkdown } from '../../views/markdownText.ts'
 import { getPlanReport } from '../../workflow/review/planFile.ts'
 import { type Forge, toUniqueIdentifier } from './forge.ts'
 
-/** Number of characters reserved in a comment for its hidden marker, the approval line and the findings. */
+/** Characters of a pull request comment that are reserved for text other than the plan, such as warnings. */
 const RESERVED_CHARACTERS = 6000
 const MAX_FINDINGS = 10
 const MAX_FINDING_CHARACTERS = 200
@@ -30,8 +30,8 @@ export function adaptMarkdownToForge(forge: Forge, text: string): string {
 }
 
 /**
- * Renders the pull request comment that reviewers approve. `apply` renders it again and compares the texts, to prove
- * that the reviewers saw the plan being applied. So the text omits whatever varies, such as timings and warnings.
+ * Renders a plan as the pull request comment that reviewers approve. The text must be reproducible (no timings or
+ * warnings), because `runbook apply` renders it again to check that the reviewers saw the same plan.
  */
 export function renderApprovableComment(forge: Forge, saved: SavedPlan, fullCommit: string): string {
   // Normalize the key order, which differs between a saved plan and a fresh one and would change the rendered text.

@@ -13,7 +13,7 @@ export interface ExistingComment {
 }
 
 export interface Account {
-  /** User names and ids under which approvals.yml may list this account. Messages show the first. */
+  /** The account's user names and ids, any of which approvals.yml may use. The first name is shown in messages. */
   readonly names: readonly AccountName[]
   /** False for bots, apps and groups. */
   readonly isPerson: boolean
@@ -60,7 +60,7 @@ export interface Forge {
   readonly commentBudget: number
   /** True if the service renders `<details>` and hides HTML comments. */
   readonly html: boolean
-  /** Escapes comment text that the code hosting service would run as a command, such as `/merge` on GitLab. */
+  /** Escapes lines of a comment that the hosting service would run as slash commands, as GitLab does. */
   escapeCommands?(text: string): string
   /** Finds the comment that runbook posted on a pull request. Defaults to the pull request that triggered the CI job. */
   find(marker: string, pullNumber?: string): Promise<ExistingComment | undefined>
@@ -150,7 +150,7 @@ export function createApiClient(
  * Creates a check for whether the API token's own account wrote a comment. Without the check, another user could copy
  * runbook's hidden marker and have the plan written into a comment that they can edit.
  */
-export function createOwnCommentCheck(
+export function createIsTokenOwnerCheck(
   callApi: CallApi,
   tokenAccountUrl: string,
   idField: string,
@@ -203,7 +203,7 @@ export function findLatestTime(records: readonly unknown[], ...path: readonly st
   return records.length === 0 ? NaN : Math.max(...records.map(record => getTimeField(record, ...path)))
 }
 
-/** Finds the commit that a reviewer approved, for code hosting services that record only the time of an approval. */
+/** Returns the commit that was last pushed to a pull request at the given time, such as the time of an approval. */
 export function findHeadCommitAtTime(
   pushes: readonly { readonly atMs: number; readonly commit: string }[],
   timeMs: number,
@@ -223,7 +223,7 @@ function formatRootCause(error: Error): string {
   return reason === error ? '' : ` (${reason.message})`
 }
 
-/** Appends a hash of the original name if sanitizing changed it, so that two different names cannot collide. */
+/** Returns the sanitized name, plus a hash of the original if they differ, so that distinct names stay distinct. */
 export function toUniqueIdentifier(name: string, sanitized: string): string {
   return sanitized === name ? name : `${sanitized}.${digest(name).slice(0, 8)}`
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import {
-  createOwnCommentCheck,
+  createIsTokenOwnerCheck,
   type CallApi,
   createApiClient,
   type Forge,
@@ -94,7 +94,7 @@ function createIssueCommentApi(
   pageSize: string,
   account: string,
 ): Pick<Forge, 'find' | 'create' | 'update'> {
-  const isOwnComment = createOwnCommentCheck(callApi, account, 'login')
+  const isOwnComment = createIsTokenOwnerCheck(callApi, account, 'login')
   return {
     async find(marker, pullNumber = requirePullNumber(env)) {
       const url = `${base}/issues/${pullNumber}/comments?${pageSize}`
@@ -169,18 +169,18 @@ function requirePullNumber(env: NodeJS.ProcessEnv): string {
   throw new Quit(
     'usage',
     'this CI job was not triggered by a pull request',
-    'run it on the event pull_request',
+    'trigger the workflow with the pull_request event',
   )
 }
 
 /** Returns the head commit of the pull request. GITHUB_SHA would be a temporary merge commit. */
-export function getPushedSha(env: NodeJS.ProcessEnv): string | undefined {
+export function getGithubPullRequestHead(env: NodeJS.ProcessEnv): string | undefined {
   const sha = getStringField(readPullRequestEvent(env), 'head', 'sha')
   return sha === '' ? env['GITHUB_SHA'] : sha
 }
 
 /** True for pull requests from forks or from Dependabot, whose jobs get no secrets. */
-export function isPullFromFork(env: NodeJS.ProcessEnv): boolean {
+export function isGithubPullRequestFromFork(env: NodeJS.ProcessEnv): boolean {
   const head = getField(readPullRequestEvent(env), 'head')
   const sourceRepository = getStringField(head, 'repo', 'full_name')
   return (
@@ -190,7 +190,7 @@ export function isPullFromFork(env: NodeJS.ProcessEnv): boolean {
 }
 
 function requireHeadSha(env: NodeJS.ProcessEnv): string {
-  return getPushedSha(env) ?? requireEnvVars(env, 'GITHUB_SHA')[0]
+  return getGithubPullRequestHead(env) ?? requireEnvVars(env, 'GITHUB_SHA')[0]
 }
 
 function readPullRequestEvent(env: NodeJS.ProcessEnv): unknown {

@@ -1,5 +1,5 @@
 import {
-  createOwnCommentCheck,
+  createIsTokenOwnerCheck,
   createApiClient,
   type Forge,
   type CiJob,
@@ -28,7 +28,7 @@ export function createGitlabForge(job: CiJob): Forge {
   const notes = (number = requireEnvVars(env, 'CI_MERGE_REQUEST_IID')[0]): string =>
     `${api}/projects/${encodeURIComponent(target)}/merge_requests/${number}/notes`
   const callApi = createApiClient(job, { 'PRIVATE-TOKEN': token, Accept: 'application/json' })
-  const isOwnComment = createOwnCommentCheck(callApi, `${api}/user`, 'username')
+  const isOwnComment = createIsTokenOwnerCheck(callApi, `${api}/user`, 'username')
   return {
     name: 'gitlab',
     commentBudget: 900_000,
@@ -82,7 +82,7 @@ async function findMergeRequest(
     ({ state, target_branch, merge_commit_sha, squash_commit_sha, sha }) =>
       target_branch === branch &&
       (state === 'merged' || state === 'opened') &&
-      // A fast-forward merge has no merge commit.
+      // Fall back to the head commit, because a fast-forward merge creates no merge commit.
       (merge_commit_sha ?? squash_commit_sha ?? sha) === commit,
   )
   if (request === undefined) return undefined

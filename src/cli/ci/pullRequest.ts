@@ -2,7 +2,12 @@ import { Quit } from '../../workflow/terminal/exit.ts'
 import { createAzureForge } from './azure.ts'
 import { createBitbucketForge } from './bitbucket.ts'
 import type { Forge, CiJob } from './forge.ts'
-import { createGiteaForge, createGithubForge, isPullFromFork, getPushedSha } from './github.ts'
+import {
+  createGiteaForge,
+  createGithubForge,
+  isGithubPullRequestFromFork,
+  getGithubPullRequestHead,
+} from './github.ts'
 import { createGitlabForge } from './gitlab.ts'
 
 export function detectForge(job: CiJob): Forge {
@@ -14,8 +19,8 @@ export function detectForge(job: CiJob): Forge {
   if (isEnvFlagSet(env, 'TF_BUILD')) return detectAzurePipelinesForge(job)
   throw new Quit(
     'usage',
-    'this is no job of GitHub, GitLab, Bitbucket, Azure DevOps or Gitea',
-    'runbook show PLAN --format md prints what a comment would say',
+    'runbook is not running in a CI job of GitHub, GitLab, Bitbucket, Azure DevOps or Gitea',
+    'runbook show PLAN --format md prints the text of the comment',
   )
 }
 
@@ -29,7 +34,7 @@ function detectAzurePipelinesForge({ env, clock }: CiJob): Forge {
   const name = env['BUILD_REPOSITORY_NAME'] ?? ''
   const provider = env['BUILD_REPOSITORY_PROVIDER']?.toLowerCase() ?? ''
   if (provider.startsWith('github')) {
-    // GitHub Enterprise Server serves its API under /api/v3 on its own host.
+    // GitHub Enterprise Server has its API on its own host, so derive the API URL from the repository's URL.
     const address = env['BUILD_REPOSITORY_URI'] ?? ''
     const apiUrl =
       provider === 'github' || !URL.canParse(address)
@@ -53,7 +58,7 @@ function detectAzurePipelinesForge({ env, clock }: CiJob): Forge {
 /** Returns the commit that the author pushed, rather than the temporary merge commit that many CI services check out. */
 export function getPushedCommit(env: NodeJS.ProcessEnv): string | undefined {
   const sha = isEnvFlagSet(env, 'GITHUB_ACTIONS')
-    ? getPushedSha(env)
+    ? getGithubPullRequestHead(env)
     : ((env['CI_MERGE_REQUEST_SOURCE_BRANCH_SHA'] || env['CI_COMMIT_SHA']) ??
       env['BITBUCKET_COMMIT'] ??
       env['SYSTEM_PULLREQUEST_SOURCECOMMITID'])
@@ -61,10 +66,10 @@ export function getPushedCommit(env: NodeJS.ProcessEnv): string | undefined {
 }
 
 /** True if the pull request comes from a fork. Such jobs get no secrets and may have no token. */
-export function isFromFork(env: NodeJS.ProcessEnv): boolean {
+export function isPullRequestFromFork(env: NodeJS.ProcessEnv): boolean {
   const { CI_MERGE_REQUEST_PROJECT_ID: targetProject, CI_MERGE_REQUEST_SOURCE_PROJECT_ID: sourceProject } =
     env
-  if (isEnvFlagSet(env, 'GITHUB_ACTIONS')) return isPullFromFork(env)
+  if (isEnvFlagSet(env, 'GITHUB_ACTIONS')) return isGithubPullRequestFromFork(env)
   return (
     env['SYSTEM_PULLREQUEST_ISFORK']?.toLowerCase() === 'true' ||
     (targetProject !== undefined && sourceProject !== undefined && targetProject !== sourceProject)

@@ -57,7 +57,7 @@ export async function requireReviewsOrSignatures(
 ): Promise<void> {
   if (listPendingSteps(getPlanReport(saved)).length === 0) return
   const change = await readReviewedChange(required, playbook, saved, io).catch((error: unknown) => {
-    // A team that approves plans only with SSH signatures needs no API token, so ignore a refused request.
+    // Ignore a rejected API request if the team approves plans only with SSH signatures, which need no API token.
     if (
       !(error instanceof Quit) ||
       error.exit !== 'unreachable' ||
@@ -162,7 +162,7 @@ function readEarlierRules(
     '--',
     RULES_FILE,
   ])
-  // Drop the newest commit: that version of the rules is the current one, which is checked separately.
+  // Drop the newest commit, which holds the current approval rules. The caller checks those rules itself.
   const commits = [base, ...(laterCommits.match(/\w+/g) ?? [])].slice(0, -1)
   return new Map(
     commits.map(version => {
@@ -232,7 +232,7 @@ function findReasonToIgnoreReview(
     return 'this is the author of the pull request'
   const commentEditedMs = comment?.editedMs ?? NaN
   if (Number.isNaN(reviewedMs) || Number.isNaN(commentEditedMs))
-    return 'the forge does not tell when it was given, or when the comment was written'
+    return 'the hosting service does not report the time of the review or of the comment'
   if (!isSameCommit(commit, pull.head))
     return `it was given for commit ${commit.slice(0, 12) || 'unknown'}, but the last push was ${pull.head.slice(0, 12)}`
   return reviewedMs <= commentEditedMs ? 'it was given before the comment was last changed' : undefined

@@ -107,8 +107,8 @@ function createUnknownToolError(name: string): Quit {
   if (verbTable.some(command => getCommandName(command) === name))
     return new Quit(
       'refused',
-      `this server only looks, so there is no ${name}`,
-      `plan the change here; a person then types runbook ${name}`,
+      `this MCP server is read-only, so it has no tool ${name}`,
+      `plan the change here, then ask a person to run runbook ${name}`,
     )
   const toolNames = mcpTools.map(tool => tool.name).join(', ')
   return new Quit('usage', `this MCP server has no tool named '${name}'`, toolNames)
@@ -157,8 +157,8 @@ function requirePlaybookUnchangedSinceStart(
   throw new Quit(
     'refused',
     servedPlaybook
-      ? `${servedPlaybook.file} is not what it was when this server was started`
+      ? `${servedPlaybook.file} has changed since this server was started`
       : `${path} is not served here`,
-    'a person looks at the change and starts the server again; until then it can be planned as a text',
+    'a person must review the change and restart the server; until then, pass the playbook as text to plan it',
   )
 }

@@ -27,7 +27,7 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   io.out(
     `${runFolder.id} is given up; ${freedHosts === 1 ? '1 host it held is' : `${freedHosts} hosts it held are`} free\n`,
   )
-  for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
+  for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
   const scopeFlags = origin.by === undefined ? formatScopeFlags(getScopeFlags(plan)) : ''
   io.err(`next: runbook plan ${quote(origin.named)}${scopeFlags}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok

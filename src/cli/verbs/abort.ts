@@ -69,7 +69,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
 function describeAbortResult(result: Awaited<ReturnType<typeof abortJob>>): string {
   switch (result?.state) {
     case 'aborted':
-      return 'killed with its process group; its step is in doubt'
+      return 'killed with its process group; its step may be half done (in doubt)'
     case 'ended':
       return `had ended by itself with exit code ${String(result.code)}; nothing was done`
     case 'gone':

@@ -44,7 +44,7 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
   const loaded = await loadValidPlaybook(playbook, io, prune, without, only)
   const validPlaybook = applyMayFail(loaded, args.mayFail ?? saved?.mayFail)
-  // When replanning, do not require the host keys recorded in the saved plan.
+  // The hosts must present the SSH host keys recorded in the saved plan, unless `--replan` was given.
   const pins = args.replan === true ? undefined : saved?.hostKeys
   const paint = args.output === 'json' ? io.errPaint : io.outPaint
   const isReplanned = (currentPlan: SavedPlan): boolean =>
@@ -81,8 +81,8 @@ async function confirmChangedPlan(report: PlanReport, io: Io): Promise<void> {
   if (!io.interactive) {
     throw new Quit(
       'unanswered',
-      'the plan is another one than was saved, and nobody is there to agree to it',
-      'make a new plan and have it looked at; nothing was changed',
+      'the current plan differs from the saved one, and there is no terminal to confirm it on',
+      'make a new plan and have it reviewed; nothing was changed',
     )
   }
   const { name } = report.plan

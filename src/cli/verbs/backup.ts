@@ -35,11 +35,11 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   requireBackupSpec(playbook)
-  const set = args.set ?? generateSetName(io.clock.now())
-  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(set))
+  const setName = args.set ?? generateSetName(io.clock.now())
+  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(setName))
     throw new Quit(
       'usage',
-      `'${set}' is not a valid name for a backup set`,
+      `'${setName}' is not a valid name for a backup set`,
       'letters, digits, dots and dashes, 64 at most',
     )
   const isNew = args.continues === undefined
@@ -47,8 +47,8 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const help = 'the backup is complete anyway, because it needs no data from the skipped hosts'
   const request: PlanRequest = {
     playbook,
-    of: createBackupProducts(playbook, set),
-    by: { verb: 'backup', set },
+    of: createBackupProducts(playbook, setName),
+    by: { verb: 'backup', set: setName },
     // Skip unreachable hosts that no backup step needs, so that a dead swarm worker does not block a nightly backup.
     withoutIdle: true,
     worded: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
@@ -56,8 +56,8 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   }
   const { code, steps } = await planAndRun(request, args, io)
   if (code !== exits.ok || args.dryRun) return code
-  if (isNew && steps === 0) throw createSetNameTakenError(set, 'was made before, as its hosts remember')
-  await pruneBackups(args.file, set, io)
+  if (isNew && steps === 0) throw createSetNameTakenError(setName, 'was made before, according to the hosts')
+  await pruneBackups(args.file, setName, io)
   return code
 }
 
@@ -72,16 +72,16 @@ async function requireUnusedBackupName(setName: string, file: string, io: Io): P
   const { store, sessions } = await openBackups(file, io)
   try {
     if ((await quitOnStoreError(store.folders())).includes(setName))
-      throw createSetNameTakenError(setName, 'is there already')
+      throw createSetNameTakenError(setName, 'already exists')
   } finally {
     await sessions.closeAll()
   }
 }
 
-function createSetNameTakenError(set: string, why: string): Quit {
+function createSetNameTakenError(setName: string, conflict: string): Quit {
   return new Quit(
     'usage',
-    `backup set ${set} ${why}; no backup was made`,
+    `backup set ${setName} ${conflict}; no backup was made`,
     'choose another name, or omit it; continue an unfinished backup with `runbook resume`',
   )
 }
@@ -91,11 +91,11 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
   try {
     const backupSets = await quitOnStoreError(listSetSummaries(opened.store))
     if (args.json) {
-      const sets = backupSets.map(({ name, keptAt, bytes, missing, parts }) => ({
+      const sets = backupSets.map(({ name, keptAt: storedAt, bytes, missing, parts }) => ({
         set: name,
         complete: missing.length === 0,
         missing,
-        ...(keptAt !== undefined && { keptAt }),
+        ...(storedAt !== undefined && { keptAt: storedAt }),
         bytes,
         parts: parts.map(({ part, record }) => ({
           part,
@@ -118,19 +118,19 @@ async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
 }
 
 function formatBackupSet(
-  { name, keptAt, bytes, missing, set }: SetSummary,
+  { name, keptAt: storedAt, bytes, missing, set: manifest }: SetSummary,
   cluster: string,
   maxAgeSeconds: number,
   io: Io,
 ): string {
-  const ageSeconds = keptAt === undefined ? undefined : (io.clock.now() - Date.parse(keptAt)) / 1000
+  const ageSeconds = storedAt === undefined ? undefined : (io.clock.now() - Date.parse(storedAt)) / 1000
   const age = ageSeconds === undefined ? 'age unknown' : `${formatBackupAge(ageSeconds)} old`
   const isTooOld = ageSeconds !== undefined && ageSeconds > maxAgeSeconds
   const completeState = isTooOld ? 'complete, and older than backup.maxAgeHours' : 'complete'
   const state = missing.length > 0 ? `incomplete: ${missing.join('; ')}` : completeState
   const clusterNote =
-    set === undefined || set.cluster === cluster ? '' : `, of ${sanitizeOutput(set.cluster)}`
-  const contents = set === undefined ? '' : ` ${set.parts.join(' ')}${clusterNote}`
+    manifest === undefined || manifest.cluster === cluster ? '' : `, of ${sanitizeOutput(manifest.cluster)}`
+  const contents = manifest === undefined ? '' : ` ${manifest.parts.join(' ')}${clusterNote}`
   return `${name}  ${age}  ${formatBytes(bytes)} ${contents}\n  ${state}\n`
 }
 

@@ -20,7 +20,7 @@ import {
   renderWarnings,
 } from '../ci/comment.ts'
 import { type Forge, isSameCommit, NotAllowed, Unanswered, type CheckResult } from '../ci/forge.ts'
-import { getPushedCommit, detectForge, isFromFork } from '../ci/pullRequest.ts'
+import { getPushedCommit, detectForge, isPullRequestFromFork } from '../ci/pullRequest.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { hasForgeAccounts, parseApprovalRules, RULES_FILE } from '../../workflow/review/approvalRules.ts'
@@ -60,8 +60,9 @@ async function publishComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<n
   try {
     return await upsertComment(args, saved, io)
   } catch (error) {
-    // A missing token is an error, except in pull requests from forks, which never get one.
-    if (!(error instanceof NotAllowed) || (error.exit === 'usage' && !isFromFork(io.env))) throw error
+    // Fail if the API token is missing, unless the pull request is from a fork, where CI jobs never get one.
+    if (!(error instanceof NotAllowed) || (error.exit === 'usage' && !isPullRequestFromFork(io.env)))
+      throw error
     reportMissingPermission('comment', error, io)
     return exits.ok
   }
@@ -76,7 +77,7 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   }
   const forge = detectForge(io)
   const marker = formatHiddenCommentMarker(forge, saved)
-  // Also look for the marker format of older releases, which had no hash suffix.
+  // runbook finds its own comment by a hidden first line. Also try that line in the format of older releases.
   const legacyMarker = formatHiddenCommentMarker(forge, saved, (_, sanitized) => sanitized)
   const existingComment =
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
@@ -118,8 +119,8 @@ function renderComment(
 }
 
 /**
- * True if pull request reviews may approve this plan. This only selects the comment's format; `apply` checks the
- * approvals.
+ * True if this plan can be approved by reviewing its pull request. Used only to choose the format of the pull request
+ * comment.
  */
 function isApprovableByReviews(saved: SavedPlan, io: Io): boolean {
   const file = join(dirname(saved.playbook), RULES_FILE)
@@ -133,10 +134,10 @@ function isApprovableByReviews(saved: SavedPlan, io: Io): boolean {
   )
 }
 
-function hasErrors({ findings, rehearsed }: SavedPlan): boolean {
+function hasErrors({ findings, rehearsed: rehearsal }: SavedPlan): boolean {
   return (
     findings.some(({ finding }) => finding.severity === 'error') ||
-    (rehearsed !== undefined && !isRehearsalClean(rehearsed))
+    (rehearsal !== undefined && !isRehearsalClean(rehearsal))
   )
 }
 
@@ -151,7 +152,7 @@ async function createCommentOnce(forge: Forge, marker: string, body: string): Pr
 }
 
 function reportMissingPermission(postKind: string, { message }: NotAllowed, io: Io): void {
-  const text = `no ${postKind} was written, which this job may not do: ${message}`
+  const text = `no ${postKind} was written, because this CI job lacks permission: ${message}`
   if (io.env['GITHUB_ACTIONS'] === 'true') writeNotice(text, io)
   else io.err(`${text}\n`)
 }
@@ -216,7 +217,7 @@ function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): MarkdownO
     saved: args.plan.split('/').at(-1) ?? args.plan,
     ...(saved.seen !== undefined && { age: formatAge(saved.seen.at, io.clock.now()) }),
     ...(previous !== undefined && { previous: previous.plan }),
-    ...(base !== undefined && { drift: findDriftSteps(saved, base) }),
+    ...(base !== undefined && { drift: findStepsAlsoPendingOnBase(saved, base) }),
     ...(link !== undefined && { link }),
   }
 }
@@ -227,8 +228,8 @@ function findJobSummaryUrl(env: Io['env']): string | undefined {
   return server && repository && run ? `${server}/${repository}/actions/runs/${run}` : undefined
 }
 
-/** Returns the steps that the base branch would run too. These are caused by drift, not by the pull request. */
-function findDriftSteps(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
+/** Returns the steps that are also pending on the base branch, meaning that the pull request did not cause them. */
+function findStepsAlsoPendingOnBase(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
   const baseDigests = new Map(listPendingSteps(getPlanReport(base)).map(step => [step.id, digest(step)]))
   return listPendingSteps(getPlanReport(saved))
     .filter(step => baseDigests.get(step.id) === digest(step))

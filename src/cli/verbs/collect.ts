@@ -11,8 +11,8 @@ export interface CollectArgs extends RunArgs {
 }
 
 /**
- * Runs garbage collection on the open-source registry. A failed run is rolled back automatically, so that an unattended
- * run does not leave the registry read-only.
+ * Runs garbage collection on the open-source registry. If the collection fails, it is rolled back so that the registry
+ * does not stay read-only.
  */
 export async function collect(args: CollectArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)

@@ -5,8 +5,8 @@ import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 /**
- * Shell completion scripts. Each script calls runbook with the command line in RUNBOOK_COMPLETE and reads one
- * "word<TAB>description" per line. Patterns such as '*.yml' are expanded by the shell.
+ * Tab completion scripts, by shell. Each script passes the command line to runbook in the environment variable
+ * RUNBOOK_COMPLETE, and reads back one candidate per line.
  */
 const COMPLETION_SCRIPTS = {
   bash: `# runbook in bash: eval "$(runbook completion bash)"

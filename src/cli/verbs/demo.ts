@@ -66,7 +66,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
       `${Object.keys(topology.hosts).length} bare hosts, pretended, behind real SSH; time runs ${SPEED_FACTOR} times as fast`,
     )
     printHeading(`runbook plan ${file}`)
-    expectExit(
+    requireDemoExitCode(
       await plan(
         { file, format: 'text', offline: false, detailedExitcode: false },
         { ...demoIo, page: demoIo.out },
@@ -74,13 +74,13 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
       exits.ok,
     )
     printHeading(`runbook apply ${file}   (one vendor command is made to fail)`)
-    expectExit(await apply(applyArgs, demoIo), exits.failed)
+    requireDemoExitCode(await apply(applyArgs, demoIo), exits.failed)
     printHeading('runbook resume   (goes on; nothing is done twice)')
-    expectExit(await resume(runArgs, demoIo), exits.ok)
+    requireDemoExitCode(await resume(runArgs, demoIo), exits.ok)
     printHeading(`runbook apply ${file}   (again)`)
-    expectExit(await apply(applyArgs, demoIo), exits.ok)
+    requireDemoExitCode(await apply(applyArgs, demoIo), exits.ok)
     printHeading(`runbook status ${file}`)
-    expectExit(await status({ file, json: false }, demoIo), exits.ok)
+    requireDemoExitCode(await status({ file, json: false }, demoIo), exits.ok)
     const where =
       args.keep === undefined ? 'nothing is left behind' : `playbook and journals are in ${folder}`
     printHeading(`That was ${formatDuration((performance.now() - startedMs) / 1000)} of your time; ${where}`)
@@ -91,11 +91,11 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   }
 }
 
-function expectExit(actual: number, expected: number): void {
+function requireDemoExitCode(actual: number, expected: number): void {
   if (actual === exits.interrupted || actual === exits.terminated)
     throw new Quit('interrupted', 'the demonstration was stopped')
   if (actual !== expected)
-    throw new Error(`the demonstration went another way than its story: exit ${actual}, expected ${expected}`)
+    throw new Error(`a command of the demonstration ended unexpectedly: exit ${actual}, expected ${expected}`)
 }
 
 function failFirstMatchingCommand(connect: Connect, command: RegExp): Connect {

@@ -68,7 +68,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   }
   const drillFolder = createDrillFolder(resolve(io.cwd, args.drillsDir), record, io.clock.now())
   return executeDrill(loaded, drillFolder, undefined, args, io).catch((error: unknown) =>
-    rethrowWithJournalAdvice(error, loaded, drillFolder.id),
+    rethrowWithHelpIfJournalUnwritable(error, loaded, drillFolder.id),
   )
 }
 
@@ -85,7 +85,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
     throw new Quit(
       'refused',
       `${at.id} was aborted on purpose, so it cannot be resumed`,
-      // A drill that was killed while aborting may have left injected faults active, so suggest undoing those first.
+      // If injected faults may still be active on the hosts, first suggest `runbook drill stop` to undo them.
       `${state.ended === undefined || state.faults.length > 0 ? `runbook drill stop ${record.file} undoes what is still on; then ` : ''}runbook recover ${record.playbook} says what is left to repair; runbook drill run ${record.file} begins anew`,
     )
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
@@ -108,7 +108,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   try {
     return await executeDrill(loaded, at, past, args, io)
   } catch (error) {
-    if (!(error instanceof DrillContinuedElsewhere)) rethrowWithJournalAdvice(error, loaded, at.id)
+    if (!(error instanceof DrillContinuedElsewhere)) rethrowWithHelpIfJournalUnwritable(error, loaded, at.id)
     return drillResume({ ...args, drill: at.id }, io)
   }
 }
@@ -120,7 +120,7 @@ class DrillContinuedElsewhere extends Quit {
   }
 }
 
-/** Makes the user name the drill to resume if another cluster also has an unfinished drill, since drills break hosts. */
+/** Throws if other clusters also have unfinished drills, because resuming the wrong drill would break hosts. */
 function requireUnambiguousDrill(
   newest: Pick<SavedDrill, 'at' | 'record'>,
   drills: readonly SavedDrill[],
@@ -137,7 +137,11 @@ function requireUnambiguousDrill(
   )
 }
 
-function rethrowWithJournalAdvice(error: unknown, { drill, path }: ValidDrill, drillId: string): never {
+function rethrowWithHelpIfJournalUnwritable(
+  error: unknown,
+  { drill, path }: ValidDrill,
+  drillId: string,
+): never {
   if (!(error instanceof JournalWriteError)) throw error
   const help = affectsRealHosts(drill)
     ? `runbook drill stop ${quote(path)} undoes the active faults; or free some disk space, then runbook drill resume ${drillId}`

@@ -33,7 +33,7 @@ export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, i
   for (const { id, title } of record.drill.phases)
     io.out(`  ${state.done.has(id) ? 'done' : 'open'}  ${id}: ${title}\n`)
   for (const { fault, host } of state.faults) io.out(`  fault on: ${fault} on ${host}\n`)
-  // If the process was killed during a fault phase, faults may be active without a journal entry.
+  // A drill that was killed while injecting faults may have left faults active that its journal does not list.
   const last = past.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
   const isInFaultPhase =
     last?.kind === 'phase-started' &&
@@ -145,7 +145,7 @@ export function drillHistory(
 
 function describeObjectives({ outcome, passed }: DrillReport): string {
   if (outcome === 'not ended') return 'open'
-  return passed === null ? 'not told' : passed ? 'passed' : 'MISSED'
+  return passed === null ? 'unknown' : passed ? 'passed' : 'MISSED'
 }
 
 function formatTrend(now: number | null, before: number | null | undefined): string {

@@ -17,8 +17,8 @@ import { fetchSecrets, listSecretReferences } from '../../workflow/reach/secrets
 import { connectWorld } from '../../workflow/reach/connect.ts'
 
 /**
- * Emergency stop: undoes all active drill faults on every host. Needs no journal, lock or confirmation, and works while
- * a drill runs. Faults on unreachable hosts are undone by their own timers.
+ * Emergency stop for a drill: undoes the injected faults on all hosts, even while the drill is running. An unreachable
+ * host undoes its faults by itself, when a local timer expires.
  */
 export async function drillStop(args: { readonly file: string }, io: Io): Promise<number> {
   const parsedDrill = loadDrill(resolve(io.cwd, args.file))

@@ -37,9 +37,8 @@ export interface ExecArgs {
 type HostResult = Exit | Unreachable
 
 /**
- * Runs a command on the selected hosts. The hosts are locked only with `--write`; otherwise the command is trusted to
- * be read-only.
- * @returns the highest exit code, 11 if a host was unreachable, or 17 if an outcome is unknown
+ * Runs a shell command on the selected hosts. Locks the hosts only if `--write` was given.
+ * @returns the command's highest exit code, 11 if a host was unreachable, or 17 if an exit code is unknown
  */
 export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const command = args['--'] ?? []
@@ -154,7 +153,7 @@ async function runOnEachHost(
   return new Map(results)
 }
 
-/** Runs the command as read-only: takes no lock and leaves no job record on the host. */
+/** Runs a user's read-only command on each host, without locking the host or recording the command there. */
 function runReadOnlyCommand(
   argv: readonly string[],
   hosts: readonly HostName[],
@@ -168,7 +167,7 @@ function runReadOnlyCommand(
   )
 }
 
-/** Runs the command as a named job, which survives a lost connection. */
+/** Runs a user's command on each host as a background job, which keeps running if the SSH connection is lost. */
 function runWritingCommand(
   argv: readonly string[],
   hosts: readonly HostName[],

@@ -36,10 +36,11 @@ function renderCodePage(page: RulePage, width: number): string {
 }
 
 function renderAcceptHelp({ code, severity, acceptable }: RulePage, width: number): string {
-  if (severity === 'note') return wrapParagraphs('It is a note: there is nothing to accept.', width)
-  if (acceptable !== true) return wrapParagraphs('It cannot be accepted.', width)
+  if (severity === 'note')
+    return wrapParagraphs('This finding is only a note, so it needs no `accept` entry.', width)
+  if (acceptable !== true) return wrapParagraphs('This finding cannot be waived with `accept`.', width)
   const instruction = 'If this is intended, accept the finding in the playbook, with your reason:'
-  return `${wrapParagraphs(instruction, width)}\n\naccept:\n  - code: ${code}\n    reason: why it is right here`
+  return `${wrapParagraphs(instruction, width)}\n\naccept:\n  - code: ${code}\n    reason: why this is intended`
 }
 
 /** Lists the sources one per line, unwrapped so that URLs stay clickable. */
@@ -51,7 +52,7 @@ function renderStepKindPage({ kind, title, when, does, care, sources }: KindPage
   const paragraphs = [`${kind}: ${title}`, `When: ${when}`, does, `Care: ${care}`].map(paragraph =>
     wrapParagraphs(paragraph, width),
   )
-  const exampleSteps = planExampleSteps().filter(step => step.kind === kind)
+  const exampleSteps = planExamplePlaybookSteps().filter(step => step.kind === kind)
   const example = exampleSteps.slice(0, 1).map(step => renderExampleStep(step, exampleSteps.length, width))
   return `${[...paragraphs, ...example].join('\n\n')}\n${renderSources(sources)}`
 }
@@ -90,7 +91,7 @@ function renderProbeCommand(fact: Fact, width: number): string {
       .map(line => `  ${line}\n`)
       .join('')
   } catch {
-    return '  a command that depends on what is asked for\n'
+    return '  (the command depends on the arguments of the fact)\n'
   }
 }
 
@@ -102,7 +103,7 @@ function wrapParagraphs(content: string, width: number, indent = 0): string {
     .trimStart()
 }
 
-function planExampleSteps(): readonly Step[] {
+function planExamplePlaybookSteps(): readonly Step[] {
   const { topology, digest } = loadPlaybook(join(findExamplesFolder(), 'dtr-ha.yml'))
   return topology === undefined || digest === undefined
     ? []
@@ -117,7 +118,7 @@ function createUnknownTopicError(topic: string): Quit {
   ])
   return new Quit(
     'usage',
-    `nothing is called '${topic}'`,
+    `there is no help page for '${topic}'`,
     closestMatch === undefined
       ? 'a code like RB0101, a kind of step like dtr.join, or a fact like docker.node'
       : `did you mean '${closestMatch}'?`,

@@ -87,7 +87,7 @@ function importChaosExperiment(text: string, args: ImportArgs, io: Io): number {
   const imported = importExperiment(text, { cluster, file: basename(args.file) })
   if ('message' in imported)
     throw new Quit('invalid', `${args.file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
-  const headerComment = `# Translated from ${JSON.stringify(basename(args.file))} by runbook import. TODO: where a fault does the like, let it, with its undo armed on the host.\n`
+  const headerComment = `# Translated from ${JSON.stringify(basename(args.file))} by runbook import. TODO: replace manual steps with built-in faults where possible; hosts undo those by themselves.\n`
   writeOutputFile(outputFile, `${headerComment}${stringify(imported.drill, { lineWidth: 0 })}`, io)
   printImportReport(args.file, imported.said, io)
   const { diagnostics } = loadDrill(path)
@@ -102,19 +102,19 @@ function printImportReport(
   io: Io,
   noun = 'values',
 ): void {
-  const count = (became: ImportReportEntry['became']): number =>
-    entries.filter(entry => entry.became === became).length
+  const count = (outcome: ImportReportEntry['became']): number =>
+    entries.filter(entry => entry.became === outcome).length
   for (const entry of entries) if (entry.became !== 'carried') io.out(formatReportEntry(file, entry))
   io.out(
-    `${entries.length} ${noun}: ${count('carried')} carried over, ${count('changed')} in other words, ${count('left')} not carried over\n`,
+    `${entries.length} ${noun}: ${count('carried')} carried over, ${count('changed')} converted, ${count('left')} not carried over\n`,
   )
 }
 
 function formatReportEntry(
   importedFile: string,
-  { file = importedFile, line, at, became, text }: ImportReportEntry,
+  { file = importedFile, line, at: keyPath, became: outcome, text }: ImportReportEntry,
 ): string {
-  return `${file}:${line}: ${sanitizeOutput(at)}: ${became === 'left' ? 'not carried over' : 'in other words'}: ${sanitizeOutput(text)}\n`
+  return `${file}:${line}: ${sanitizeOutput(keyPath)}: ${outcome === 'left' ? 'not carried over' : 'converted'}: ${sanitizeOutput(text)}\n`
 }
 
 function printDiagnostics(diagnostics: readonly Diagnostic[], file: string, io: Io): void {

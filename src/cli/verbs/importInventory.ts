@@ -56,7 +56,9 @@ export function readInventoryWithVars(
   const inventory = YAML_START.test(text) ? readYamlInventory(text) : parseIniInventory(text)
   if ('message' in inventory) return inventory
   const mergeVars = (varsFolder: string, names: readonly string[]): ReadonlyMap<string, InventoryValues> => {
-    const perFolder = [...new Set(folders)].map(folder => readVarsByName(varsFolder, names, folder))
+    const perFolder = [...new Set(folders)].map(folder =>
+      readAnsibleGroupOrHostVars(varsFolder, names, folder),
+    )
     return new Map(names.map(name => [name, new Map(perFolder.flatMap(vars => [...(vars.get(name) ?? [])]))]))
   }
   return {
@@ -69,7 +71,7 @@ export function readInventoryWithVars(
 }
 
 /** Reads each Ansible group's or host's variables from NAME (a file or folder), NAME.yml, NAME.yaml or NAME.json. */
-function readVarsByName(
+function readAnsibleGroupOrHostVars(
   varsFolder: string,
   names: Iterable<string>,
   base: string,
@@ -101,7 +103,7 @@ function listVarsFiles(folder: string): readonly string[] {
 }
 
 function readVarsFile(path: string, displayPath: string): InventoryValues {
-  const text = readTextOrQuit(path, 'make it readable, or take it away')
+  const text = readTextOrQuit(path, 'make the file readable, or remove it')
   const values = parseVarsFile(text, displayPath)
   if ('message' in values) throw new Quit('invalid', `${displayPath}:${values.line}: ${values.message}`)
   return values

@@ -58,7 +58,9 @@ export function importAnsiblePlaybook(
 function listIgnoredSettings(folder: string): readonly string[] {
   return ['ansible_managed', 'hash_behaviour', 'jinja2_native', 'private_role_vars', 'become_user']
     .filter(name => readAnsibleConfigSetting(folder, name) !== undefined)
-    .map(name => `TODO '${name}' in ansible.cfg is not followed: the steps do what Ansible does without it.`)
+    .map(
+      name => `TODO '${name}' in ansible.cfg is ignored: the imported steps use Ansible's default behaviour.`,
+    )
 }
 
 function existsWithOtherContent(path: string, text: string): boolean {
@@ -97,7 +99,7 @@ export function writeTemplates(templates: ReadonlyMap<string, string>, folder: s
   for (const [name, text] of templates) {
     mkdirSync(dirname(join(folder, name)), { recursive: true })
     writeFileSync(join(folder, name), text)
-    io.out(`${name}: a template\n`)
+    io.out(`wrote template ${name}\n`)
   }
 }
 

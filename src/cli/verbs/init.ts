@@ -87,9 +87,9 @@ export function writeDraft(draft: Draft, out: string, io: Io): void {
   }
   const todos = draft.remarks.filter(remark => remark.todo)
   io.out(
-    `${basename(out)}: ${pluralize(Object.keys(draft.playbook.hosts).length, 'host')}, ${pluralize(todos.length, 'thing')} to look at\n`,
+    `${basename(out)}: ${pluralize(Object.keys(draft.playbook.hosts).length, 'host')}, ${pluralize(todos.length, 'TODO')} to review\n`,
   )
-  // TODOs that come from a line of an imported file are printed by the import report instead, with their line numbers.
+  // Skip TODOs that refer to a line of an imported file, because the import report prints those.
   for (const { path: keyPath, text } of todos.filter(({ original }) => original === undefined))
     io.out(`  TODO ${keyPath.join('.')}: ${sanitizeOutput(text)}\n`)
 }
@@ -147,7 +147,11 @@ function parseBalancerList(text: string): { readonly [name: string]: string } {
   const pairs = text.split(',').map((part): [string, string] => {
     const [, name, address] = /^([A-Za-z0-9][A-Za-z0-9.-]*)=([A-Za-z0-9][A-Za-z0-9.:-]*)$/.exec(part) ?? []
     if (name === undefined || address === undefined)
-      throw new Quit('usage', `'${part}' is no balancer`, '--balancer lb1=198.51.100.10,lb2=198.51.100.11')
+      throw new Quit(
+        'usage',
+        `'${part}' is not a load balancer in the form NAME=ADDRESS`,
+        '--balancer lb1=198.51.100.10,lb2=198.51.100.11',
+      )
     return [name, address]
   })
   return Object.fromEntries(pairs)

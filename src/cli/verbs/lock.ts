@@ -89,7 +89,7 @@ async function freezeHosts(
   return exits.ok
 }
 
-/** `lock release` only lifts a change freeze on the hosts, while `lock break` also removes the locks held by runs. */
+/** Unlocks hosts. 'release' removes only manual locks (change freezes); 'break' also removes the locks of runs. */
 async function endLocks(
   what: 'release' | 'break',
   leases: readonly HostLease[],
@@ -119,7 +119,7 @@ async function endLocks(
       await endLease(lease, sessions, how, audit)
       continue
     }
-    // Take over the lock first, so that the old holder cannot start anything, then release it.
+    // Take over the host's lock before releasing it, so that the previous holder cannot start more commands.
     const newHolder: Holder = { ...holder, state: 'held', ...identifyController(io.env), since: at, ...why }
     const taken = await takeLease([host], sessions, newHolder, {
       nonce: newNonce(),

@@ -9,15 +9,16 @@ export async function mcp(
   args: { readonly file: string; readonly more?: readonly string[] },
   io: Io,
 ): Promise<number> {
-  const served: ServedPlaybook[] = []
+  const servedPlaybooks: ServedPlaybook[] = []
   for (const file of [args.file, ...(args.more ?? [])]) {
     const { path, digest } = await loadValidPlaybook(file, io)
-    served.push({ file, path, digest })
+    servedPlaybooks.push({ file, path, digest })
   }
   const transport = new StdioServerTransport()
   // The transport does not close by itself when the client closes stdin.
   process.stdin.once('end', () => void transport.close())
-  for (const { file, digest } of served) io.err(`serving ${file} (${digest.slice(0, 12)}), read-only\n`)
-  await serveMcp(served, io, transport)
+  for (const { file, digest } of servedPlaybooks)
+    io.err(`serving ${file} (${digest.slice(0, 12)}), read-only\n`)
+  await serveMcp(servedPlaybooks, io, transport)
   return exits.ok
 }

@@ -24,9 +24,9 @@ import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 export interface MigrateArgs extends RunArgs, MigrationOptions, ClientsArgs {
-  /** Path of DTR's playbook. With `--from`, the path of the open-source registry's playbook. */
+  /** Path of the playbook that describes DTR or, with `--from`, the open-source registry. */
   readonly file: string
-  /** The URL of a registry, or the playbook of the open registry. */
+  /** Destination of the migration: a registry URL, or the path of a playbook for the open-source registry. */
   readonly to?: string
   /** The URL of a registry. */
   readonly from?: string
@@ -47,7 +47,7 @@ const EXCLUSIVE_FLAGS = [
   ['json', 'exportSettings', 'importSettings'],
 ] as const
 
-/** Moves images, settings and clients out of DTR, or images into the open registry. */
+/** Migrates DTR's images, settings and clients to another registry, or copies images into the open-source registry. */
 export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
   requireConsistentFlags(args)
@@ -92,21 +92,21 @@ function requireConsistentFlags(args: MigrateArgs): void {
     if (given.length > 1)
       throw new Quit('usage', `${given.join(' and ')} cannot be combined`, 'give only one of them')
   }
-  const stray = (['out', 'since', 'kubectlOn'] as const).find(name => args[name] !== undefined)
-  if (stray !== undefined && args.clients !== true)
-    throw new Quit('usage', `${formatFlagName(stray)} needs --clients`)
+  const clientsOnlyFlag = (['out', 'since', 'kubectlOn'] as const).find(name => args[name] !== undefined)
+  if (clientsOnlyFlag !== undefined && args.clients !== true)
+    throw new Quit('usage', `${formatFlagName(clientsOnlyFlag)} needs --clients`)
 }
 
 async function copyFromDtr(destination: Destination, args: MigrateArgs, io: Io): Promise<number> {
   const { dtrPlaybook, target, selection, openRegistry } = destination
   const into = await accessRegistry(target, dtrPlaybook, io)
-  const { dtr, used } = await accessDtr(dtrPlaybook, destination.products('copy'), io)
+  const { dtr, used: imagesInUse } = await accessDtr(dtrPlaybook, destination.products('copy'), io)
   const data = await quitOnRegistryError(listUnmigratedData(dtr, io.clock))
-  const text = describeUnmigratedData(data, used, openRegistry?.spec)
-  return compareAndCopy({ copy: dtr, into, also: used ?? [], ...selection }, { data, text }, args, io)
+  const text = describeUnmigratedData(data, imagesInUse, openRegistry?.spec)
+  return compareAndCopy({ copy: dtr, into, also: imagesInUse ?? [], ...selection }, { data, text }, args, io)
 }
 
-/** Copies from any registry into the open registry, or back. This changes no host, so it needs neither plan nor lock. */
+/** Copies images between any registry and the open-source registry. Needs no plan or lock, as it reconfigures no host. */
 async function takeOverFrom(
   from: string,
   playbook: ValidPlaybook,

@@ -39,9 +39,9 @@ export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
   readonly after?: string
   /** Also runs the plan on simulated hosts with injected failures. */
   readonly rehearse?: boolean
-  /** Maximum number of single failures to inject. Zero means all. */
+  /** Maximum number of simulated runs with one injected failure. Zero means that every possible failure is tried. */
   readonly faults?: number
-  /** Number of simulated runs with two failures, the second of which hits the resumed run. */
+  /** Number of simulated runs with two injected failures: one in the first attempt, and one after resuming. */
   readonly pairs?: number
   readonly seed?: number
   readonly out?: string
@@ -81,11 +81,11 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
   return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
 }
 
-function suggestNextCommand(args: PlanArgs, { level }: SavedPlan): string {
+function suggestNextCommand(args: PlanArgs, { level: planSource }: SavedPlan): string {
   const playbook = `${quote(args.file)}${formatScopeFlags(args)}`
   if (args.out === undefined) return `runbook apply ${playbook}`
   // `apply` refuses an offline plan, so the plan has to be made again from the hosts.
-  if (level === 'offline') return `runbook plan ${playbook} -o ${quote(args.out)}`
+  if (planSource === 'offline') return `runbook plan ${playbook} -o ${quote(args.out)}`
   // The saved plan file records flags such as `--only`, so the suggested command does not repeat them.
   return `runbook apply ${quote(args.out)}`
 }

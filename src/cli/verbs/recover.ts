@@ -24,7 +24,7 @@ import { formatScopeFlags } from '../nextFlags.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {
-  /** Name of a recovery recipe, or a playbook path to list the recipes that apply. */
+  /** Name of the recovery procedure to run. If this is a playbook path, the procedures are only listed. */
   readonly scenario: string
   readonly file?: string
   /** Comma-separated hosts and sites that are lost. */
@@ -38,7 +38,7 @@ export interface RecoverArgs extends RunArgs {
   readonly approvalsFrom?: string
 }
 
-/** Runs the named recovery recipe. Without a recipe, lists the recipes and marks those that match the hosts' state. */
+/** Runs the named recovery procedure. If none is named, lists the procedures and marks those that fit the failure. */
 export async function recover(args: RecoverArgs, io: Io): Promise<number> {
   const recipe = findRecipeByName(args.scenario)
   if (args.file === undefined) {
@@ -78,7 +78,7 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
   )
 }
 
-/** Lists the recovery recipes and marks those that apply, treating unreachable hosts as lost. */
+/** Prints all recovery procedures and marks those that fit the cluster's state. Unreachable hosts count as lost. */
 async function listRecipes(file: string, without: string | undefined, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(file, io, false, without)
   const { seen, sessions } = await readHosts(playbook, products, 'look', io)
@@ -119,7 +119,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
   const playbook = await loadValidPlaybook(file, io, false, without)
-  // Lost hosts rejoin through a separate recovery procedure, so suggest that instead of running this one again.
+  // Bringing lost hosts back needs a different recovery procedure, so point the user to the list of procedures.
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
   const request: PlanRequest = {
     playbook,
@@ -134,7 +134,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     },
     agree(report, now) {
       requireApprovals({ ...args, file }, file, now, io)
-      // A saved plan or a resumed run has already been reviewed.
+      // `--yes` is enough for a saved plan or a resumed run, because the user has already reviewed that plan.
       const isReviewed = saved !== undefined || args.continues !== undefined
       if (args.yes && isReviewed) return undefined
       const irreversibleCount = countIrreversible(report)

@@ -27,7 +27,7 @@ export interface RehearseArgs {
   readonly out?: string
 }
 
-/** Default number of simulated runs with two injected failures. Drills get fewer, because each takes a second or more. */
+/** Default number of simulated runs with two injected failures. Lower for drills, which are slow to simulate. */
 const DEFAULT_PAIRS = { plan: 40, drill: 10 } as const
 const DRILL_FAULTS = 40
 
@@ -80,7 +80,7 @@ function formatRehearsalText(rehearsed: RehearsalResult): string {
 }
 
 function formatRehearsalMarkdown(rehearsal: RehearsalResult): string {
-  const stuckFaultList = rehearsal.stuck.map(fault => `\n- ${escapeMarkdown(fault)}`).join('')
+  const unrecoverableFailureList = rehearsal.stuck.map(failure => `\n- ${escapeMarkdown(failure)}`).join('')
   const summary = `## With failures\n\n${escapeMarkdown(summarizeRehearsal(rehearsal))}\n`
-  return stuckFaultList === '' ? summary : `${summary}${stuckFaultList}\n`
+  return unrecoverableFailureList === '' ? summary : `${summary}${unrecoverableFailureList}\n`
 }

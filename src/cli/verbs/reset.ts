@@ -19,14 +19,14 @@ export async function reset(args: ResetArgs, io: Io): Promise<number> {
   if (!canReset(playbook.topology))
     throw new Quit(
       'usage',
-      `${args.file} declares neither UCP nor a swarm nor a registry: there is nothing to take away`,
+      `${args.file} declares no UCP, swarm or registry, so there is nothing to uninstall`,
     )
   // All hosts must be reachable, because a skipped host would stay a member of the deleted swarm.
   const request: PlanRequest = {
     playbook,
     of: resetProducts,
     by: { verb: 'reset' },
-    agree: report => requireClusterName(report, `All of ${name} goes, and nothing undoes it`, args, io),
+    agree: report => requireClusterName(report, `This removes all of ${name} and cannot be undone`, args, io),
   }
   return (await planAndRun(request, args, io)).code
 }

@@ -36,7 +36,7 @@ import type { OnFailure } from '../../workflow/terminal/options.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
 
 export interface ResumeArgs extends DisplayFlags {
-  /** The run id. Holds the step id instead in `resume STEP --assume …`, and the playbook path with `--from-host`. */
+  /** Id of the run to resume. With `--assume` this argument may be a step id, and with `--from-host` a playbook path. */
   readonly run?: string
   readonly step?: string
   /** Outcome to assume for an interrupted step: 'done' or 'not-done', optionally prefixed with 'STEP='. */
@@ -70,17 +70,18 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   const last = past.events.at(-1)
   if (last?.kind === 'run-ended' && last.outcome === 'done') {
-    // Release locks on hosts that were unreachable when the run ended.
+    // The run is finished, but hosts that were unreachable when it ended are still locked. Unlock them now.
     const { freed, untold: unreachable } = await releaseRun(storedRun, 'ok', io)
     const print = args.output === 'json' ? io.err : io.out
     print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still held are free: ${freed}`}\n`)
-    for (const failure of unreachable) io.err(`${failure.host} could not be told\n`)
+    for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
     io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
     return exits.ok
   }
   const isEdited = await hasPlaybookChanged(storedRun, io)
   const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !hasUnresolvedSteps(storedRun)
-  // Only a failed `apply` is refused after a playbook edit. Other commands may be impossible to plan again halfway.
+  // Refuse to resume a failed `apply` if the playbook was edited since. Runs of other commands, such as `recover`, may
+  // still resume, because a new plan may be impossible once they are half done.
   if (isEdited && hasFailed && origin.by === undefined) return refuseToResumeOutdatedPlan(storedRun, io)
   await requireImagesNotLost(storedRun, io)
   await loadToolsToRun(plan)
@@ -141,7 +142,7 @@ async function refuseToResumeOutdatedPlan(storedRun: StoredRun, io: Io): Promise
   throw new Quit(
     'stale',
     `${describeEdit(storedRun)}, and a resume would repeat the old plan`,
-    `nothing was changed. To resume the old plan, undo the edit. To carry out the new text:\nnext: ${applyCommand}`,
+    `nothing was changed. To resume the old plan, undo the edit. To apply the edited playbook:\nnext: ${applyCommand}`,
   )
 }
 
@@ -150,7 +151,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   const isInOriginalFolder = resolvePath(io.cwd, origin.named) === origin.playbook
   const { by } = origin
   const yes = args.yes === true
-  // Suggest `resume --yes` rather than the original command, which the stopped run's host locks would block.
+  // Without a terminal, suggest `resume --yes`. Repeating the original command would fail on the locked hosts.
   if (!yes && !io.interactive && by?.verb !== 'backup')
     throw new Quit(
       'usage',
@@ -173,7 +174,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   const scopeFlags = getScopeFlags(plan)
   // The user already confirmed the cluster's name when the run started.
   const confirmation = yes && { yesName: plan.name }
-  // A half-finished recovery or backup may no longer meet its own preconditions, and its locks block other commands.
+  // If a half-finished recovery or backup cannot be planned again, advise abandoning the run to unlock its hosts.
   const adviseAbandon = (verb: string) => (error: unknown) => {
     if (!(error instanceof Quit) || error.exit !== 'refused') throw error
     const next = `runbook abandon ${at.id}, then runbook ${verb} ${common.file} says what is left to do\nnext: runbook abandon ${at.id}`

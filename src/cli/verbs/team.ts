@@ -64,7 +64,7 @@ export async function withdraw(args: ChangeArgs & { readonly as?: string }, io: 
       throw new Quit(
         'usage',
         `${args.change} cannot be withdrawn any more: it is ${stage}`,
-        'a run is ended by runbook abort, and undone by runbook rollback',
+        'to stop its run, use runbook abort; to undo it, use runbook rollback',
       )
     await client.tell(args.change, { kind: 'withdrawn', by: args.as ?? localUserName() })
     io.out(`${args.change} is withdrawn\n`)

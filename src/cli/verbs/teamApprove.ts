@@ -17,7 +17,7 @@ interface ApproveArgs {
   readonly database?: string
   readonly key?: string
   readonly as?: string
-  /** The digest of the plan that the approver has read, or a prefix of that digest. */
+  /** Hash (or hash prefix) of the plan that the approver has read. */
   readonly digest?: string
 }
 

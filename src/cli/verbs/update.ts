@@ -25,7 +25,7 @@ export interface UpdateArgs {
   readonly locked: boolean
 }
 
-/** Fetches the step files that playbooks use from git, pins them, and shows how the plans change. Contacts no host. */
+/** Downloads the step files that playbooks include from git, and records their commits in runbook.lock. */
 export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io): Promise<number> {
   if (dryRun && locked)
     throw new Quit('usage', '--dry-run and --locked cannot be combined', 'leave one of them out')
@@ -45,11 +45,11 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   const oldPins = loadPins(folder)
   const fetched = pinSources(playbooks, source => fetchCheckout(folder, source, source.version, io))
   const allPlaybooks = [...new Set([...playbooks, ...listPlaybooks(folder)])]
-  const pins = [...fetched, ...listPinsToKeep(oldPins, fetched, allPlaybooks)]
+  const pins = [...fetched, ...listLockEntriesToKeep(oldPins, fetched, allPlaybooks)]
   if (fetched.length === 0) io.out('no steps come from git\n')
   const previous = fetched.flatMap(pin => {
-    const old = findPreviousPin(pin, oldPins, pins)
-    io.out(`${describePin(pin)}${describePinChange(pin, old)}\n`)
+    const old = findReplacedLockEntry(pin, oldPins, pins)
+    io.out(`${describePin(pin)}${describeLockEntryChange(pin, old)}\n`)
     return old === undefined ? [] : [{ ...old, version: pin.version }]
   })
   const changed = fetched.filter(
@@ -85,8 +85,8 @@ function listPlaybooks(folder: string): readonly string[] {
   })
 }
 
-/** Returns the lock file entries that this update did not fetch but that another playbook in the folder may still use. */
-function listPinsToKeep(
+/** Returns the old entries of runbook.lock to keep, because other playbooks in the folder may still need them. */
+function listLockEntriesToKeep(
   oldPins: readonly Pin[],
   fetchedPins: readonly Pin[],
   playbooks: readonly string[],
@@ -94,12 +94,12 @@ function listPinsToKeep(
   const unfetchedPins = oldPins.filter(old => !fetchedPins.some(pin => isSameSource(pin, old)))
   const sourcesPerPlaybook = playbooks.map(path => listGitSources(path, [...fetchedPins, ...unfetchedPins]))
   const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))
-  // A Git repository that was not fetched may include further repositories, so in that case keep every old pin.
+  // Keep the old entries if any playbook uses a repository that was not fetched, since it may include others.
   return sourcesPerPlaybook.every(sources => sources?.every(isFetched)) ? [] : unfetchedPins
 }
 
-/** Finds the lock file entry that a newly fetched pin replaces, preferring one with the same version. */
-function findPreviousPin(pin: Pin, oldPins: readonly Pin[], pins: readonly Pin[]): Pin | undefined {
+/** Finds the old runbook.lock entry that a new entry replaces. Prefers an entry with the same tag or branch. */
+function findReplacedLockEntry(pin: Pin, oldPins: readonly Pin[], pins: readonly Pin[]): Pin | undefined {
   const oldPinsOfRepository = oldPins.filter(({ git }) => git === pin.git)
   return (
     oldPinsOfRepository.find(old => isSameSource(old, pin)) ??
@@ -112,15 +112,15 @@ function describePin({ git, version, commit }: Pin): string {
   return `${git} ${version}: ${commit.slice(0, 12)}`
 }
 
-function describePinChange(pin: Pin, old: Pin | undefined): string {
+function describeLockEntryChange(pin: Pin, old: Pin | undefined): string {
   if (old === undefined) return ', new'
   if (old.version !== pin.version) return `, was ${old.version} at ${old.commit.slice(0, 12)}`
   return old.commit === pin.commit
     ? ', unchanged'
-    : `, MOVED in the repository from ${old.commit.slice(0, 12)}`
+    : `, MOVED in the repository, previously at ${old.commit.slice(0, 12)}`
 }
 
-/** The old checkout of shared steps is needed only to compare plans, so a deleted commit does not stop the update. */
+/** Downloads the previously locked commit to compare plans with. Only warns on failure, as the update can go on. */
 function restoreCheckoutOrWarn(folder: string, pin: Pin, io: Io): void {
   try {
     restoreCheckout(folder, pin, io)

@@ -6,7 +6,7 @@ import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { DrillState } from './state.ts'
 import type { Sessions, World } from '../../run/world.ts'
 
-/** What the canaries need. Canaries are test clients that push to and pull from the registry throughout a drill. */
+/** Context for the test clients ("canaries") that push to and pull from the registry throughout a drill. */
 export interface CanaryContext {
   readonly id: string
   readonly drill: Drill
@@ -24,9 +24,9 @@ export interface RunningCanaries {
 }
 
 /**
- * Runs one test request. Returns undefined if the result is unknown: the client host is unreachable or locked by
- * another run, or the exit code was lost.
- * @param job job name for a request that writes, so that a resumed drill does not repeat the write
+ * Sends one test request to the registry. Returns undefined if the result is unknown, for example because the host that
+ * sends it is unreachable.
+ * @param job unique name for a write request, which keeps a resumed drill from writing twice
  */
 export async function runCanaryOnce(
   line: CanaryRequest,

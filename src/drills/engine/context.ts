@@ -13,7 +13,7 @@ export interface PhasePlan {
   readonly faults: readonly { readonly step: StepId; readonly fault: string; readonly host: HostName }[]
 }
 
-/** A person's reply to a prompt. `afterSeconds` is the response time to simulate in a rehearsal. */
+/** A person's reply to a question asked during a drill. */
 export interface Answer {
   readonly by: string
   readonly answer: Json
@@ -36,10 +36,10 @@ export interface DrillContext {
   readonly quorums: readonly Quorum[]
   readonly past: readonly Event[]
   readonly emit: (event: Event) => void
-  /** Stops the drill immediately. Active faults are left to `drill stop` and the undo timers. */
+  /** Stops the drill immediately, without undoing the faults that it injected. */
   readonly signal: AbortSignal
   readonly width: number
-  /** Hosts that no other run has locked in the meantime, so their records of this drill's commands are complete. */
+  /** Hosts that no other run has locked while the drill was interrupted. They still know which drill commands ran. */
   readonly continued?: ReadonlySet<HostName>
   /**
    * Builds the plan of a drill phase.
@@ -107,7 +107,7 @@ export async function sleepUnlessStopped(
 }
 
 /** Formats how many members of each quorum are up, as in 'db 2/3, raft 3/3'. */
-export function formatGroupCounts(groups: GroupCounts): string {
+export function formatQuorumMemberCounts(groups: GroupCounts): string {
   return Object.entries(groups)
     .map(([name, { up, members }]) => `${name} ${up}/${members}`)
     .join(', ')

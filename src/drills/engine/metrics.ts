@@ -8,12 +8,12 @@ export interface ServiceMetrics {
   readonly failed: number
   /** Number of test requests with an unknown result, which count as neither success nor failure. */
   readonly unknown: number
-  /** Time of the first failed request after the fault. `backAt` is the time of the first success after the recovery. */
+  /** Time of the first test request that failed after the fault was injected. */
   readonly firstFailedAt?: string
   readonly backAt?: string
   /**
-   * Seconds from the fault until the service worked again; 0 if it never failed. Null if it never recovered, or if a
-   * gap between test requests could have hidden an outage.
+   * Recovery time (RTO): seconds from the fault until the service worked again, or 0 if it never failed. Null if the
+   * service never recovered, or was tested too rarely to rule out an outage.
    */
   readonly rtoSeconds: number | null
   /** Total length of all outages, including repeated ones (flapping). */
@@ -23,15 +23,12 @@ export interface ServiceMetrics {
 /** Data that the registry acknowledged to the test clients but later lost. */
 export interface DataLossMetrics {
   readonly of: 'images' | 'metadata'
-  /** Number of test writes before the fault was injected. `after` counts the writes after it. */
+  /** Number of test writes to the registry before the fault was injected. */
   readonly before: number
   readonly after: number
   readonly lost: readonly string[]
   readonly unknown: number
-  /**
-   * Recovery point (RPO): seconds from the last write before any data loss until the fault; 0 if nothing was lost.
-   * Null if unknown.
-   */
+  /** Recovery point (RPO): how many seconds of writes before the fault were lost. Null if unknown. */
   readonly rpoSeconds: number | null
   /** True if even the oldest write is missing, so `rpoSeconds` is only a lower bound. */
   readonly atLeast?: true
@@ -47,12 +44,12 @@ export interface DrillMetrics {
   readonly failbackAt?: string
   readonly services: readonly ServiceMetrics[]
   readonly losses: readonly DataLossMetrics[]
-  /** Time from the fault until it was detected. Like the other durations, null if either event did not happen. */
+  /** Seconds from the fault until it was detected. Null if there was no fault, or it was never detected. */
   readonly detectionSeconds: number | null
   readonly decisionSeconds: number | null
   /** Seconds from the start of the recovery until the last service was back. Null if all were back before it started. */
   readonly workSeconds: number | null
-  /** Time from the last service being back until every quorum has all its members again. */
+  /** Seconds with reduced redundancy: from when all services worked again until all cluster members were up again. */
   readonly withoutSpareSeconds: number | null
   readonly redundancySeconds: number | null
   /** True if a quorum still had fewer members up at the last check than before the fault. */
@@ -105,7 +102,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
   }
 }
 
-/** Dates the fault by the journal entry of its first command, which is written just before the command is sent. */
+/** Returns the time at which the drill started its first command to inject a fault. */
 function findFaultStartTime(
   events: readonly Event[],
   kindByPhase: ReadonlyMap<string, string>,
@@ -154,11 +151,11 @@ function computeServiceMetrics(
       findLongestUnobservedGapMs(attempts, faultAt) <= maxGapMs
     return { ...counts, rtoSeconds: wasObserved ? 0 : null, outageSeconds: 0 }
   }
-  // Successes between two faults do not count as recovery if the later fault broke the service again.
+  // If a drill injects several faults and the service fails again after the last one, ignore earlier recoveries.
   const isAfterLastFault = ({ at }: CanaryAttempt): boolean =>
     lastFaultAt !== undefined && Date.parse(at) > Date.parse(lastFaultAt)
   const brokeAgain = afterFault.some(attempt => isAfterLastFault(attempt) && attempt.ok === false)
-  // Pulls must succeed several times in a row. Push and metadata requests are rare, so one success counts as recovered.
+  // Pulls count as recovered after several successes in a row. Other requests are sent rarely, so one is enough.
   const minSuccesses = service === 'pull' ? goodRun : 1
   const isSuccessStreak = (attempts: readonly CanaryAttempt[]): boolean =>
     attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
@@ -183,8 +180,9 @@ function findLongestUnobservedGapMs(attempts: readonly CanaryAttempt[], faultAt:
   let observedUntilMs = Date.parse(faultAt)
   let longestGapMs = 0
   for (const { startedAt, at: endedAt, ok } of attempts) {
-    longestGapMs = Math.max(longestGapMs, Date.parse(ok === null ? endedAt : startedAt) - observedUntilMs)
-    if (ok !== null) observedUntilMs = Math.max(observedUntilMs, Date.parse(endedAt))
+    const isConclusive = ok !== null
+    longestGapMs = Math.max(longestGapMs, Date.parse(isConclusive ? startedAt : endedAt) - observedUntilMs)
+    if (isConclusive) observedUntilMs = Math.max(observedUntilMs, Date.parse(endedAt))
   }
   return longestGapMs
 }
@@ -207,8 +205,8 @@ function sumOutageSeconds(attempts: readonly CanaryAttempt[]): number {
 }
 
 /**
- * Finds when all quorums had regained their size from before the fault.
- * Returns `short` if they never did, and an empty object if no member was lost.
+ * Finds the time after the fault at which all cluster members were up again. Returns `short: true` if that never
+ * happened, and an empty object if no member went down.
  */
 function findRedundancyRestoredTime(
   events: readonly Event[],

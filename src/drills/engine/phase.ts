@@ -5,7 +5,7 @@ import type { HostName, Json } from '../../plan/step.ts'
 import { filterEventsOfRun } from './state.ts'
 import {
   type Answer,
-  formatGroupCounts,
+  formatQuorumMemberCounts,
   type PhaseContext,
   sleepUnlessStopped,
   PhaseEnd,
@@ -59,7 +59,7 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
       await monitor.refresh()
       const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, world, signal)
       const unhealthyError = (problem: string) =>
-        new PhaseEnd('failed', `${problem}: ${formatGroupCounts(monitor.groups())}`)
+        new PhaseEnd('failed', `${problem}: ${formatQuorumMemberCounts(monitor.groups())}`)
       if (!becameHealthy) throw unhealthyError(`not well after ${phase.withinSeconds} s`)
       const endMs = monotonicMs(world.clock) + phase.soakSeconds * 1000
       while (monotonicMs(world.clock) < endMs) {
@@ -139,7 +139,7 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
   )
 }
 
-/** If injecting a fault failed or has an unknown result, records the fault as active unless its host says otherwise. */
+/** After a failed attempt to inject faults, records each fault as active unless its host reports that it is not. */
 async function recordPossiblyActiveFaults(
   faults: PhasePlan['faults'],
   { setup, record }: PhaseContext,

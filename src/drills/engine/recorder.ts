@@ -12,7 +12,7 @@ export class DrillRecorder {
   fatal: { readonly error: unknown } | undefined
   monitor: DrillMonitor | undefined
   isInjectingFault = false
-  /** True after `drill stop` has undone a fault. No further faults may be injected then. */
+  /** True once the operator has cancelled the drill with `runbook drill stop`, which forbids further faults. */
   #isCalledOff = false
   readonly #ending = new AbortController()
   readonly #setup: DrillContext

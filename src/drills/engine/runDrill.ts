@@ -5,7 +5,7 @@ import { verifyCanaryWrites } from './verifyWrites.ts'
 import { runPhase, undoActiveFaults } from './phase.ts'
 import {
   type DrillContext,
-  formatGroupCounts,
+  formatQuorumMemberCounts,
   type PhaseContext,
   PhaseEnd,
   Unanswered,
@@ -18,9 +18,9 @@ import type { Event } from '../../run/event.ts'
 import { isObject } from '../../plan/check.ts'
 
 /**
- * Runs a drill from its first unfinished phase, while test clients and health checks run in the background. If an abort
- * rule triggers or the time limit passes, the drill undoes its faults and ends.
- * @throws any error that `emit` throws
+ * Runs the unfinished phases of a drill, while testing the registry and the cluster's health in the background. If the
+ * drill has to be aborted, its injected faults are undone.
+ * @throws any error that the event listener `emit` throws
  */
 export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
   const { drill, id, world, sessions, identity, past, by } = setup
@@ -29,7 +29,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
   const before = state()
   const resumed = past.length > 0
   record({ kind: 'drill-started', drill: id, name: drill.name, mode: drill.mode, ...identity, by, resumed })
-  const monitor = attachMonitor(setup, recorder)
+  const monitor = attachDrillMonitor(setup, recorder)
   const startedMs = before.startedAt === undefined ? world.clock.now() : Date.parse(before.startedAt)
   const signal = AbortSignal.any([setup.signal, recorder.signal])
   const context: PhaseContext = { setup, events, record, emit, state, signal, monitor }
@@ -47,7 +47,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
   let canaries: RunningCanaries | undefined
   let ending: { readonly outcome: DrillOutcome; readonly detail?: string } = { outcome: 'done' }
   try {
-    await prepareCanariesWithRetry(canaryContext, before.next.pull)
+    await prepareTestClientsWithRetry(canaryContext, before.next.pull)
     canaries = startCanaries(canaryContext, before, fail)
     backgroundChecks.push(enforceAbortRules(context, recorder, startedMs, () => isOver).catch(fail))
     if (before.done.size === 0 && !hasStartedFault(setup)) await checkPreconditions(context)
@@ -89,7 +89,10 @@ const isPhaseEndError = (error: unknown): error is PhaseEnd | Unanswered =>
 const getPhaseOutcome = (error: PhaseEnd | Unanswered) =>
   error instanceof PhaseEnd ? error.outcome : 'stopped'
 
-function attachMonitor({ drill, quorums, world, sessions, past }: DrillContext, recorder: DrillRecorder) {
+function attachDrillMonitor(
+  { drill, quorums, world, sessions, past }: DrillContext,
+  recorder: DrillRecorder,
+) {
   const groupsBefore = past.find(event => event.kind === 'quorums')?.groups
   const monitor = createDrillMonitor({
     ...{ drill, quorums, world, sessions, record: recorder.record },
@@ -140,14 +143,14 @@ async function runRecordedPhase(phase: Phase, context: PhaseContext, recorder: D
   recorder.record({ kind: 'phase-ended', phase: phase.id, outcome: 'done' })
 }
 
-async function prepareCanariesWithRetry(context: CanaryContext, sequence: number): Promise<void> {
+async function prepareTestClientsWithRetry(context: CanaryContext, sequence: number): Promise<void> {
   for (let attempt = 0; attempt < 3; attempt += 1) {
     const job = `${context.id}.canary-prepare.${attempt}.${sequence}`
     if ((await runCanaryOnce(context.canaries.prepare, context, job))?.ok === true) return
   }
 }
 
-/** True if a resumed drill has already injected a fault. Its preconditions are then skipped, since the fault breaks them. */
+/** True if the drill injected a fault before it was interrupted, so its health preconditions can no longer hold. */
 function hasStartedFault({ id, drill, past }: DrillContext): boolean {
   return drill.phases.some(
     phase =>
@@ -156,7 +159,7 @@ function hasStartedFault({ id, drill, past }: DrillContext): boolean {
   )
 }
 
-/** True if `drill stop` or a timer undid the injected fault before the recovery, so that retrying the phase is pointless. */
+/** True if the injected faults were undone from outside the drill before its recovery began, which spoils the drill. */
 function wasFaultUndoneTooEarly({ id, kind }: Phase, events: readonly Event[]): boolean {
   const hasRecoveryPlan = events.some(event => event.kind === 'planned' && event.phase === id)
   return (
@@ -183,7 +186,7 @@ async function checkPreconditions({ setup, record, monitor, signal }: PhaseConte
           : [false, 'a service fails before anything is broken']
       case 'quorums-full': {
         const areAllUp = Object.values(monitor.groups()).every(group => group.up === group.members)
-        return [monitor.groupsAreFull() && areAllUp, formatGroupCounts(monitor.groups())]
+        return [monitor.groupsAreFull() && areAllUp, formatQuorumMemberCounts(monitor.groups())]
       }
       case 'business-hours':
         return [setup.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
@@ -209,5 +212,5 @@ async function confirmOnCallInformed({ drill, answer: askOperator }: DrillContex
     prompt: 'Does the on-call engineer know that this drill begins?',
     expect: { ok: 'boolean' },
   })
-  return [isObject(reply) && reply['ok'] === true, `said by ${operator}`]
+  return [isObject(reply) && reply['ok'] === true, `answered by ${operator}`]
 }

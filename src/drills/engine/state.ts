@@ -20,12 +20,12 @@ export interface ActiveFault {
 export interface DrillState {
   readonly done: ReadonlySet<string>
   readonly faults: readonly ActiveFault[]
-  /** Hosts that a recovery dropped from the cluster and that have not rejoined. Undoing a fault does not restart them. */
+  /** Hosts that a recovery removed from the cluster and that have not rejoined. They stay off when faults are undone. */
   readonly off: readonly HostName[]
   /** Next sequence number for each test client. */
   readonly next: { readonly [service in Service]: number }
   readonly written: readonly CanaryWrite[]
-  /** Test writes that were already checked for data loss after the recovery, as 'SERVICE TAG'. */
+  /** Test writes that have already been checked for data loss. Each entry is a service name and an image tag. */
   readonly found: ReadonlySet<string>
   readonly startedAt?: string
   readonly ended?: string
@@ -84,7 +84,7 @@ export function computeDrillState(events: readonly Event[]): DrillState {
   }
 }
 
-/** A drill's journal holds one run per phase. Returns the events from the given run's start up to the next run's start. */
+/** Returns the events of one run from a drill's journal, in which every phase has a run of its own. */
 export function filterEventsOfRun(events: readonly Event[], run: string): readonly Event[] {
   let currentRun = ''
   return events.filter(event => {

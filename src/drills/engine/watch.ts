@@ -34,7 +34,7 @@ export interface MonitorContext {
   readonly sessions: Sessions
   readonly record: (event: DrillEvent) => void
   readonly faults: () => readonly ActiveFault[]
-  /** Member counts from before the first fault. Set when resuming a drill. */
+  /** Number of members of each quorum before the first fault. Only given when a drill is resumed. */
   readonly before?: GroupCounts
 }
 
@@ -108,7 +108,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       }
       if (event.kind === 'quorums' && isFaultInjected)
         for (const [name, { up, members }] of Object.entries(event.groups)) {
-          // A quorum whose hosts are all down reports zero members, so also compare with its size before the drill.
+          // Expect at least as many members as before the drill, because a quorum that is entirely down reports zero.
           const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
           if (up < wanted) firstProblem ??= `${name}: ${up} of ${wanted} are up`
         }
@@ -119,7 +119,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
     },
     servicesAreGood: services.areGood,
     groupsAreFull: () => {
-      // Compare each quorum with its size before the drill, so that one that lost members does not count as complete.
+      // True only if every quorum has as many members up as it had before the drill.
       const groups = Object.entries(baseline ?? {})
       return (
         groups.length > 0 &&
@@ -151,11 +151,11 @@ function recordFaultIfUndone(
 ): void {
   const status = getObservedFaults(facts, host)?.[fault]
   if (status?.state !== 'undone') return
-  const by = status.by === 'timer' || status.by === 'drill' ? status.by : 'stop'
-  record({ kind: 'fault', fault, host, state: 'undone', by, ...(status.off && { off: true }) })
+  const undoneBy = status.by === 'timer' || status.by === 'drill' ? status.by : 'stop'
+  record({ kind: 'fault', fault, host, state: 'undone', by: undoneBy, ...(status.off && { off: true }) })
 }
 
-/** Counts the consecutive results of the test clients for each service. A result of null is inconclusive. */
+/** Tracks whether each registry service works, by counting its consecutive successful test requests. */
 function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
   const tested = (Object.keys(everySeconds) as Service[]).filter(
     service => everySeconds[service] !== undefined,

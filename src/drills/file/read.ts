@@ -10,7 +10,7 @@ import {
 } from '../../playbook/diagnostic.ts'
 import type { DrillFile } from '../../playbook/drill.gen.ts'
 import { findLineStarts } from '../../playbook/lines.ts'
-import { getSeverity } from '../../playbook/pages.ts'
+import { getSeverityOfCode } from '../../playbook/pages.ts'
 import { type LocatedNode, findSourceRange } from '../../playbook/placed.ts'
 import { readText } from '../../playbook/read.ts'
 import type { Schema } from '../../playbook/schemaAt.ts'
@@ -18,7 +18,7 @@ import { describeSchemaErrors } from '../../playbook/shape.ts'
 import validate from '../../playbook/validateDrill.gen.js'
 import { parseYaml } from '../../playbook/yaml.ts'
 
-/** Result of parsing a drill file. `file` is set only if all values have the right types. */
+/** Result of parsing a drill file. The parsed content is absent if any value has the wrong type. */
 export interface ParsedDrill {
   readonly path: string
   readonly diagnostics: readonly Diagnostic[]
@@ -49,11 +49,11 @@ export function readDrill(source: string, path: string): ParsedDrill {
   const isValid = root !== undefined && validate(root.value)
   const shape =
     root === undefined || isValid
-      ? { problems: [], isTyped: isValid }
+      ? { problems: [], hasValidTypes: isValid }
       : describeSchemaErrors(validate.errors ?? [], root, source, drillSchema)
   const diagnostics = sortDiagnostics(
     [...problems, ...shape.problems].map(problem =>
-      createDiagnostic(sourceFile, problem.range, { ...problem, severity: getSeverity(problem.code) }),
+      createDiagnostic(sourceFile, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
     ),
   )
   const place = (findings: readonly Finding[]) =>
@@ -62,7 +62,7 @@ export function readDrill(source: string, path: string): ParsedDrill {
         createDiagnostic(sourceFile, findSourceRange(root ?? emptyDocument, finding.path), finding),
       ),
     )
-  if (root === undefined || !shape.isTyped) return { path, diagnostics, place }
+  if (root === undefined || !shape.hasValidTypes) return { path, diagnostics, place }
   const file = root.value as DrillFile
   return { path, diagnostics, place, file, digest: digest(file) }
 }

@@ -22,8 +22,8 @@ export function parseDurationSeconds(text: string): number {
 }
 
 /**
- * Resolves roles and sites to hosts, converts durations to seconds and fills in defaults.
- * @param recipes recipe names that `recover` and `failback` phases may use
+ * Turns a parsed drill file into a runnable drill, with concrete hosts, durations in seconds, and defaults.
+ * @param recipes names of the recovery procedures that the drill may use
  */
 export function resolveDrill(
   file: DrillFile,
@@ -48,7 +48,7 @@ export function resolveDrill(
   }
   const phases = resolvePhases(file, hostsOf, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
-  const from = canaries.from ?? chooseUnaffectedCanaryHost(topology, phases)
+  const from = canaries.from ?? chooseTestClientHost(topology, phases)
   if (!Object.hasOwn(topology.hosts, from))
     report(
       'RB0950',
@@ -168,11 +168,8 @@ function parseDurations(texts: Partial<Record<string, string>>): Record<string, 
   )
 }
 
-/**
- * Picks the host for the drill's test clients: preferably an unaffected worker, else a Docker or registry host (they
- * have curl).
- */
-function chooseUnaffectedCanaryHost(
+/** Picks the host that sends a drill's test requests, preferring a host that the drill does not break. */
+function chooseTestClientHost(
   { ucp, docker, registry, hosts }: Topology,
   phases: readonly Phase[],
 ): HostName {

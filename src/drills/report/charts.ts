@@ -31,10 +31,10 @@ export function renderTimelineChart(report: DrillReport): string {
     const y = top + i * 24
     const x = scale.x(phase.startedAt ?? '')
     const width = Math.max(3, ((phase.seconds ?? 0) * 1000 * PLOT_WIDTH) / (scale.to - scale.from))
-    const kind = phase.outcome !== 'done' ? 'bad' : phase.kind === 'fault' ? 'warn' : 'move'
+    const cssClass = phase.outcome !== 'done' ? 'bad' : phase.kind === 'fault' ? 'warn' : 'move'
     const label = phase.seconds === undefined ? '' : formatDuration(phase.seconds)
-    const inside = x + width + 70 < WIDTH
-    return `<text x="4" y="${y + 15}">${escapeMarkup(truncate(phase.id, 18))}</text><rect class="${kind}" x="${formatCoord(x)}" y="${y + 3}" width="${formatCoord(width)}" height="16" rx="2"><title>${escapeMarkup(`${phase.title}: ${label}`)}</title></rect><text class="small" x="${formatCoord(inside ? x + width + 4 : x - 4)}" y="${y + 15}"${inside ? '' : ' text-anchor="end"'}>${escapeMarkup(label)}</text>`
+    const labelFitsOnRight = x + width + 70 < WIDTH
+    return `<text x="4" y="${y + 15}">${escapeMarkup(truncate(phase.id, 18))}</text><rect class="${cssClass}" x="${formatCoord(x)}" y="${y + 3}" width="${formatCoord(width)}" height="16" rx="2"><title>${escapeMarkup(`${phase.title}: ${label}`)}</title></rect><text class="small" x="${formatCoord(labelFitsOnRight ? x + width + 4 : x - 4)}" y="${y + 15}"${labelFitsOnRight ? '' : ' text-anchor="end"'}>${escapeMarkup(label)}</text>`
   })
   return renderTimeChart('Phases over time', report, height, bars)
 }

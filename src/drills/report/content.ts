@@ -9,15 +9,15 @@ export function formatSeconds(seconds: number | null | undefined): string {
 }
 
 export const formatObjectiveStatus = (met: boolean | null): string =>
-  met === null ? 'not told' : met ? 'met' : 'MISSED'
+  met === null ? 'unknown' : met ? 'met' : 'MISSED'
 
 /** Describes each drill mode in the terms that auditors use. */
 export const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
   tabletop: 'tabletop: no host was touched',
   readiness: 'readiness check: nothing was broken',
-  rehearse: 'rehearsal on pretended hosts, in pretended time',
-  isolated: 'functional, on hosts that may be thrown away',
-  live: 'full, on the cluster itself',
+  rehearse: 'rehearsal on simulated hosts, in simulated time',
+  isolated: 'functional test on disposable hosts',
+  live: 'full test on the real cluster',
 }
 
 export function describeDrillResult(report: DrillReport): string {
@@ -27,11 +27,11 @@ export function describeDrillResult(report: DrillReport): string {
   if (report.passed === true) return 'carried out, every objective met'
   if (report.passed === false) return 'carried out, objectives missed'
   return report.faults.some(fault => fault.early)
-    ? 'carried out; the recovery was not what ended the fault'
-    : 'carried out; an objective could not be told'
+    ? 'carried out; the fault was undone before the recovery finished'
+    : 'carried out; an objective could not be measured'
 }
 
-/** Lists the drill's milestones, labelled T0 to T7, and skips any that did not happen. */
+/** Lists the milestones that a drill reached, such as T0 (fault injected) and T2 (fault noticed). */
 export function listMilestones({ figures }: DrillReport) {
   const firstFailed = figures.services.flatMap(service => service.firstFailedAt ?? []).sort()[0]
   const lastBack = figures.services
@@ -55,7 +55,7 @@ export function listMilestones({ figures }: DrillReport) {
 export function buildMetricRows({ figures }: DrillReport): readonly (readonly [string, string, string])[] {
   return [
     ...figures.services.map(service => {
-      const failed = `${service.failed} of ${service.tries} tries failed${service.unknown > 0 ? `, ${service.unknown} could not be told` : ''}; outage ${formatSeconds(service.outageSeconds)} in all`
+      const failed = `${service.failed} of ${service.tries} tries failed${service.unknown > 0 ? `, ${service.unknown} unknown` : ''}; outage ${formatSeconds(service.outageSeconds)} in all`
       return [
         `RTO ${service.service}`,
         service.rtoSeconds === 0 ? 'no outage' : formatSeconds(service.rtoSeconds),
@@ -67,7 +67,7 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
         loss.rpoSeconds === 0 && loss.lost.length === 0
           ? 'nothing lost'
           : `${loss.atLeast ? 'at least ' : ''}${formatSeconds(loss.rpoSeconds)}`
-      const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} could not be told` : ''}`
+      const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} unknown` : ''}`
       return [`RPO ${loss.of}`, value, counts] as const
     }),
     ['detection', formatSeconds(figures.detectionSeconds), 'T2 - T0'],
@@ -78,9 +78,15 @@ export function buildMetricRows({ figures }: DrillReport): readonly (readonly [s
   ]
 }
 
-export function buildProvenanceRows({ excluded, owner, analysis, suppliers = [], file }: DrillReport): Rows {
+export function buildDrillMetadataRows({
+  excluded,
+  owner,
+  analysis,
+  suppliers = [],
+  file,
+}: DrillReport): Rows {
   return [
-    ...(excluded.length === 0 ? [] : [['might not help', excluded.join(', ')]]),
+    ...(excluded.length === 0 ? [] : [['excluded from helping', excluded.join(', ')]]),
     ...(owner === undefined ? [] : [['owner', owner]]),
     ...(analysis === undefined ? [] : [['analysis', analysis]]),
     ...(suppliers.length === 0 ? [] : [['suppliers', suppliers.join(', ')]]),
@@ -126,13 +132,13 @@ export function buildFaultTable({ faults }: DrillReport, unknownLabel: string): 
   return [['fault', 'host', 'on', 'undone', 'by'], rows]
 }
 
-export function buildGroupTable({ groups: { before, after } }: DrillReport): Table {
+export function buildQuorumTable({ groups: { before, after } }: DrillReport): Table {
   const rows = Object.entries(before).map(([name, counts]) => [name, counts, after[name] ?? 'not known'])
   return [['group', 'before', 'after'], rows]
 }
 
 export function buildGuardTable({ guards }: DrillReport, failedLabel: string): Table {
-  const formatResult = (ok: boolean | null): string => (ok === null ? 'not told' : ok ? 'ok' : failedLabel)
+  const formatResult = (ok: boolean | null): string => (ok === null ? 'unknown' : ok ? 'ok' : failedLabel)
   const rows = guards.map(({ guard, ok, detail }) => [guard, formatResult(ok), detail])
   return [['guard', '', ''], rows]
 }

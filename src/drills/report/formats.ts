@@ -43,7 +43,7 @@ export function renderDrillJunit(report: DrillReport): string {
         met === false
           ? `${formatSeconds(seconds)}, and ${formatSeconds(targetSeconds)} were allowed`
           : undefined,
-      skipped: met === null ? 'could not be told' : undefined,
+      skipped: met === null ? 'could not be measured' : undefined,
     })),
   ]
   const body = cases.map(({ name, seconds, failure, skipped }) => {
@@ -60,7 +60,7 @@ ${body.join('\n')}
 `
 }
 
-/** Renders a header line and one data line. Unknown values are left empty. */
+/** Renders a drill report as CSV, with a header row and one data row. Unknown values are left empty. */
 export function renderDrillCsv(report: DrillReport): string {
   const { id, name, mode, outcome, passed, startedAt, endedAt, by, figures } = report
   const columns = {

@@ -3,7 +3,7 @@ import { renderCanaryChart, renderQuorumChart, renderTimelineChart, renderTopolo
 import type { DrillReport } from './report.ts'
 import {
   buildFaultTable,
-  buildGroupTable,
+  buildQuorumTable,
   buildGuardTable,
   buildPhaseCells,
   buildStepTable,
@@ -16,7 +16,7 @@ import {
   buildShortcomingTable,
   formatSeconds,
   buildControlTable,
-  buildProvenanceRows,
+  buildDrillMetadataRows,
   CONTROLS_DISCLAIMER,
 } from './content.ts'
 import { escapeMarkup, renderHtmlTable } from '../../views/markup.ts'
@@ -88,7 +88,7 @@ body{max-width:none;padding:0;font-size:10.5pt;-webkit-print-color-adjust:exact;
 const toCssClass = (passed: boolean | null): string => (passed === null ? 'warn' : passed ? 'good' : 'bad')
 
 function renderObjectives(report: DrillReport): string {
-  if (report.objectives.length === 0) return '<p>The drill names none.</p>'
+  if (report.objectives.length === 0) return '<p>The drill has no objectives.</p>'
   const rows = report.objectives.map(({ objective, targetSeconds, seconds, met }) => [
     escapeMarkup(objective),
     formatDuration(targetSeconds),
@@ -119,7 +119,7 @@ function renderPhaseTable(report: DrillReport): string {
 function renderQuorumAndGuardTables(report: DrillReport): string {
   if (Object.keys(report.groups.before).length === 0) return ''
   const guards = report.guards.length === 0 ? '' : renderTextTable(...buildGuardTable(report, 'no'))
-  return `${renderTextTable(...buildGroupTable(report))}${guards}`
+  return `${renderTextTable(...buildQuorumTable(report))}${guards}`
 }
 
 function renderComplianceControls(report: DrillReport): string {
@@ -133,7 +133,7 @@ function renderProvenance(report: DrillReport): string {
     [
       ['drill', `${report.name}, ${report.id}`],
       ...Object.entries(report.roles),
-      ...buildProvenanceRows(report),
+      ...buildDrillMetadataRows(report),
       ['playbook', `sha256 ${report.playbook}`],
       ['journal', `sha256 ${report.journal}`],
       ...(report.commit === undefined ? [] : [['commit', report.commit]]),

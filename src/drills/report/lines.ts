@@ -1,5 +1,5 @@
 import type { Event } from '../../run/event.ts'
-import { formatGroupCounts } from '../engine/context.ts'
+import { formatQuorumMemberCounts } from '../engine/context.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { pluralize, formatDuration } from '../../views/layout.ts'
@@ -17,7 +17,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         return log(`drill ${event.drill} ${event.resumed ? 'goes on' : 'begins'} (${event.mode})`)
       case 'guard':
         return log(
-          `guard ${event.guard}: ${event.ok === null ? 'not told' : event.ok ? 'ok' : 'NO'} (${event.detail})`,
+          `guard ${event.guard}: ${event.ok === null ? 'unknown' : event.ok ? 'ok' : 'NO'} (${event.detail})`,
         )
       case 'phase-started':
         phaseStartedAt = event.at
@@ -55,7 +55,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         return
       }
       case 'quorums': {
-        const counts = formatGroupCounts(event.groups)
+        const counts = formatQuorumMemberCounts(event.groups)
         if (counts === loggedCounts) return
         loggedCounts = counts
         return log(`   ${counts}`)

@@ -1,7 +1,7 @@
 import type { DrillReport } from './report.ts'
 import {
   buildFaultTable,
-  buildGroupTable,
+  buildQuorumTable,
   buildGuardTable,
   buildPhaseCells,
   buildStepTable,
@@ -14,7 +14,7 @@ import {
   buildShortcomingTable,
   formatSeconds,
   buildControlTable,
-  buildProvenanceRows,
+  buildDrillMetadataRows,
   CONTROLS_DISCLAIMER,
 } from './content.ts'
 import { renderMarkdownTable } from '../../views/markup.ts'
@@ -32,7 +32,7 @@ export function renderDrillMarkdown(report: DrillReport): string {
     renderProvenance(report),
     '## Objectives, set beforehand, and what was measured',
     report.objectives.length === 0
-      ? 'The drill names none.'
+      ? 'The drill has no objectives.'
       : renderTextTable(
           ['objective', 'allowed', 'measured', ''],
           report.objectives.map(result => [
@@ -64,7 +64,7 @@ export function renderDrillMarkdown(report: DrillReport): string {
     '## Faults',
     report.faults.length === 0 ? 'None.' : renderTextTable(...buildFaultTable(report, 'NOT KNOWN')),
     '## Before and after',
-    renderTextTable(...buildGroupTable(report)),
+    renderTextTable(...buildQuorumTable(report)),
     ...(report.guards.length === 0 ? [] : ['## Guards', renderTextTable(...buildGuardTable(report, 'NO'))]),
     '## Findings',
     report.findings.length === 0
@@ -88,7 +88,7 @@ function renderProvenance(report: DrillReport): string {
     ['drill', `${report.name}, ${report.id}`],
     ['when', `${report.startedAt} to ${report.endedAt}`],
     ['by', [report.by, ...roles].join(', ')],
-    ...buildProvenanceRows(report),
+    ...buildDrillMetadataRows(report),
     ['playbook', `sha256 ${report.playbook}${commit}`],
     ['journal', `sha256 ${report.journal}`],
     ['tool', `runbook ${report.tool}`],

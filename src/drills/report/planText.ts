@@ -30,7 +30,7 @@ export interface DrillPlanReport {
       readonly title: string
       readonly runs: boolean
     }[]
-    /** Per quorum: the members up at the end of the phase, and the lowest count during the phase. */
+    /** For each quorum, how many members are up at the end of the drill phase, and the fewest up during the phase. */
     readonly groups: {
       readonly [name: string]: { readonly lowest: number; readonly up: number; readonly members: number }
     }
@@ -104,7 +104,7 @@ function findPointOfNoReturn(
     if (phase.kind === 'declare' && phase.pointOfNoReturn)
       return {
         phase: phase.id,
-        why: 'the decision that the operator declares in this drill phase cannot be undone',
+        why: 'in this phase of the drill, the operator makes a decision that cannot be undone',
       }
     const runningStepIds = new Set(
       simulated.find(entry => entry.id === phase.id)?.steps.flatMap(entry => (entry.runs ? [entry.id] : [])),

@@ -53,7 +53,7 @@ export interface DrillReport extends DrillRecords {
   readonly mode: Drill['mode']
   readonly outcome: 'done' | 'failed' | 'stopped' | 'aborted' | 'not ended'
   readonly outcomeDetail?: string
-  /** True if every objective was met. Null if there are no objectives, a result is unknown, or a fault was undone early. */
+  /** True if the drill met every objective. Null if it has no objectives or its measurements are inconclusive. */
   readonly passed: boolean | null
   readonly startedAt: string
   readonly endedAt: string
@@ -106,7 +106,7 @@ export function buildDrillReport(
   const figures = computeDrillMetrics(events, drill)
   const objectives = evaluateObjectives(figures, drill)
   const lastStartIndex = events.findLastIndex(({ kind }) => kind === 'drill-started')
-  // An ending from before a resume is outdated.
+  // Ignore 'drill-ended' events from before the drill was last resumed.
   const ended = filterByKind(events.slice(lastStartIndex + 1), 'drill-ended').at(-1)
   const started = filterByKind(events, 'drill-started')[0]
   const snapshots = filterByKind(events, 'quorums')
@@ -257,7 +257,7 @@ function listFindings(
   for (const { objective, targetSeconds, seconds, met } of objectives) {
     const measured = seconds === null ? 'never reached' : `${seconds} s`
     if (met === false) findings.push(`${objective} was ${measured}, and ${targetSeconds} s were allowed`)
-    if (met === null) findings.push(`${objective} could not be told`)
+    if (met === null) findings.push(`${objective} could not be measured`)
   }
   for (const { of, lost } of losses)
     if (lost.length > 0) findings.push(`${lost.length} of the written ${of} are lost`)
@@ -291,5 +291,5 @@ function describeDrillInterruption(
     lastEventBeforeResume.kind === 'drill-ended'
       ? `it ${lastEventBeforeResume.outcome === 'failed' ? 'failed' : 'was stopped'} at ${lastEventBeforeResume.at}`
       : `its controller was killed or lost after ${lastEventBeforeResume.at}`
-  return `${cause}; ${operator} went on with it at ${resumedAt}, and nothing was measured for ${Math.round(secondsBetween(lastEventBeforeResume.at, resumedAt))} s`
+  return `${cause}; ${operator} resumed it at ${resumedAt}, and nothing was measured for ${Math.round(secondsBetween(lastEventBeforeResume.at, resumedAt))} s`
 }

@@ -201,7 +201,7 @@ function describeDrills(drillsDir: string, warn: (text: string) => void): readon
 }
 
 function describeSchedule({ name, at, does, file, wrong, said = '', endedAt }: ScheduleStatus): Entry {
-  const result = wrong?.length ? `${wrong.length} to look at` : 'all is well'
+  const result = wrong?.length ? `${wrong.length} to investigate` : 'all is well'
   return {
     anchor: `schedule-${name}`,
     title: name,

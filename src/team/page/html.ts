@@ -18,7 +18,7 @@ dl{display:grid;grid-template-columns:9rem 1fr;gap:0 .8rem;margin:.3rem 0}dd{mar
 pre{font:13px/1.45 ui-monospace,monospace;background:var(--panel);padding:.6rem;white-space:pre-wrap;border-radius:4px;margin:.3rem 0}
 @media (max-width:30rem){dl{grid-template-columns:6rem 1fr}pre{font-size:12px}}`
 
-/** Renders the page as one file without scripts or external resources. */
+/** Renders the team's status page as one HTML file, without scripts or external resources. */
 export function renderTeamPage({ at, warnings, sections }: TeamPage): string {
   const links = sections.map(
     ({ title, entries }) =>
@@ -52,17 +52,24 @@ ${parts.join('\n')}
 `
 }
 
-function renderEntry({ anchor, title, state, tone, facts, texts }: Entry): string {
-  const definitionItems = facts
+function renderEntry({
+  anchor,
+  title,
+  state,
+  tone: cssClass,
+  facts: properties,
+  texts: collapsibleTexts,
+}: Entry): string {
+  const definitionItems = properties
     .filter(([, value]) => value !== '')
     .map(([label, value]) => `<dt>${escapeText(label)}</dt><dd>${escapeText(value)}</dd>`)
-  const detailsElements = texts
+  const detailsElements = collapsibleTexts
     .filter(({ text }) => text.trim() !== '')
     .map(
       block =>
         `<details${block.isOpen === true ? ' open' : ''}><summary>${escapeText(block.title)}</summary><pre>${escapeText(block.text.trimEnd())}</pre></details>`,
     )
-  return `<article id="${escapeText(anchor)}" class="${tone}"><div class="head"><h3>${escapeText(title)}</h3><p class="state">${escapeText(state)}</p></div>
+  return `<article id="${escapeText(anchor)}" class="${cssClass}"><div class="head"><h3>${escapeText(title)}</h3><p class="state">${escapeText(state)}</p></div>
 <dl>${definitionItems.join('')}</dl>${detailsElements.join('')}</article>`
 }
 

@@ -7,8 +7,8 @@ import { CONTENT_POLICY } from './html.ts'
 const CACHE_MS = 5000
 
 /**
- * Serves one page on the loopback address. It has no login of its own.
- * @param publicUrl the address under which a proxy offers the page
+ * Serves the team's status page on localhost only, because the page has no login.
+ * @param publicUrl the page's URL on a reverse proxy, if there is one
  * @throws Quit if the port cannot be used
  */
 export async function servePage(

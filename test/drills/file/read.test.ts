@@ -41,7 +41,7 @@ describe('the file of a drill', () => {
     ['cluster:', 'clustr:', 3, 1, 'RB0122', "did you mean 'cluster'?"],
     ['- recover:', '- recovr:', 6, 5, 'RB0122', "did you mean 'recover'?"],
     ['drill: 1', 'drill: 2', 1, 8, 'RB0130', "write 'drill: 1'"],
-    ['name: d', 'name: [d]', 2, 1, 'RB0121', 'write a text'],
+    ['name: d', 'name: [d]', 2, 1, 'RB0121', 'write a string'],
   ])('%s written as %s: line, column, code, what was meant', (right, wrong, line, column, code, help) => {
     const [first] = readDrill(whole.replace(right, wrong), 'd.yml').diagnostics
     expect(first).toMatchObject({ line, column, code })

@@ -1,4 +1,4 @@
-# at 12: RB0121 a text
+# at 12: RB0121 a string
 runbook: 1
 name: broken
 hosts:

@@ -11,7 +11,7 @@ hosts:
 ucp:
   version: 3.2.6
   managers: [m1, m2, m3]
-  workers: [w1, d2]  # ! RB0317 delete it here
+  workers: [w1, d2]  # ! RB0317 remove it from this list
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:
   version: 2.7.6

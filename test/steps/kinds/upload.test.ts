@@ -45,7 +45,7 @@ describe('a large file from beside the playbook', () => {
 
   const planned = (): Plan => {
     writeFileSync(join(folder, 'image'), whole)
-    const sum = createLocalReader(folder).sum?.('image')
+    const sum = createLocalReader(folder).hash?.('image')
     if (sum === undefined) throw new Error('the file has no sum')
     const step = made({ kind: 'file', state: 'file', path, mode: '0640', source: { file: 'image', ...sum } })
     return {

@@ -139,7 +139,7 @@ hosts:
       '{ on: [lb], haproxy: a, out: { shell: x } }',
       "RB0903 'drain' has either 'haproxy', or 'out' and 'back'",
     ],
-    ['{ on: [lbb], haproxy: a }', "RB0201 no host and no role is called 'lbb'"],
+    ['{ on: [lbb], haproxy: a }', "RB0201 there is no host or role named 'lbb'"],
     ['{ on: [lb], haproxy: a }, forEach: [x]', "RB0903 'drain' and 'forEach' do not go together"],
   ])('is refused: %s', async (drain, message) => {
     const inner = '{ name: one, hosts: [w1], file: { path: /one, content: x } }'
