@@ -141,19 +141,19 @@ function commands(): string {
     'Commands',
     'The same as `runbook COMMAND --help`. `--help`, `--version`, `--debug` and `--no-color` go with every one.',
     ...verbTable.flatMap(entry =>
-      [entry, ...(entry.more ?? []).map(one => ({ ...one, under: entry }))].map(command),
+      [entry, ...(entry.subcommands ?? []).map(one => ({ ...one, under: entry }))].map(command),
     ),
   )
 }
 
 function command(entry: VerbEntry & { readonly under?: VerbEntry }): string {
-  const before = entry.under === undefined ? '' : `${entry.under.typed.split(' ')[0] ?? ''} `
-  const words = Object.entries(entry.words ?? {}).map(([name, { describe, choices }]) => [
+  const before = entry.under === undefined ? '' : `${entry.under.usage.split(' ')[0] ?? ''} `
+  const words = Object.entries(entry.positionals ?? {}).map(([name, { describe, choices }]) => [
     `\`${name}\``,
     `${describe}${choices === undefined ? '' : `: ${choices.join(', ')}`}`,
   ])
   const own = entry.flags.map(name => {
-    const flag: Flag = { ...flags[name], ...entry.instead?.[name] }
+    const flag: Flag = { ...flags[name], ...entry.flagOverrides?.[name] }
     const more = [
       ...(flag.choices === undefined ? [] : [`one of ${flag.choices.join(', ')}`]),
       ...(flag.default === undefined || flag.default === false ? [] : [`default ${String(flag.default)}`]),
@@ -162,7 +162,7 @@ function command(entry: VerbEntry & { readonly under?: VerbEntry }): string {
     return [`\`--${name}\`${short}`, `${flag.describe}${more.length === 0 ? '' : ` (${more.join('; ')})`}`]
   })
   const all = [...words, ...own]
-  return `## runbook ${before}${entry.typed}\n\n${entry.does}.${all.length === 0 ? '' : `\n\n${table(['', ''], all)}`}`
+  return `## runbook ${before}${entry.usage}\n\n${entry.description}.${all.length === 0 ? '' : `\n\n${table(['', ''], all)}`}`
 }
 
 interface Flag {

@@ -181,7 +181,7 @@ it('after a crash with more steps in doubt, what stands in the way of each is fo
   const look = (size: number): void => {
     const { steps } = planOf(size, 8)
     const open = trackStepsInDoubt(steps, new Map(steps.map(step => [step.id, step])))
-    expect(steps.filter(one => open.beside(one).length === 0)).toHaveLength(Math.min(8, size))
+    expect(steps.filter(one => open.listPossibleConflicts(one).length === 0)).toHaveLength(Math.min(8, size))
   }
   expect(await growth(look, 100)).toBeLessThan(LINEAR)
 })

@@ -40,7 +40,7 @@ export function compilePlan(
       only: {
         chosen: only.chosen,
         hosts: only.hosts,
-        follow: customStepsProduct?.followers?.(topology, facts) ?? [],
+        follow: customStepsProduct?.listUnselectedHandlers?.(topology, facts) ?? [],
       },
     }),
   }
@@ -82,7 +82,7 @@ export function listRequiredFacts(
   plan: Pick<Plan, 'steps' | 'quorums'>,
 ): readonly FactRef[] {
   const wantedProducts = products.filter(product => product.wanted(topology))
-  const planningQueries = wantedProducts.flatMap(product => product.asks(topology))
+  const planningQueries = wantedProducts.flatMap(product => product.listPlanningQueries(topology))
   const healthChecks = wantedProducts.flatMap(product => product.healthy(topology))
   return uniqueQueries([...planningQueries, ...listPlanQueries(plan), ...healthChecks])
 }

@@ -69,7 +69,7 @@ interface ImageSpec {
 }
 
 /** Returns the UCP or DTR settings for another version. The image repository changes to that version's default, unless it is custom. */
-export function specAtVersion<Spec extends ImageSpec>(
+export function withVersionAndMatchingImage<Spec extends ImageSpec>(
   settings: Spec,
   product: 'ucp' | 'dtr',
   version: string,

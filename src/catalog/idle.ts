@@ -3,7 +3,7 @@ import type { Product } from './product.ts'
 /** Defaults for a product that has no queries, steps, checks or help pages. */
 export const emptyProduct: Omit<Product, 'name' | 'wanted'> = {
   facts: [],
-  asks: () => [],
+  listPlanningQueries: () => [],
   plays: { converge: () => [] },
   quorums: () => [],
   healthy: () => [],

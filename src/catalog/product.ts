@@ -49,19 +49,19 @@ export interface Product {
   wanted(topology: Topology): boolean
   readonly facts: readonly Fact[]
   /** Returns extra host queries that planning needs, beyond those in the steps' own checks. */
-  asks(topology: Topology): readonly FactRef[]
+  listPlanningQueries(topology: Topology): readonly FactRef[]
   readonly plays: { readonly converge: StepPlanner; readonly [name: string]: StepPlanner }
   /** Returns the groups that must keep a majority, such as swarm managers. Includes members that the playbook does not list. */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
   /** Returns groups of redundant members that need no majority, such as load balancers. Drills check that all of them are up. */
-  readonly alike?: (topology: Topology) => readonly Quorum[]
+  readonly listRedundantGroups?: (topology: Topology) => readonly Quorum[]
   /** Checks that pass when the product is healthy. */
   healthy(topology: Topology): readonly Check[]
   status(topology: Topology, facts: Facts): readonly StatusRow[]
   /** Returns the product's overall health for `runbook status`. If omitted, only the product's detail rows are shown. */
   readonly health?: (topology: Topology, facts: Facts) => ProductHealth
   /** Returns extra host queries for `runbook status`. Plans exclude them, because answers such as ages change over time. */
-  readonly reports?: (topology: Topology, facts: Facts) => readonly FactRef[]
+  readonly listStatusQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
   /** Validates the playbook without contacting any host (sizing, versions, names). */
   rules(topology: Topology): readonly Finding[]
   /** Reports problems found in host facts (too little memory, a foreign swarm, missing curl). */
@@ -73,7 +73,7 @@ export interface Product {
   /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
   /** Lists the `onChange` handlers that a step selected with `--only` could trigger, but that are not selected themselves. */
-  readonly followers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
+  readonly listUnselectedHandlers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 
 export interface ProductSteps {

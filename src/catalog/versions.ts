@@ -123,7 +123,7 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
       engine: docker.version,
       ucp: ucp.version,
       dtr: dtr.version,
-    }).find(({ from, wants }) => [from[0], wants[0]].sort().join() === 'dtr,engine')
+    }).find(({ since, requires }) => [since[0], requires[0]].sort().join() === 'dtr,engine')
     if (!rule) return []
     const message = `DTR ${dtr.version} was not released for engine ${docker.version}`
     return [createFinding('RB0402', path, message, formatCompatibilityRule(rule))]

@@ -26,22 +26,24 @@ export async function runCommand(
 ): Promise<number> {
   rejectAmbiguousFlags(argv)
   let runMatchedCommand: (() => Promise<number>) | undefined
-  const addCommand = (parent: Argv, entry: VerbEntry, typed = entry.typed): Argv =>
+  const addCommand = (parent: Argv, entry: VerbEntry, typed = entry.usage): Argv =>
     parent.command(
       typed,
-      entry.does,
+      entry.description,
       builder => {
-        for (const [name, positional] of Object.entries(entry.words ?? {}))
+        for (const [name, positional] of Object.entries(entry.positionals ?? {}))
           builder.positional(name, {
             type: 'string',
             ...positional,
-            demandOption: entry.typed.includes(`<${name}>`),
+            demandOption: entry.usage.includes(`<${name}>`),
           })
         // yargs treats a variadic argument as a repeated flag, and would otherwise keep only the last value.
-        if (entry.typed.endsWith('..]')) builder.parserConfiguration({ 'duplicate-arguments-array': true })
+        if (entry.usage.endsWith('..]')) builder.parserConfiguration({ 'duplicate-arguments-array': true })
         return builder
           .options(
-            Object.fromEntries(entry.flags.map(name => [name, { ...flags[name], ...entry.instead?.[name] }])),
+            Object.fromEntries(
+              entry.flags.map(name => [name, { ...flags[name], ...entry.flagOverrides?.[name] }]),
+            ),
           )
           .group([...entry.flags], 'Options:')
       },
@@ -58,11 +60,11 @@ export async function runCommand(
     .scriptName('runbook')
     .usage(`Usage: runbook <command> [flags]\n\n${examples}`)
   for (const entry of verbTable) {
-    const { more: subcommands } = entry
+    const { subcommands } = entry
     if (subcommands === undefined) addCommand(root, entry)
     else
-      root.command(getCommandName(entry), entry.does, group => {
-        addCommand(group, entry, entry.typed.replace(getCommandName(entry), '$0'))
+      root.command(getCommandName(entry), entry.description, group => {
+        addCommand(group, entry, entry.usage.replace(getCommandName(entry), '$0'))
         for (const subcommand of subcommands) addCommand(group, subcommand)
         return group
       })

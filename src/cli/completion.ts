@@ -36,7 +36,7 @@ export function completeCommandLine(line: string, listIdsIn: ListIds): Completio
   const [, commandName = '', ...rest] = typed
   if (typed.length <= 2) return { words: completeCommandNames(verbTable) }
   const command = verbTable.find(entry => getCommandName(entry) === commandName)
-  const subcommand = command?.more?.find(entry => getCommandName(entry) === rest[0])
+  const subcommand = command?.subcommands?.find(entry => getCommandName(entry) === rest[0])
   const entry = subcommand !== undefined && rest.length > 1 ? subcommand : command
   if (entry === undefined || rest.slice(0, -1).includes('--')) return NO_COMPLETION
   const before = rest.slice(entry === subcommand ? 1 : 0, -1)
@@ -56,11 +56,11 @@ export function completeCommandLine(line: string, listIdsIn: ListIds): Completio
   if (current.startsWith('-')) return { words: [...completeFlagNames(entry), ...GLOBAL_FLAGS] }
 
   const position = before.filter((word, i) => !word.startsWith('-') && !isFlagWithValue(before[i - 1])).length
-  const words = entry.typed.split(' ').slice(1)
+  const words = entry.usage.split(' ').slice(1)
   const name = (words[position] ?? words.find(word => word.endsWith('..]')))?.slice(1, -1)
-  const subcommandNames = position === 0 ? completeCommandNames(entry.more ?? []) : []
+  const subcommandNames = position === 0 ? completeCommandNames(entry.subcommands ?? []) : []
   if (name === undefined) return { words: subcommandNames }
-  const choices = entry.words?.[name]?.choices
+  const choices = entry.positionals?.[name]?.choices
   if (choices !== undefined) return { words: toCandidates(choices) }
   const folder = FOLDER_FLAG_BY_ID_ARGUMENT[name]
   if (folder !== undefined)
@@ -88,21 +88,21 @@ function splitShellWords(line: string): readonly string[] {
 }
 
 function completeCommandNames(entries: readonly VerbEntry[]): Completion['words'] {
-  return entries.map(entry => ({ word: getCommandName(entry), about: entry.does }))
+  return entries.map(entry => ({ word: getCommandName(entry), about: entry.description }))
 }
 
 function toCandidates(words: readonly string[]): Completion['words'] {
   return words.map(word => ({ word, about: '' }))
 }
 
-function completeFlagNames({ flags: flagNames, instead: flagOverrides }: VerbEntry): Completion['words'] {
+function completeFlagNames({ flags: flagNames, flagOverrides }: VerbEntry): Completion['words'] {
   return flagNames.map(name => ({
     word: `--${name}`,
     about: flagOverrides?.[name]?.describe ?? flags[name].describe,
   }))
 }
 
-function completeFlagValue({ instead: flagOverrides }: VerbEntry, name: string): Completion {
+function completeFlagValue({ flagOverrides }: VerbEntry, name: string): Completion {
   if (!isFlagName(name)) return NO_COMPLETION
   const flag = flags[name]
   const choices = flagOverrides?.[name]?.choices ?? ('choices' in flag ? flag.choices : undefined)

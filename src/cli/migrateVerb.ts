@@ -1,9 +1,10 @@
 import type { VerbEntry } from './verbEntry.ts'
 
 export const migrateVerb: VerbEntry = {
-  typed: 'migrate <file>',
-  does: 'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
-  words: { file: { describe: "DTR's playbook; with --from, that of the open registry" } },
+  usage: 'migrate <file>',
+  description:
+    'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
+  positionals: { file: { describe: "DTR's playbook; with --from, that of the open registry" } },
   flags: [
     'to',
     'from',
@@ -38,7 +39,7 @@ export const migrateVerb: VerbEntry = {
     'despite-freeze',
     'set',
   ],
-  instead: {
+  flagOverrides: {
     from: {
       describe: 'The URL of the old registry; only repositories below its path are copied, without that path',
     },
@@ -50,6 +51,6 @@ export const migrateVerb: VerbEntry = {
     },
     'dry-run': { describe: 'Show what would be copied or changed, and stop' },
   },
-  needs: 'a playbook',
+  requiredArguments: 'a playbook',
   load: async () => (await import('./verbs/migrate.ts')).migrate,
 }

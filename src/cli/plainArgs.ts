@@ -21,10 +21,10 @@ export function parseSimpleArgs(
   const entry = verbTable.find(candidate => getCommandName(candidate) === verb)
   if (entry === undefined || rest.some(needsFullParser) || findRepeatedListFlag(rest) !== undefined)
     return undefined
-  if (entry.more?.some(candidate => getCommandName(candidate) === rest[0]) === true) return undefined
+  if (entry.subcommands?.some(candidate => getCommandName(candidate) === rest[0]) === true) return undefined
   const verbFlags = entry.flags.map((name): readonly [string, Flag] => [
     name,
-    { ...flags[name], ...entry.instead?.[name] },
+    { ...flags[name], ...entry.flagOverrides?.[name] },
   ])
   const given = tryParseArgs(rest, verbFlags)
   if (given === undefined) return undefined
@@ -35,7 +35,7 @@ export function parseSimpleArgs(
     if (value !== undefined)
       args[name.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())] = value
   }
-  const words = entry.typed.split(' ').slice(1)
+  const words = entry.usage.split(' ').slice(1)
   if (given.positionals.length > words.length) return undefined
   for (const [i, word] of words.entries()) {
     if (word.endsWith('..]')) {
@@ -46,7 +46,7 @@ export function parseSimpleArgs(
     const name = word.slice(1, -1)
     const positional = given.positionals[i]
     if (positional === undefined && word.startsWith('<')) return undefined
-    if (positional !== undefined && entry.words?.[name]?.choices?.includes(positional) === false)
+    if (positional !== undefined && entry.positionals?.[name]?.choices?.includes(positional) === false)
       return undefined
     if (positional !== undefined) args[name] = positional
   }

@@ -14,7 +14,7 @@ interface NamedCommand {
 
 const allCommands: readonly NamedCommand[] = verbTable.flatMap(entry => [
   { name: getCommandName(entry), entry },
-  ...(entry.more ?? []).map(subcommand => ({
+  ...(entry.subcommands ?? []).map(subcommand => ({
     name: `${getCommandName(entry)} ${getCommandName(subcommand)}`,
     entry: subcommand,
   })),
@@ -55,7 +55,7 @@ export function toUsageError(message: string, typed: readonly string[]): Quit {
     return new Quit('usage', `unknown command '${word}'`, suggestion)
   }
   if (message.startsWith('Not enough non-option arguments') && command !== undefined)
-    return new Quit('usage', `${command.name} needs ${command.entry.needs ?? 'more'}`, help)
+    return new Quit('usage', `${command.name} needs ${command.entry.requiredArguments ?? 'more'}`, help)
   const [, name = '', given = '', choices = ''] =
     /Argument: ([^,]+), Given: (.*), Choices: (.*)/.exec(message) ?? []
   if (name !== '') return new Quit('usage', `${name} cannot be ${given}`, `one of ${choices}`)

@@ -11,19 +11,19 @@ interface PositionalArgument {
 
 export interface VerbEntry {
   /** Usage string such as 'plan <file>'. `<…>` is required and `[…]` is optional. */
-  readonly typed: string
-  readonly does: string
+  readonly usage: string
+  readonly description: string
   /** The command's positional arguments, by the names that they have in its usage string. */
-  readonly words?: { readonly [name: string]: PositionalArgument }
+  readonly positionals?: { readonly [name: string]: PositionalArgument }
   readonly flags: readonly FlagName[]
   /** Command-specific overrides for the description or choices of a flag. */
-  readonly instead?: {
+  readonly flagOverrides?: {
     readonly [flag in FlagName]?: { readonly describe?: string; readonly choices?: readonly string[] }
   }
   /** Description of the required arguments, for the error message when they are missing. */
-  readonly needs?: string
+  readonly requiredArguments?: string
   /** Imports the handler lazily, to keep startup fast. */
   readonly load: () => Promise<Verb>
   /** Subcommands. */
-  readonly more?: readonly VerbEntry[]
+  readonly subcommands?: readonly VerbEntry[]
 }

@@ -34,17 +34,17 @@ const runFlags: readonly FlagName[] = [
 /** All commands, in the order in which `--help` lists them. */
 export const verbTable: readonly VerbEntry[] = [
   {
-    typed: 'validate <file> [more..]',
-    does: 'Check a playbook without contacting any host',
-    words: { ...playbook, more: { describe: 'More playbooks' } },
+    usage: 'validate <file> [more..]',
+    description: 'Check a playbook without contacting any host',
+    positionals: { ...playbook, more: { describe: 'More playbooks' } },
     flags: ['json', 'set'],
-    needs: 'a playbook',
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/validate.ts')).validate,
   },
   {
-    typed: 'plan <file>',
-    does: 'Show what apply would change, without changing any host',
-    words: playbook,
+    usage: 'plan <file>',
+    description: 'Show what apply would change, without changing any host',
+    positionals: playbook,
     flags: [
       'out',
       'format',
@@ -64,52 +64,53 @@ export const verbTable: readonly VerbEntry[] = [
       'runs-dir',
       'set',
     ],
-    needs: 'a playbook',
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/plan.ts')).plan,
-    more: [
+    subcommands: [
       {
-        typed: 'diff <before> <after>',
-        does: 'Compare two saved plans step by step',
-        words: { before: savedPlan, after: { describe: 'Another' } },
+        usage: 'diff <before> <after>',
+        description: 'Compare two saved plans step by step',
+        positionals: { before: savedPlan, after: { describe: 'Another' } },
         flags: ['format', 'detailed-exitcode'],
-        instead: { format: { choices: ['text', 'md', 'json'] } },
-        needs: 'two saved plans',
+        flagOverrides: { format: { choices: ['text', 'md', 'json'] } },
+        requiredArguments: 'two saved plans',
         load: async () => (await import('./verbs/planDiff.ts')).planDiff,
       },
     ],
   },
   {
-    typed: 'rehearse <file>',
-    does: 'Test a plan or drill on simulated hosts while injecting failures. Exits with 12 if the plan cannot cope with a failure, or with 18 if a drill misses its objective',
-    words: { file: { describe: 'The playbook, or a drill' } },
+    usage: 'rehearse <file>',
+    description:
+      'Test a plan or drill on simulated hosts while injecting failures. Exits with 12 if the plan cannot cope with a failure, or with 18 if a drill misses its objective',
+    positionals: { file: { describe: 'The playbook, or a drill' } },
     flags: ['after', 'faults', 'pairs', 'seed', 'format', 'commands', 'out', 'set'],
-    instead: {
+    flagOverrides: {
       after: { describe: 'Assume that this playbook was applied to the hosts; by default they are empty' },
       format: { describe: 'The output format; md is for a pull request', choices: ['text', 'md', 'json'] },
     },
-    needs: 'a playbook or a drill',
+    requiredArguments: 'a playbook or a drill',
     load: async () => (await import('./verbs/rehearse.ts')).rehearseFile,
   },
   {
-    typed: 'show <plan>',
-    does: 'Print a saved plan in the chosen format',
-    words: { plan: savedPlan },
+    usage: 'show <plan>',
+    description: 'Print a saved plan in the chosen format',
+    positionals: { plan: savedPlan },
     flags: ['format', 'commands', 'step'],
-    needs: 'a saved plan',
+    requiredArguments: 'a saved plan',
     load: async () => (await import('./verbs/show.ts')).show,
   },
   {
-    typed: 'approve <plan>',
-    does: 'Approve a saved plan by signing it with your SSH key',
-    words: { plan: savedPlan },
+    usage: 'approve <plan>',
+    description: 'Approve a saved plan by signing it with your SSH key',
+    positionals: { plan: savedPlan },
     flags: ['key', 'as'],
-    needs: 'a saved plan',
+    requiredArguments: 'a saved plan',
     load: async () => (await import('./verbs/approve.ts')).approve,
   },
   {
-    typed: 'ci <what> <plan>',
-    does: 'Post a saved plan to a pull request as a comment, job summary or check',
-    words: {
+    usage: 'ci <what> <plan>',
+    description: 'Post a saved plan to a pull request as a comment, job summary or check',
+    positionals: {
       what: {
         describe: 'What to post; a comment is updated on each push',
         choices: ['comment', 'summary', 'check'],
@@ -117,12 +118,12 @@ export const verbTable: readonly VerbEntry[] = [
       plan: savedPlan,
     },
     flags: ['previous', 'base', 'fail-on', 'link'],
-    needs: 'comment, summary or check, and a saved plan',
+    requiredArguments: 'comment, summary or check, and a saved plan',
     load: async () => (await import('./verbs/ci.ts')).ci,
   },
   {
-    typed: 'init',
-    does: 'Generate a playbook from a running cluster, without changing any host',
+    usage: 'init',
+    description: 'Generate a playbook from a running cluster, without changing any host',
     flags: [
       'from',
       'out',
@@ -135,7 +136,7 @@ export const verbTable: readonly VerbEntry[] = [
       'admin-username',
       'admin-password',
     ],
-    instead: {
+    flagOverrides: {
       from: {
         describe: 'A manager of the cluster, or a member of an open registry: ssh://[user@]host[:port]',
       },
@@ -144,53 +145,59 @@ export const verbTable: readonly VerbEntry[] = [
     load: async () => (await import('./verbs/init.ts')).init,
   },
   {
-    typed: 'import <file>',
-    does: 'Convert a file from another tool, and report how each line was converted. Ansible playbooks, Ansible inventories and launchpad.yaml (v1.1 to v1.6) become playbooks. Chaos Toolkit experiments become drills',
-    words: {
+    usage: 'import <file>',
+    description:
+      'Convert a file from another tool, and report how each line was converted. Ansible playbooks, Ansible inventories and launchpad.yaml (v1.1 to v1.6) become playbooks. Chaos Toolkit experiments become drills',
+    positionals: {
       file: { describe: 'The file of Mirantis Launchpad, the playbook or inventory, or the experiment' },
     },
     flags: ['out', 'force', 'inventory', 'playbook'],
-    instead: {
+    flagOverrides: {
       out: { describe: 'The file to write; by default runbook.yml, or drill.yml for a drill' },
       playbook: { describe: 'The playbook that the drill is for' },
     },
-    needs: 'a launchpad.yaml, a playbook or an inventory of Ansible, or an experiment of Chaos Toolkit',
+    requiredArguments:
+      'a launchpad.yaml, a playbook or an inventory of Ansible, or an experiment of Chaos Toolkit',
     load: async () => (await import('./verbs/import.ts')).importFile,
   },
   {
-    typed: 'inspect <file>',
-    does: "Save a snapshot of the hosts' current state, for planning offline later",
-    words: playbook,
+    usage: 'inspect <file>',
+    description: "Save a snapshot of the hosts' current state, for planning offline later",
+    positionals: playbook,
     flags: ['out', 'set'],
-    instead: { out: { describe: 'The file to write; by default stdout' } },
-    needs: 'a playbook',
+    flagOverrides: { out: { describe: 'The file to write; by default stdout' } },
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/inspect.ts')).inspect,
   },
   {
-    typed: 'update [file]',
-    does: 'Fetch the shared step files that playbooks include from git, pin their commits in runbook.lock, and show how the plans change',
-    words: { file: { describe: 'A playbook, or a folder of playbooks; by default the current folder' } },
+    usage: 'update [file]',
+    description:
+      'Fetch the shared step files that playbooks include from git, pin their commits in runbook.lock, and show how the plans change',
+    positionals: {
+      file: { describe: 'A playbook, or a folder of playbooks; by default the current folder' },
+    },
     flags: ['dry-run', 'locked', 'set'],
-    instead: { 'dry-run': { describe: 'Show the changes, and leave runbook.lock as it is' } },
+    flagOverrides: { 'dry-run': { describe: 'Show the changes, and leave runbook.lock as it is' } },
     load: async () => (await import('./verbs/update.ts')).update,
   },
   {
-    typed: 'bundle <file>',
-    does: 'Download everything needed to install or upgrade hosts that have no internet access. Run it on a machine with internet access',
-    words: playbook,
+    usage: 'bundle <file>',
+    description:
+      'Download everything needed to install or upgrade hosts that have no internet access. Run it on a machine with internet access',
+    positionals: playbook,
     flags: ['out', 'after', 'from', 'set'],
-    instead: {
+    flagOverrides: {
       out: { describe: 'The folder; by default the one under `bundle`, else `bundle` beside the playbook' },
       after: { describe: 'The playbook that is applied now: adds every version needed to upgrade from it' },
       from: { describe: 'Like --after, but reads the current versions from a snapshot that inspect wrote' },
     },
-    needs: 'a playbook',
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/bundle.ts')).bundle,
   },
   {
-    typed: 'apply <file>',
-    does: 'Apply a playbook to the hosts, or run a saved plan exactly as it was saved',
-    words: { file: { describe: 'The playbook, or a saved plan' } },
+    usage: 'apply <file>',
+    description: 'Apply a playbook to the hosts, or run a saved plan exactly as it was saved',
+    positionals: { file: { describe: 'The playbook, or a saved plan' } },
     flags: [
       'dry-run',
       'commands',
@@ -207,42 +214,46 @@ export const verbTable: readonly VerbEntry[] = [
       ...runFlags,
       'set',
     ],
-    needs: 'a playbook or a saved plan',
+    requiredArguments: 'a playbook or a saved plan',
     load: async () => (await import('./verbs/apply.ts')).apply,
   },
   {
-    typed: 'resume [run] [step]',
-    does: 'Continue a run that was stopped, failed or killed',
-    words: { ...runId, step: { describe: 'With --assume: which step' } },
+    usage: 'resume [run] [step]',
+    description: 'Continue a run that was stopped, failed or killed',
+    positionals: { ...runId, step: { describe: 'With --assume: which step' } },
     flags: [...runFlags, 'commands', 'from-host', 'assume', 'replan', 'yes', 'on-failure'],
-    instead: { replan: { describe: 'Continue with a new plan, made from the current state of the hosts' } },
+    flagOverrides: {
+      replan: { describe: 'Continue with a new plan, made from the current state of the hosts' },
+    },
     load: async () => (await import('./verbs/resume.ts')).resume,
   },
   {
-    typed: 'rollback [run]',
-    does: 'Undo the changes of a run, back to its last irreversible step',
-    words: runId,
+    usage: 'rollback [run]',
+    description: 'Undo the changes of a run, back to its last irreversible step',
+    positionals: runId,
     flags: ['yes', 'commands', ...runFlags],
     load: async () => (await import('./verbs/rollback.ts')).rollback,
   },
   {
-    typed: 'abort [run] [step]',
-    does: 'Kill the commands that a run is executing on its hosts. Nothing is undone, so the interrupted steps may be half done (in doubt)',
-    words: { ...runId, step: { describe: 'Only the command of this step; by default all' } },
+    usage: 'abort [run] [step]',
+    description:
+      'Kill the commands that a run is executing on its hosts. Nothing is undone, so the interrupted steps may be half done (in doubt)',
+    positionals: { ...runId, step: { describe: 'Only the command of this step; by default all' } },
     flags: ['runs-dir', 'reason', 'yes'],
     load: async () => (await import('./verbs/abort.ts')).abort,
   },
   {
-    typed: 'abandon [run]',
-    does: 'Abandon a stopped run and unlock its hosts, without undoing its changes',
-    words: runId,
+    usage: 'abandon [run]',
+    description: 'Abandon a stopped run and unlock its hosts, without undoing its changes',
+    positionals: runId,
     flags: ['runs-dir', 'yes'],
     load: async () => (await import('./verbs/abandon.ts')).abandon,
   },
   {
-    typed: 'recover <scenario> [file]',
-    does: 'Repair a broken cluster with a predefined recovery procedure (recipe). Without a recipe name, lists the recipes and shows which one applies',
-    words: {
+    usage: 'recover <scenario> [file]',
+    description:
+      'Repair a broken cluster with a predefined recovery procedure (recipe). Without a recipe name, lists the recipes and shows which one applies',
+    positionals: {
       scenario: { describe: 'The recipe, such as dtr-majority-loss; or the playbook, to list the recipes' },
       file: { describe: 'The playbook' },
     },
@@ -258,7 +269,7 @@ export const verbTable: readonly VerbEntry[] = [
       ...runFlags,
       'set',
     ],
-    instead: {
+    flagOverrides: {
       'yes-name': { describe: 'The name of the cluster, which also confirms irreversible steps' },
       without: {
         describe:
@@ -266,140 +277,145 @@ export const verbTable: readonly VerbEntry[] = [
       },
       plan: { describe: 'Only if the plan is still this saved one' },
     },
-    needs: 'a recipe and a playbook, or a playbook',
+    requiredArguments: 'a recipe and a playbook, or a playbook',
     load: async () => (await import('./verbs/recover.ts')).recover,
   },
   {
-    typed: 'reset <file>',
-    does: "Uninstall the registry, UCP and the swarm. You must type the cluster's name to confirm",
-    words: playbook,
+    usage: 'reset <file>',
+    description: "Uninstall the registry, UCP and the swarm. You must type the cluster's name to confirm",
+    positionals: playbook,
     flags: ['dry-run', 'commands', 'yes-name', ...runFlags, 'set'],
-    needs: 'a playbook',
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/reset.ts')).reset,
   },
   {
-    typed: 'backup <what> <file>',
-    does: 'Create a backup, verify that a backup can be restored, or list the backups',
-    words: { what: { describe: 'What to do', choices: ['create', 'verify', 'list'] }, ...playbook },
+    usage: 'backup <what> <file>',
+    description: 'Create a backup, verify that a backup can be restored, or list the backups',
+    positionals: { what: { describe: 'What to do', choices: ['create', 'verify', 'list'] }, ...playbook },
     flags: ['set', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
-    instead: {
+    flagOverrides: {
       set: {
         describe:
           "Name of the set; by default a new one named by the time; to verify: the newest complete one. Or a value in place of the playbook's (NAME=VALUE)",
       },
     },
-    needs: 'create, verify or list, and a playbook',
+    requiredArguments: 'create, verify or list, and a playbook',
     load: async () => (await import('./verbs/backup.ts')).backup,
   },
   {
-    typed: 'collect <file>',
-    does: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
-    words: playbook,
+    usage: 'collect <file>',
+    description: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
+    positionals: playbook,
     flags: ['dry-run', 'commands', 'yes', ...runFlags, 'set'],
-    needs: 'a playbook',
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/collect.ts')).collect,
   },
   migrateVerb,
   {
-    typed: 'restore <file>',
-    does: "Rebuild the cluster from a backup. You must type the cluster's name to confirm",
-    words: playbook,
+    usage: 'restore <file>',
+    description: "Rebuild the cluster from a backup. You must type the cluster's name to confirm",
+    positionals: playbook,
     flags: ['set', 'dry-run', 'commands', 'yes-name', ...runFlags],
-    instead: {
+    flagOverrides: {
       set: {
         describe:
           "Name of a backup set; by default the newest complete one. Or a value in place of the playbook's (NAME=VALUE)",
       },
       'yes-name': { describe: 'The name of the cluster to rebuild, instead of typing it' },
     },
-    needs: 'a playbook',
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/restore.ts')).restore,
   },
   drillVerb,
   {
-    typed: 'exec <where>',
-    does: 'Run a command on one host, on all hosts of a role, or on all hosts. Usage: exec ROLE|HOST|all -- CMD. Add --write if the command changes anything',
-    words: { where: { describe: 'Roles and hosts, separated by commas, or all' } },
+    usage: 'exec <where>',
+    description:
+      'Run a command on one host, on all hosts of a role, or on all hosts. Usage: exec ROLE|HOST|all -- CMD. Add --write if the command changes anything',
+    positionals: { where: { describe: 'Roles and hosts, separated by commas, or all' } },
     flags: ['playbook', 'write', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
-    needs: 'a role or a host, and a command behind --',
+    requiredArguments: 'a role or a host, and a command behind --',
     load: async () => (await import('./verbs/exec.ts')).exec,
   },
   {
-    typed: 'lock <what> <file>',
-    does: 'Show, release or break the lock that a run holds on the hosts, or freeze the hosts so that no run can change them',
-    words: {
+    usage: 'lock <what> <file>',
+    description:
+      'Show, release or break the lock that a run holds on the hosts, or freeze the hosts so that no run can change them',
+    positionals: {
       what: { describe: 'What to do', choices: ['status', 'freeze', 'release', 'break'] },
       ...playbook,
     },
     flags: ['reason', 'ttl', 'allow', 'json', 'set'],
-    needs: 'status, freeze, release or break, and a playbook',
+    requiredArguments: 'status, freeze, release or break, and a playbook',
     load: async () => (await import('./verbs/lock.ts')).lock,
   },
   {
-    typed: 'history [file]',
-    does: "List past runs, from this folder or from the audit logs on a playbook's hosts",
-    words: { file: { describe: 'The playbook, to ask its hosts' } },
+    usage: 'history [file]',
+    description: "List past runs, from this folder or from the audit logs on a playbook's hosts",
+    positionals: { file: { describe: 'The playbook, to ask its hosts' } },
     flags: ['runs-dir', 'json', 'set'],
-    instead: { json: { describe: 'Print each entry as a line of JSON' } },
+    flagOverrides: { json: { describe: 'Print each entry as a line of JSON' } },
     load: async () => (await import('./verbs/history.ts')).history,
   },
   {
-    typed: 'status <file>',
-    does: 'Show health, versions, quorums and drift. Exit codes: 0 healthy, 18 degraded, 20 quorum lost, 11 a host is unreachable',
-    words: playbook,
+    usage: 'status <file>',
+    description:
+      'Show health, versions, quorums and drift. Exit codes: 0 healthy, 18 degraded, 20 quorum lost, 11 a host is unreachable',
+    positionals: playbook,
     flags: ['watch', 'every', 'json', 'drills-dir', 'set'],
-    needs: 'a playbook',
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/status.ts')).status,
   },
   teamVerb,
   {
-    typed: 'explain <what>',
-    does: 'Explain an error or warning code (such as RB0312), a step type, or a fact that runbook reads from hosts',
-    words: { what: { describe: 'Code, kind or fact' } },
+    usage: 'explain <what>',
+    description:
+      'Explain an error or warning code (such as RB0312), a step type, or a fact that runbook reads from hosts',
+    positionals: { what: { describe: 'Code, kind or fact' } },
     flags: [],
-    needs: 'a code (RB0312), a kind of step or a fact',
+    requiredArguments: 'a code (RB0312), a kind of step or a fact',
     load: async () => (await import('./verbs/explain.ts')).explain,
   },
   {
-    typed: 'examples [folder]',
-    does: 'Write the example playbooks and the schemas into a folder',
-    words: { folder: { describe: 'Gets playbooks/ and schemas/ (default: the current folder)' } },
+    usage: 'examples [folder]',
+    description: 'Write the example playbooks and the schemas into a folder',
+    positionals: { folder: { describe: 'Gets playbooks/ and schemas/ (default: the current folder)' } },
     flags: [],
     load: async () => (await import('./verbs/examples.ts')).examples,
   },
   {
-    typed: 'schema <what>',
-    does: 'Print a JSON Schema',
-    words: { what: { describe: 'Which one', choices: schemaNames } },
+    usage: 'schema <what>',
+    description: 'Print a JSON Schema',
+    positionals: { what: { describe: 'Which one', choices: schemaNames } },
     flags: [],
-    needs: `one of ${schemaNames.join(', ')}`,
+    requiredArguments: `one of ${schemaNames.join(', ')}`,
     load: async () => (await import('./verbs/schema.ts')).schema,
   },
   {
-    typed: 'mcp <file> [more..]',
-    does: 'Start a read-only Model Context Protocol server on stdin and stdout, so that an AI assistant can read playbooks, plans, status, runs and drills',
-    words: { ...playbook, more: { describe: 'More playbooks' } },
+    usage: 'mcp <file> [more..]',
+    description:
+      'Start a read-only Model Context Protocol server on stdin and stdout, so that an AI assistant can read playbooks, plans, status, runs and drills',
+    positionals: { ...playbook, more: { describe: 'More playbooks' } },
     flags: ['set'],
-    needs: 'a playbook',
+    requiredArguments: 'a playbook',
     load: async () => (await import('./verbs/mcp.ts')).mcp,
   },
   {
-    typed: 'completion <shell>',
-    does: 'Print a shell completion script for commands, options, playbooks and runs',
-    words: { shell: { describe: 'Which shell', choices: ['bash', 'zsh', 'fish'] } },
+    usage: 'completion <shell>',
+    description: 'Print a shell completion script for commands, options, playbooks and runs',
+    positionals: { shell: { describe: 'Which shell', choices: ['bash', 'zsh', 'fish'] } },
     flags: [],
-    needs: 'bash, zsh or fish',
+    requiredArguments: 'bash, zsh or fish',
     load: async () => (await import('./verbs/completion.ts')).completion,
   },
   {
-    typed: 'demo',
-    does: 'Run a demonstration on a simulated cluster; needs neither root nor a network',
+    usage: 'demo',
+    description: 'Run a demonstration on a simulated cluster; needs neither root nor a network',
     flags: ['output', 'keep'],
     load: async () => (await import('./verbs/demo.ts')).demo,
   },
 ]
 
 /** Returns the command name from its usage string: 'plan' for 'plan <file>'. */
-export function getCommandName({ typed }: VerbEntry): string {
-  return typed.split(' ')[0] ?? ''
+export function getCommandName({ usage }: VerbEntry): string {
+  return usage.split(' ')[0] ?? ''
 }

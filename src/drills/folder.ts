@@ -33,7 +33,7 @@ export interface DrillFolder {
 export interface SavedDrill {
   readonly at: DrillFolder
   readonly record: DrillRecord
-  readonly past: JournalContents
+  readonly journal: JournalContents
 }
 
 export function createDrillFolder(
@@ -85,7 +85,7 @@ export function readSavedDrill(drillsDir: string, id: string | undefined): Saved
     // oxlint-disable-next-line typescript/no-unnecessary-condition -- the value was read from a file and is not validated
     if (record.format !== 'runbook.drill-run/1')
       throw new Error('drill.json has a format that this version does not know')
-    return { at: location, record, past: readJournal(location.journal) }
+    return { at: location, record, journal: readJournal(location.journal) }
   } catch (error) {
     throw new Quit(
       'refused',

@@ -53,7 +53,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   const validPlaybook = await loadValidPlaybook(playbook, io)
   rememberSetValues(path, file, validPlaybook.set)
   const { drill, findings } = resolveDrill(parsed.file, validPlaybook.topology, recipeNames)
-  printAndCheck([...parsed.diagnostics, ...parsed.place(findings)])
+  printAndCheck([...parsed.diagnostics, ...parsed.locateFindings(findings)])
   if (usesBackups(drill)) requireBackupSpec(validPlaybook)
   if (mode !== undefined && !drillModes.some(validMode => validMode === mode))
     throw new Quit('usage', `'${mode}' is not a drill mode`, `one of ${drillModes.join(', ')}`)

@@ -1,5 +1,5 @@
 import { products } from '../catalog/index.ts'
-import { buildFaultSteps, buildUndoStep } from '../catalog/faults/faults.ts'
+import { buildFaultSteps, buildUndoFaultStep } from '../catalog/faults/faults.ts'
 import { keepAbandonedHostsOff, listAbandonedHosts } from '../catalog/faults/abandonedHosts.ts'
 import { productsForRestore } from '../catalog/backup/restoring.ts'
 import type { Product } from '../catalog/product.ts'
@@ -16,7 +16,7 @@ import {
   quitOnStoreError,
   createBackupProducts,
   requireBackupSpec,
-  verifySetForRestore,
+  verifyBackupForRestore,
 } from '../workflow/backups.ts'
 import { type Survey, surveyHosts } from '../workflow/reach/survey.ts'
 import type { ActiveFault } from './engine/state.ts'
@@ -38,7 +38,7 @@ export function buildUndoFaultsPlan(
   faults: readonly ActiveFault[],
   undoneBy: string,
 ): Plan {
-  const steps = faults.map(({ fault, host }) => buildUndoStep(host, fault, undoneBy))
+  const steps = faults.map(({ fault, host }) => buildUndoFaultStep(host, fault, undoneBy))
   return wrapStepsInPlan(playbook, 'undo the faults', steps)
 }
 
@@ -87,7 +87,9 @@ export async function buildPhasePlan(
   if (store === undefined) throw new Error('no backup store is available')
   const ownBackup = (await quitOnStoreError(store.folders())).find(name => name === drillId)
   return planRecovery(
-    productsForRestore(await verifySetForRestore({ store, spec, secret: world.secret, playbook }, ownBackup)),
+    productsForRestore(
+      await verifyBackupForRestore({ store, spec, secret: world.secret, playbook }, ownBackup),
+    ),
   )
 }
 

@@ -104,14 +104,14 @@ async function simulateDrill(
     try {
       outcome = await runDrillSegment(
         {
-          ...{ of: { ...loaded, drill }, id: 'rehearsal', answers, past: [...events], io },
+          ...{ validDrill: { ...loaded, drill }, id: 'rehearsal', answers, past: [...events], io },
           emit(event) {
             if (callCounter.dead) throw new ControllerKilled()
             events.push(event)
           },
           signal: new AbortController().signal,
-          kept: phase => plans.get(phase),
-          keep: (phase, { plan }) => void plans.set(phase, plan),
+          readPhasePlan: phase => plans.get(phase),
+          savePhasePlan: (phase, { plan }) => void plans.set(phase, plan),
         },
         { ...world, connect: failingConnect },
         openSessions(hosts, failingConnect),

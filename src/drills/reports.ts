@@ -32,7 +32,7 @@ function withVisibleCharacters(render: ReportRenderer): ReportRenderer {
 }
 
 /** Builds the report of a saved drill, with a reference to the previous run of the same drill. */
-export function buildSavedDrillReport({ at: location, record, past: journal }: SavedDrill): DrillReport {
+export function buildSavedDrillReport({ at: location, record, journal }: SavedDrill): DrillReport {
   const journalSha256 = createHash('sha256')
     .update(readFileSync(location.journal).subarray(0, journal.bytes))
     .digest('hex')
@@ -54,7 +54,7 @@ function parseDrillName(id: string): string {
 
 export function renderSavedDrill(saved: SavedDrill, format: ReportFormat): string {
   const [, render] = reportFormats[format]
-  return render(buildSavedDrillReport(saved), saved.past.events)
+  return render(buildSavedDrillReport(saved), saved.journal.events)
 }
 
 export function writeReports(
@@ -65,7 +65,7 @@ export function writeReports(
   const report = buildSavedDrillReport(saved)
   const files = Object.values(reportFormats).map(([name, render]) => {
     const path = join(folder, name)
-    writeFileSync(path, render(report, saved.past.events), { mode: 0o600 })
+    writeFileSync(path, render(report, saved.journal.events), { mode: 0o600 })
     return path
   })
   return { files, summary: renderDrillSummary(report, io.outPaint) }

@@ -26,7 +26,7 @@ import { buildPhasePlan, buildUndoFaultsPlan } from './phasePlan.ts'
 
 /** Input for one uninterrupted stretch of a drill, from its start or resume point until it ends or stops. */
 export interface DrillSegment {
-  readonly of: ValidDrill
+  readonly validDrill: ValidDrill
   readonly id: string
   readonly answers: Answers
   readonly past: readonly Event[]
@@ -36,8 +36,8 @@ export interface DrillSegment {
   /** Hosts that no other run has locked since this drill last locked them. */
   readonly continued?: ReadonlySet<HostName>
   /** Returns the saved plan of a phase that has already started. */
-  readonly kept: (phase: string) => Plan | undefined
-  readonly keep: (phase: string, planned: PhasePlan) => void
+  readonly readPhasePlan: (phase: string) => Plan | undefined
+  readonly savePhasePlan: (phase: string, planned: PhasePlan) => void
 }
 
 /** Interval between cluster health checks. Each check queries every member. */
@@ -51,8 +51,8 @@ export async function runDrillSegment(
   sessions: Sessions,
   time: 'real' | 'simulated' = 'real',
 ): Promise<DrillOutcome> {
-  const { of, id, io, kept, keep } = job
-  const { drill, playbook, identity } = of
+  const { validDrill, id, io, readPhasePlan, savePhasePlan } = job
+  const { drill, playbook, identity } = validDrill
   const canaries = buildCanaries(playbook.topology, drill.canaries.from)
   if (canaries === undefined)
     throw new Quit('invalid', `cluster ${playbook.topology.name} has no registry for the drill to test`)
@@ -73,7 +73,7 @@ export async function runDrillSegment(
     watchSeconds: WATCH_SECONDS[time],
     maxSleepMs: MAX_SLEEP_MS[time],
     planOf: async (phase: Phase, run: string): Promise<PhasePlan> => {
-      const savedPlan = kept(phase.id)
+      const savedPlan = readPhasePlan(phase.id)
       const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === run)
       const buildPlan = () => buildPhasePlan(playbook, drill, id, phase, world, sessions)
       // A drill phase that has already started continues with its saved plan, even if the hosts have changed since.
@@ -85,7 +85,7 @@ export async function runDrillSegment(
               faults: phase.kind === 'fault' ? (await buildPlan()).faults : [],
             }
           : await buildPlan()
-      keep(phase.id, planned)
+      savePhasePlan(phase.id, planned)
       return planned
     },
     undoPlan: (faults, by) => buildUndoFaultsPlan(playbook, faults, by),
@@ -98,7 +98,7 @@ export async function runDrillSegment(
 function listQuorumsToMonitor({ topology, digest }: ValidPlaybook): readonly Quorum[] {
   const { quorums } = compilePlan(topology, digest, products, new Map())
   const declaredProducts = products.filter(product => product.wanted(topology))
-  const replicaGroups = declaredProducts.flatMap(product => product.alike?.(topology) ?? [])
+  const replicaGroups = declaredProducts.flatMap(product => product.listRedundantGroups?.(topology) ?? [])
   return [...quorums, ...replicaGroups]
 }
 
@@ -120,7 +120,7 @@ export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simula
 
 /** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
 export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome> {
-  const { playbook } = segment.of
+  const { playbook } = segment.validDrill
   const { simulation } = await createSimulatedHosts(playbook, playbook)
   const world = createSimulatedWorld(playbook, simulation)
   return runDrillSegment(segment, world, openSessions(world.hosts, world.connect), 'simulated')

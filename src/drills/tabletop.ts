@@ -7,7 +7,7 @@ import type { DrillSegment } from './runSegment.ts'
 /** Runs a drill as a discussion: each phase is a question whose answer is recorded. No host is contacted. */
 export async function runTabletopDrill(segment: DrillSegment): Promise<DrillOutcome> {
   const { id, answers, emit, signal, io } = segment
-  const { drill, identity } = segment.of
+  const { drill, identity } = segment.validDrill
   const record = (event: DrillEvent): void => {
     emit({ at: new Date(io.clock.now()).toISOString(), ...event })
   }

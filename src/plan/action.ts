@@ -7,7 +7,7 @@ import type { Check, Step } from './step.ts'
 export type ChangeType = 'create' | 'update' | 'delete'
 
 /** A step is a 'create' if nothing in its goal exists yet, a 'delete' if it only removes things, else an 'update'. */
-export function classifyChange(step: Step, facts: Facts): ChangeType {
+export function classifyStepChange(step: Step, facts: Facts): ChangeType {
   const unmetChecks = step.goal.filter(check => !checkHolds(check, facts))
   if (unmetChecks.length === 0) return 'update'
   const wantsAbsence = (check: Check): boolean => check.is === null && check.fact !== PENDING_MARKERS_FACT

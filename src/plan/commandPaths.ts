@@ -134,7 +134,7 @@ function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
 }
 
 /** True if a shell command mentions the path or one of its parent folders. A glob is compared up to its first wildcard. */
-export function mentionsPath(commandText: string, path: string, mustExist: boolean): boolean {
+export function commandMentionsPath(commandText: string, path: string, mustExist: boolean): boolean {
   const absolutePaths = [...commandText.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(
     ([candidate]) => candidate,
   )

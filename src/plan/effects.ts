@@ -1,5 +1,5 @@
 import { isObject } from './check.ts'
-import { stripMarkerBookkeeping } from './markers.ts'
+import { unwrapFromMarkerScripts } from './markers.ts'
 import { normalizePath, findAccessedPaths } from './commandPaths.ts'
 import type { Check, Command, HostName, Json, Step, Touches } from './step.ts'
 
@@ -14,13 +14,13 @@ export interface Effects {
   /** What the step declares that it may change, such as files or packages. Undefined if it may change anything. */
   readonly touches: Touches | undefined
   /** Paths whose state after the step is known: null if the path is removed, otherwise its expected status. */
-  readonly results: readonly { readonly path: string; readonly is: Json }[]
+  readonly knownPathStates: readonly { readonly path: string; readonly is: Json }[]
   /** Paths that the step writes, with content that the plan cannot predict. */
-  readonly writes: readonly string[]
+  readonly writtenPaths: readonly string[]
   /** Every path that the step may change, directly or as a side effect. */
-  readonly paths: readonly string[]
+  readonly changedPaths: readonly string[]
   /** The source of shell commands that are too complex to analyze. It is searched for paths instead. */
-  readonly text: string
+  readonly unanalyzedCommandText: string
 }
 
 /** The default side effects of a built-in step: it may start or stop programs, which may write to any folder. */
@@ -30,10 +30,10 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
   const touches = step.touches ?? (isPlaybookAction(step) ? undefined : PRODUCT_TOUCHES)
   if (touches !== undefined && Object.keys(touches).length === 0) return []
   const changes = step.run.filter(
-    op => !('await' in op || 'ask' in op || ('exec' in op && stripMarkerBookkeeping(op.exec) === undefined)),
+    op => !('await' in op || 'ask' in op || ('exec' in op && unwrapFromMarkerScripts(op.exec) === undefined)),
   )
   const commands = touches?.commands ? listStepCommands(step) : []
-  const writes = [
+  const writtenPaths = [
     ...commands.flatMap(({ argv }) => findAccessedPaths(argv)?.writes ?? []),
     ...changes.flatMap(op =>
       'write' in op && !touches?.goalPaths ? [normalizePath(op.replaces ?? op.write)] : [],
@@ -42,13 +42,13 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
   const effects: Effects = {
     step,
     touches,
-    results: (touches?.goalPaths ? step.goal : []).flatMap(check => {
+    knownPathStates: (touches?.goalPaths ? step.goal : []).flatMap(check => {
       const path = getPathOfCheck(check)
       return path === undefined ? [] : [{ path, is: check.is }]
     }),
-    writes,
-    paths: [...writes, ...(touches?.paths ?? []).map(normalizePath)],
-    text: commands
+    writtenPaths,
+    changedPaths: [...writtenPaths, ...(touches?.paths ?? []).map(normalizePath)],
+    unanalyzedCommandText: commands
       .filter(({ argv }) => findAccessedPaths(argv) === undefined)
       .map(commandText)
       .join('\n'),
@@ -59,7 +59,7 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
 
 /** Returns a step's commands, without those that only maintain the marker files for `onChange`. */
 export function listStepCommands({ run }: Pick<Step, 'run'>): readonly Command[] {
-  return run.flatMap(op => ('exec' in op ? (stripMarkerBookkeeping(op.exec) ?? []) : []))
+  return run.flatMap(op => ('exec' in op ? (unwrapFromMarkerScripts(op.exec) ?? []) : []))
 }
 
 export function commandText({ argv, env, stdin }: Command): string {

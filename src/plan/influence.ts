@@ -1,6 +1,6 @@
 import { listStepCommands, type Effects, getMember, getPathOfCheck } from './effects.ts'
 import { PENDING_MARKERS_FACT } from './markers.ts'
-import { isInFolder, mentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
+import { isInFolder, commandMentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
 import type { Check, Json, Step } from './step.ts'
 
 /** The predicted effect of a step on a later check: none, unknown ('may'), it passes ('makes') or it fails ('breaks'). */
@@ -19,7 +19,7 @@ export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: 
   const path = getPathOfCheck(check)
   // A check with a path usually examines a file. The exception is a mount step, whose path is the mount point.
   const isFileCheck = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
-  for (const result of isFileCheck ? effects.results : []) {
+  for (const result of isFileCheck ? effects.knownPathStates : []) {
     const verdict = compareResult(result, path ?? '', check)
     if (verdict !== 'none') return verdict
   }
@@ -31,13 +31,13 @@ export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: 
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */
 function mayChangeCommandResult(
-  { touches, results, paths }: Effects,
+  { touches, knownPathStates, changedPaths: paths }: Effects,
   argv: readonly string[],
   laterStep: Step,
 ): boolean {
   const accessed = findAccessedPaths(argv)
   if (accessed === undefined || accessed.writes.length > 0) return true
-  const changedPaths = [...paths, ...results.map(({ path }) => path)]
+  const changedPaths = [...paths, ...knownPathStates.map(({ path }) => path)]
   if (accessed.reads.some(path => changedPaths.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
   // Assume that background services leave alone the files that the later step writes itself.
@@ -51,7 +51,7 @@ function mayChangeCommandResult(
 }
 
 function mayAffectFileCheck(
-  { touches, paths: changedPaths, text: commandText }: Effects,
+  { touches, changedPaths, unanalyzedCommandText: commandText }: Effects,
   path: string,
   check: Check,
 ): boolean {
@@ -61,12 +61,12 @@ function mayAffectFileCheck(
   if (touches?.programs !== undefined && isVolatile(path)) return true
   // Any command might delete a file, so it can affect a check that the file exists, even without naming the file.
   const isExistenceCheck = check.is === true
-  return commandText !== '' && (isExistenceCheck || mentionsPath(commandText, path, mustExist))
+  return commandText !== '' && (isExistenceCheck || commandMentionsPath(commandText, path, mustExist))
 }
 
 /** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
 function mayChangeSetting(
-  { step, touches, results, writes, text }: Effects,
+  { step, touches, knownPathStates, writtenPaths, unanalyzedCommandText }: Effects,
   check: Check,
   laterStep: Step,
 ): boolean {
@@ -78,16 +78,16 @@ function mayChangeSetting(
     step.goal.some(goalCheck => goalCheck.fact === check.fact && checkSubject(goalCheck) === subject)
   )
     return true
-  if (subject !== undefined && containsWordStartingWith(text, subject)) return true
+  if (subject !== undefined && containsWordStartingWith(unanalyzedCommandText, subject)) return true
   // A setting may also change if the step writes the file that stores it, such as the passwd file for a user.
   return (laterStep.touches?.paths ?? []).some(
     settingFile =>
-      results.some(
+      knownPathStates.some(
         ({ path, is }) =>
           isInFolder(path, settingFile) || ((is === null || is === 'same') && isInFolder(settingFile, path)),
       ) ||
-      writes.some(path => pathsOverlap(path, settingFile)) ||
-      (text !== '' && mentionsPath(text, settingFile, false)),
+      writtenPaths.some(path => pathsOverlap(path, settingFile)) ||
+      (unanalyzedCommandText !== '' && commandMentionsPath(unanalyzedCommandText, settingFile, false)),
   )
 }
 
@@ -104,7 +104,7 @@ function mayChangePackageOrAccount({ touches }: Effects, check: Check): boolean 
 }
 
 /** Predicts whether a check of `path` will pass after an earlier step has created, changed or removed `result.path`. */
-function compareResult(result: Effects['results'][number], path: string, check: Check): Influence {
+function compareResult(result: Effects['knownPathStates'][number], path: string, check: Check): Influence {
   const isWanted = wantsPresence(check)
   const asksExistence = check.is === true
   if (result.is === null) {
@@ -140,9 +140,13 @@ function checkSubject(check: Check): string | undefined {
   return getPathOfCheck(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
 }
 
-function containsWordStartingWith(text: string, prefix: string): boolean {
-  for (let index = text.indexOf(prefix); index >= 0; index = text.indexOf(prefix, index + 1))
-    if (!/[A-Za-z0-9]/.test(text[index - 1] ?? '')) return true
+function containsWordStartingWith(unanalyzedCommandText: string, prefix: string): boolean {
+  for (
+    let index = unanalyzedCommandText.indexOf(prefix);
+    index >= 0;
+    index = unanalyzedCommandText.indexOf(prefix, index + 1)
+  )
+    if (!/[A-Za-z0-9]/.test(unanalyzedCommandText[index - 1] ?? '')) return true
   return false
 }
 

@@ -2,7 +2,7 @@ import { checkHolds } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
 import type { RulePage } from './finding.ts'
 import { forecastPlan } from './preview.ts'
-import { assumeChecks, assumeChecksInPlace } from './assumeChecks.ts'
+import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
 import { countQuorum } from './quorum.ts'
 import type { Plan, Quorum, Step, StepId } from './step.ts'
 
@@ -41,8 +41,8 @@ export function findBrokenQuorums(
   const predictedKeys = new Set(
     [...otherOutages, ...step.during].map(factKey).filter(key => !expected.has(key)),
   )
-  const factsBefore = assumeChecks(expected, otherOutages)
-  const factsDuring = assumeChecks(factsBefore, step.during)
+  const factsBefore = factsAfterChecksPass(expected, otherOutages)
+  const factsDuring = factsAfterChecksPass(factsBefore, step.during)
   return quorums.flatMap((quorum): readonly BrokenQuorum[] => {
     const marginBefore = countQuorum(quorum, factsBefore, predictedKeys)
     const marginDuring = countQuorum(quorum, factsDuring, predictedKeys)
@@ -68,7 +68,7 @@ export function findQuorumBreakingSteps(
     const isGoalMet = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expectedFacts))
     if (forecastByStep.get(step.id) === 'hold' || isGoalMet) return []
     const brokenQuorums = findBrokenQuorums(step, [], plan.quorums, expectedFacts)
-    assumeChecksInPlace(expectedFacts, step.goal)
+    updateFactsAsIfChecksPass(expectedFacts, step.goal)
     return brokenQuorums.length === 0 ? [] : [{ step: step.id, groups: brokenQuorums }]
   })
 }

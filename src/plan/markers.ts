@@ -50,7 +50,7 @@ export function markerPresentCheck(host: HostName, marker: MarkerName): Check {
   return { ...markerAbsentCheck(host, marker), is: {} }
 }
 
-export function writeMarkerFilesOp(triggeringStep: string, markers: readonly MarkerName[]): Op {
+export function buildWriteMarkerFilesOp(triggeringStep: string, markers: readonly MarkerName[]): Op {
   const scriptWords = [{ run: 'id' } as const, triggeringStep, ...markers]
   return {
     exec: { argv: ['sh', '-c', WRITE_MARKERS_SCRIPT, WRITE_MARKERS_SCRIPT_NAME, ...scriptWords] },
@@ -58,7 +58,7 @@ export function writeMarkerFilesOp(triggeringStep: string, markers: readonly Mar
   }
 }
 
-export function deleteMarkerFilesOp(host: HostName, marker: MarkerName): Op {
+export function buildDeleteMarkerFilesOp(host: HostName, marker: MarkerName): Op {
   return {
     exec: { argv: ['sh', '-c', CLEAR_MARKERS_SCRIPT, CLEAR_MARKERS_SCRIPT_NAME, marker] },
     on: host,
@@ -75,13 +75,13 @@ export function deleteMarkersOnSuccess(command: Command, marker: MarkerName): Co
 }
 
 /** Unwraps a command from its `onChange` bookkeeping. Returns undefined if the command is only bookkeeping. */
-export function stripMarkerBookkeeping(command: Command): Command | undefined {
+export function unwrapFromMarkerScripts(command: Command): Command | undefined {
   const [, , , scriptName, , ...wrappedArgv] = command.argv
   if (scriptName === WRITE_MARKERS_SCRIPT_NAME || scriptName === CLEAR_MARKERS_SCRIPT_NAME) return undefined
   return scriptName === RUN_AND_CLEAR_SCRIPT_NAME ? { ...command, argv: wrappedArgv } : command
 }
 
-export function describePendingAction({ run }: Pick<Step, 'run'>): string {
+export function nameActionOfChangeHandler({ run }: Pick<Step, 'run'>): string {
   const scriptWords = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
   if (scriptWords.includes('restart')) return 'restart'
   if (scriptWords.includes('reload-or-restart')) return 'reload'

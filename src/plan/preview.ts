@@ -4,8 +4,8 @@ import { contradictsExpectedJson, checkHolds } from './check.ts'
 import { type Effects, computeEffects, isPlaybookAction } from './effects.ts'
 import { factKey, type Facts } from './fact.ts'
 import { predictEffectOnCheck } from './influence.ts'
-import { assumeChecks, assumeChecksInPlace } from './assumeChecks.ts'
-import { type Margin, computeMargins } from './quorum.ts'
+import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
+import { type Margin, computeQuorumMargins } from './quorum.ts'
 import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
 
 export interface StepForecast {
@@ -54,12 +54,12 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
       activeIds.add(step.id)
       guess([...step.during, ...step.goal])
     }
-    const lowest = computeMargins(
+    const lowest = computeQuorumMargins(
       plan.quorums,
-      will === 'hold' ? expectedFacts : assumeChecks(expectedFacts, step.during),
+      will === 'hold' ? expectedFacts : factsAfterChecksPass(expectedFacts, step.during),
       predictedFactKeys,
     )
-    if (will !== 'hold') assumeChecksInPlace(expectedFacts, step.goal)
+    if (will !== 'hold') updateFactsAsIfChecksPass(expectedFacts, step.goal)
     triggerTracker.add(step, will, expectedFacts)
     return {
       step: step.id,
@@ -69,7 +69,7 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
       ...(because.length > 0 && { because }),
       ...(will !== 'hold' && knownAfter.length > 0 && { knownAfter }),
       lowest,
-      margins: computeMargins(plan.quorums, expectedFacts, predictedFactKeys),
+      margins: computeQuorumMargins(plan.quorums, expectedFacts, predictedFactKeys),
     }
   })
 }
@@ -108,7 +108,7 @@ class EffectTracker {
         if (verdict === 'may') possibleCauses.push(effect.step.id)
         if (verdict !== 'makes' && verdict !== 'breaks') continue
         possibleCauses = []
-        if (verdict === 'makes') assumeChecksInPlace(expectedFacts, [check])
+        if (verdict === 'makes') updateFactsAsIfChecksPass(expectedFacts, [check])
         else if (checkHolds(check, expectedFacts)) expectedFacts.set(key, check.is === null ? {} : null)
       }
       for (const id of possibleCauses) changedBy.add(id)
@@ -140,7 +140,7 @@ class TriggerTracker {
     for (const check of leaves) {
       const key = factKey(check)
       this.#triggeringStepsByFact.set(key, [...(this.#triggeringStepsByFact.get(key) ?? []), id])
-      if (will === 'run') assumeChecksInPlace(expectedFacts, [check])
+      if (will === 'run') updateFactsAsIfChecksPass(expectedFacts, [check])
       else if (!checkHolds(check, expectedFacts)) expectedFacts.delete(key)
     }
   }

@@ -47,7 +47,7 @@ export function isMajorityLost({ spare, untold = 0 }: Margin): boolean {
   return spare + untold < 0
 }
 
-export function computeMargins(
+export function computeQuorumMargins(
   quorums: readonly Quorum[],
   facts: Facts,
   predictedKeys = NONE,

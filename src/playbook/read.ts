@@ -55,9 +55,9 @@ export interface LoadedPlaybook {
   /** Git repositories from which the playbook includes steps. Absent if the playbook has syntax or schema errors. */
   readonly gitSources?: readonly GitSource[]
   /** Converts findings made after loading into diagnostics with line numbers in this file. */
-  readonly place: (findings: readonly Finding[]) => readonly Diagnostic[]
+  readonly locateFindings: (findings: readonly Finding[]) => readonly Diagnostic[]
   /** Checks the same playbook against different rules without parsing it again. */
-  readonly under: (rules: Rules) => LoadedPlaybook
+  readonly recheckWithRules: (rules: Rules) => LoadedPlaybook
 }
 
 type Rules = (topology: Topology) => readonly Finding[]
@@ -74,8 +74,8 @@ export function loadPlaybook(
       file: path,
       source: '',
       diagnostics: [createFileDiagnostic(path, { severity: 'error', ...text })],
-      place: findings => findings.map(finding => createFileDiagnostic(path, finding)),
-      under: () => loaded,
+      locateFindings: findings => findings.map(finding => createFileDiagnostic(path, finding)),
+      recheckWithRules: () => loaded,
     }
     return loaded
   }
@@ -104,10 +104,16 @@ export function readPlaybook(
   )
   const mainSource = { ...origin, root: root ?? EMPTY_NODE }
   if (shape.playbook === undefined) {
-    const place = (findings: readonly Finding[]) =>
+    const locateFindings = (findings: readonly Finding[]) =>
       sortDiagnostics(findings.map(finding => locateFinding(finding, mainSource)))
     const diagnostics = sortDiagnostics(placed)
-    const loaded: LoadedPlaybook = { file, source, diagnostics, place, under: () => loaded }
+    const loaded: LoadedPlaybook = {
+      file,
+      source,
+      diagnostics,
+      locateFindings,
+      recheckWithRules: () => loaded,
+    }
     return loaded
   }
   const sources = new Sources(file, read, shape.playbook.bundle)
@@ -116,7 +122,7 @@ export function readPlaybook(
     sources,
     given: setOptions,
   })
-  const place = (laterFindings: readonly Finding[]) =>
+  const locateFindings = (laterFindings: readonly Finding[]) =>
     sortDiagnostics(
       laterFindings.map(finding => {
         const { path, source: other = mainSource } = placeOf(finding.path) ??
@@ -126,10 +132,10 @@ export function readPlaybook(
     )
   const isReadable = !hasErrors(placed)
   let cachedDigest: Digest | undefined
-  const under = (activeRules: Rules): LoadedPlaybook => {
+  const recheckWithRules = (activeRules: Rules): LoadedPlaybook => {
     const syntaxDiagnostics = [...placed, ...sources.diagnostics]
     const ruleFindings = [...findings, ...activeRules(topology)]
-    const diagnostics = sortDiagnostics([...syntaxDiagnostics, ...place(ruleFindings)])
+    const diagnostics = sortDiagnostics([...syntaxDiagnostics, ...locateFindings(ruleFindings)])
     const resolved = hasErrors(diagnostics)
       ? {}
       : {
@@ -141,13 +147,13 @@ export function readPlaybook(
       file,
       source,
       diagnostics,
-      place,
-      under,
+      locateFindings,
+      recheckWithRules,
       ...(isReadable && { gitSources: sources.gitSources }),
       ...resolved,
     }
   }
-  return under(rules)
+  return recheckWithRules(rules)
 }
 
 /** Converts a diagnostic to a finding. Findings have no field for a line number, so it goes into the message. */

@@ -12,13 +12,13 @@ export interface LocalFileAccess {
   /** Hashes a local file of any size, text or binary. */
   readonly copy: (file: string, path: Path) => LocalFile
   /** Lists the local files that a path containing `${{ … }}` expressions may refer to. */
-  readonly like: (name: string, path: Path) => readonly string[]
+  readonly listMatchingFiles: (name: string, path: Path) => readonly string[]
   /** Folder of the included step file, with a trailing slash. Empty for steps written in the playbook itself. */
   readonly folder: string
   /** Lists a local folder recursively. Returns undefined if the path is not a folder. */
   readonly tree: (folder: string) => readonly TreeEntry[] | undefined
   /** Warns about Windows line endings in a file that Linux will interpret. */
-  readonly lineEnds: (file: string, path: Path, isForLinux: (text: string) => boolean) => void
+  readonly warnAboutCrlf: (file: string, path: Path, isForLinux: (text: string) => boolean) => void
 }
 
 /** The actions of a step, such as `file` or `command`, written as maps rather than as a `${{ … }}` expression. */
@@ -35,29 +35,35 @@ type ActionResolvers = {
 /** For each kind of step action, a function that fills in its defaults and hashes the local files that it uses. */
 const RESOLVERS: ActionResolvers = {
   command: keys => ({ timeoutSeconds: 600, ...keys }),
-  file({ source, prune: _, ...rest }, path, { copy, like, lineEnds, folder }) {
+  file({ source, prune: _, ...rest }, path, { copy, listMatchingFiles, warnAboutCrlf, folder }) {
     const at = [...path, 'source']
     const sourceOf =
       source?.includes('${{') === true
-        ? { name: folder + source, files: like(source, at).map(file => copy(file, at)) }
+        ? { name: folder + source, files: listMatchingFiles(source, at).map(file => copy(file, at)) }
         : undefined
     const pinned = source === undefined || sourceOf !== undefined ? undefined : copy(source, at)
     // Warn about Windows line endings only in executables. Other files may be meant for Windows clients.
     const isExecutable = (text: string): boolean =>
       text.startsWith('#!') || /[1357]/.test(rest.mode?.slice(-3) ?? '')
-    if (source !== undefined && pinned !== undefined) lineEnds(source, at, isExecutable)
+    if (source !== undefined && pinned !== undefined) warnAboutCrlf(source, at, isExecutable)
     return { state: 'file', ...rest, ...(pinned && { source: pinned }), ...(sourceOf && { sourceOf }) }
   },
   template(keys, path, files) {
     const at = [...path, 'source']
     const load = (file: string): Template => {
       const { pinned, text } = files.text(file, at)
-      files.lineEnds(file, at, () => true)
+      files.warnAboutCrlf(file, at, () => true)
       return { source: pinned, text }
     }
     if (!keys.source.includes('${{')) return { variables: {}, ...keys, ...load(keys.source) }
     const source = { file: files.folder + keys.source, sha256: '' }
-    return { variables: {}, ...keys, source, text: '', candidates: files.like(keys.source, at).map(load) }
+    return {
+      variables: {},
+      ...keys,
+      source,
+      text: '',
+      candidates: files.listMatchingFiles(keys.source, at).map(load),
+    }
   },
   line: keys => ({ state: 'present', create: false, ...keys }),
   block: keys => ({ state: 'present', create: false, markerBegin: 'BEGIN', markerEnd: 'END', ...keys }),

@@ -52,7 +52,7 @@ export function resolveSteps(
     const sum = isSent ? read.hash?.(file) : undefined
     return sum === undefined ? text(file, path).pinned : { file, ...sum }
   }
-  const lineEnds: StepContext['lineEnds'] = (file, path, isForLinux) => {
+  const warnAboutCrlf: StepContext['warnAboutCrlf'] = (file, path, isForLinux) => {
     const content = read(file)
     if (typeof content === 'string' || !isUtf8(content)) return
     const source = Buffer.from(content).toString()
@@ -60,7 +60,7 @@ export function resolveSteps(
     const message = `'${file}' has Windows line ends, and goes to the hosts as it is`
     report('RB0219', path, message, 'save it with LF line ends')
   }
-  const like: StepContext['like'] = name => {
+  const listMatchingFiles: StepContext['listMatchingFiles'] = name => {
     const values = [
       playbook,
       sources.listContents(),
@@ -83,8 +83,8 @@ export function resolveSteps(
     report,
     text,
     copy,
-    like,
-    lineEnds,
+    listMatchingFiles,
+    warnAboutCrlf,
     tree,
     folder: '',
   }

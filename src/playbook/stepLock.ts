@@ -30,7 +30,7 @@ export function isSameSource(first: GitSource, second: GitSource): boolean {
 }
 
 /** Reads the entries of the lock file. Returns an empty list if there is no lock file, and undefined if it is damaged. */
-export function readPins(read: ReadLocal): readonly Pin[] | undefined {
+export function readLockFileEntries(read: ReadLocal): readonly Pin[] | undefined {
   const content = read(LOCK_FILE)
   if (typeof content === 'string') return content === 'missing' ? [] : undefined
   try {
@@ -45,7 +45,7 @@ export function readPins(read: ReadLocal): readonly Pin[] | undefined {
   }
 }
 
-export function formatLock(pins: readonly Pin[]): string {
+export function formatLockFile(pins: readonly Pin[]): string {
   const steps = pins
     .map(({ git, version, commit, sha256 }) => ({ git, version, commit, sha256 }))
     .sort((a, b) => (`${a.git} ${a.version}` < `${b.git} ${b.version}` ? -1 : 1))
@@ -67,7 +67,7 @@ export function locateCheckout(
   read: ReadLocal,
   bundle: string,
 ): string | UnlocatedProblem {
-  const pins = readPins(read)
+  const pins = readLockFileEntries(read)
   const name = `${source.version} of ${source.git}`
   if (pins === undefined)
     return {

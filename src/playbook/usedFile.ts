@@ -102,10 +102,10 @@ function validateStepFile(
 /** Wraps the functions that read local files, so that paths are relative to the step file in which they appear. */
 export function resolveFilesRelativeTo(
   stepFile: string | undefined,
-  { text, copy, like, lineEnds, tree, sources, report }: LocalFileAccess & LoadContext,
+  { text, copy, listMatchingFiles, warnAboutCrlf, tree, sources, report }: LocalFileAccess & LoadContext,
 ): LocalFileAccess {
   const folder = dirname(stepFile ?? '')
-  if (folder === '.') return { text, copy, like, lineEnds, tree, folder: '' }
+  if (folder === '.') return { text, copy, listMatchingFiles, warnAboutCrlf, tree, folder: '' }
   const resolve = (file: string, path: Path): string => {
     sources.checkStaysInRepository(`${folder}/`, join(folder, file), path, report)
     return join(folder, file)
@@ -115,7 +115,8 @@ export function resolveFilesRelativeTo(
     text: (file, path) => text(resolve(file, path), path),
     copy: (file, path) => copy(resolve(file, path), path),
     tree: name => tree(join(folder, name)),
-    like: (name, path) => like(`${folder}/${name}`, path).map(file => file.slice(folder.length + 1)),
-    lineEnds: (file, path, isForLinux) => lineEnds(join(folder, file), path, isForLinux),
+    listMatchingFiles: (name, path) =>
+      listMatchingFiles(`${folder}/${name}`, path).map(file => file.slice(folder.length + 1)),
+    warnAboutCrlf: (file, path, isForLinux) => warnAboutCrlf(join(folder, file), path, isForLinux),
   }
 }

@@ -45,9 +45,9 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
     folder: '',
     text: () => refuse({ pinned: noFile, text: '' }),
     copy: () => refuse(noFile),
-    like: () => refuse([]),
+    listMatchingFiles: () => refuse([]),
     tree: () => undefined,
-    lineEnds: () => undefined,
+    warnAboutCrlf: () => undefined,
   }
   const [action] = resolveStepActions({ [kind]: keys }, [], noFiles)
   return failure ?? action ?? { code: 'RB0901', path: [], message: '', help: '' }

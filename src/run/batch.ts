@@ -3,7 +3,7 @@ import { Fenced } from '../hosts/agent/lease.ts'
 import { type Session, Unreachable } from '../hosts/session.ts'
 import type { Check, Step, StepId } from '../plan/step.ts'
 import { BatchTracker } from './batchTracker.ts'
-import { bindCommand, bindValue } from './bind.ts'
+import { resolveCommandPlaceholders, bindValue } from './bind.ts'
 import { rejectLateFact, buildFactQuery } from './observe.ts'
 import { jobName } from './runOp.ts'
 import { finishStep } from './runStep.ts'
@@ -132,7 +132,7 @@ async function bindBatchStep(step: Step, attempt: number, context: StepContext):
   for (const [index, op] of step.run.entries()) {
     if ('exec' in op) {
       const job = jobName(context.runId, step, attempt, index)
-      const exec = await bindCommand(op.exec, world, rejectLateFact)
+      const exec = await resolveCommandPlaceholders(op.exec, world, rejectLateFact)
       effects.push({ exec, job, timeoutSeconds: op.timeoutSeconds })
     } else if ('write' in op) {
       const content = Buffer.from(await bindValue(op.content, world, rejectLateFact))

@@ -22,7 +22,7 @@ export class UnresolvedReferenceError extends Error {
 export type LateFactReader = (ref: FactRef, pick: string) => Promise<Json | undefined>
 
 /** Fills in a command's secrets, files and run-time values, and registers the secrets for masking. */
-export async function bindCommand(
+export async function resolveCommandPlaceholders(
   command: Command,
   world: World,
   readFact: LateFactReader,

@@ -39,7 +39,7 @@ export interface ExecuteOptions {
  * Executes a plan and returns the final state of the run. Host failures are recorded as events, not thrown.
  * @throws errors from `options.emit`, such as an unwritable journal
  */
-export async function execute(plan: Plan, dependencies: World, options: ExecuteOptions): Promise<Run> {
+export async function executePlan(plan: Plan, dependencies: World, options: ExecuteOptions): Promise<Run> {
   const world: World = { ...dependencies, run: options.runId }
   const recorder = new Recorder(plan, restoreRun(plan, options), world, options.emit)
   const sessions = options.sessions ?? openSessions(world.hosts, world.connect)

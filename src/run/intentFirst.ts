@@ -4,14 +4,14 @@ import type { Store } from './store.ts'
 import type { Sessions } from './world.ts'
 
 /** Wraps sessions so that no host is changed before the journal entry that announces the change is on disk. */
-export function syncBeforeEffects(sessions: Sessions, syncJournal: () => Promise<void>): Sessions {
+export function syncJournalBeforeHostChanges(sessions: Sessions, syncJournal: () => Promise<void>): Sessions {
   return {
     to: async name => guardEffects(await sessions.to(name), { before: syncJournal }),
     closeAll: () => sessions.closeAll(),
   }
 }
 
-export function syncBeforeUploads(store: Store, syncJournal: () => Promise<void>): Store {
+export function syncJournalBeforeUploads(store: Store, syncJournal: () => Promise<void>): Store {
   return {
     ...store,
     async put(name, bytes, expected) {
@@ -21,7 +21,10 @@ export function syncBeforeUploads(store: Store, syncJournal: () => Promise<void>
   }
 }
 
-export function syncBeforeImageCopies(copyImages: CopyImages, syncJournal: () => Promise<void>): CopyImages {
+export function syncJournalBeforeImageCopies(
+  copyImages: CopyImages,
+  syncJournal: () => Promise<void>,
+): CopyImages {
   return async (request, options) => {
     await syncJournal()
     return copyImages(request, options)

@@ -28,7 +28,7 @@ export interface Lease {
 
 export interface LeaseEndResult {
   /** Hosts whose lock could not be released. The lock expires there by itself. */
-  readonly untold: readonly HostName[]
+  readonly unreleasedHosts: readonly HostName[]
   /** Hosts that another controller had already taken over. */
   readonly lost: readonly HostName[]
 }
@@ -43,9 +43,9 @@ export interface TakeLeaseOptions {
   /** Ids of the runs being resumed or rolled back. The host locks that they left behind may be taken over. */
   readonly continues: readonly string[]
   /** True if the holder's process is known to have exited. */
-  readonly isGone: (holder: Holder) => boolean
+  readonly hasProcessExited: (holder: Holder) => boolean
   /** True if this run may proceed although the hosts are under a change freeze. */
-  readonly mayPass?: (freeze: Holder) => boolean
+  readonly mayBypassFreeze?: (freeze: Holder) => boolean
   /** Lifts the change freeze permanently, instead of restoring it after the run. */
   readonly thaws?: true
   /** How long to wait for a lease that another controller holds. */
@@ -203,8 +203,8 @@ async function tryTakeAll(
         ...(before && { before }),
       }
       const hostLease = createLease(new Map([[host, fence]]), continued, sessions)
-      const { untold } = await hostLease.end(ending, steppedBack)
-      if (untold.length > 0) unsure.add(host)
+      const { unreleasedHosts } = await hostLease.end(ending, steppedBack)
+      if (unreleasedHosts.length > 0) unsure.add(host)
     }),
   )
   if (unsure.size > 0) options.onUnsure?.([...unsure].sort())
@@ -254,7 +254,7 @@ function shortenChangeFreeze(freeze: Holder, bySeconds: number): Holder {
 
 function canTakeLease(
   { state, holder }: HostLease,
-  { continues: resumedRunIds, isGone: hasProcessExited, mayPass: mayBypassFreeze }: TakeLeaseOptions,
+  { continues: resumedRunIds, hasProcessExited, mayBypassFreeze }: TakeLeaseOptions,
 ): boolean {
   if (state === 'free') return true
   if (state === 'frozen') return holder !== undefined && mayBypassFreeze?.(holder) === true
@@ -302,24 +302,24 @@ function createLease(
         return JSON.stringify({ ...how, before: shortenChangeFreeze(frozen.freeze, suspendedSeconds) })
       }
       const line = JSON.stringify(audit)
-      const untold: HostName[] = []
+      const unreleasedHosts: HostName[] = []
       const lost: HostName[] = []
       await Promise.all(
         [...fences].map(async ([host, { epoch }]) => {
           const record = recordFor(host)
           try {
             const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
-            if (status.writeError !== undefined) untold.push(host)
+            if (status.writeError !== undefined) unreleasedHosts.push(host)
             // Count the lock as lost if someone else ended or replaced it. After a resent release, a newer lock is no
             // proof.
             else if (status.epoch === epoch ? status.ended !== record : status.again !== true) lost.push(host)
           } catch (error) {
             if (!(error instanceof Unreachable)) throw error
-            untold.push(host)
+            unreleasedHosts.push(host)
           }
         }),
       )
-      return { untold, lost }
+      return { unreleasedHosts, lost }
     },
   }
 }
@@ -336,7 +336,7 @@ export async function endLease(
 }
 
 /** Wraps sessions so that hosts reject changes once this run has lost its lock. */
-export function fenceSessions(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
+export function requireLockForChanges(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
   return {
     async to(name) {
       const session = await sessions.to(name)

@@ -3,7 +3,7 @@ import { type CommandLine, Unreachable } from '../hosts/session.ts'
 import { type Exit, type Fact, factKey, type Facts } from '../plan/fact.ts'
 import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
-import { bindCommand, type LateFactReader, UnboundValueError } from './bind.ts'
+import { resolveCommandPlaceholders, type LateFactReader, UnboundValueError } from './bind.ts'
 import type { Sessions, World } from './world.ts'
 import { getOrCompute } from '../plan/cached.ts'
 
@@ -11,7 +11,7 @@ import { getOrCompute } from '../plan/cached.ts'
 export interface Observed {
   readonly facts: Facts
   /** For each query that gave no usable answer, the reason. */
-  readonly untold: ReadonlyMap<string, string>
+  readonly failureReasons: ReadonlyMap<string, string>
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
 }
 
@@ -33,7 +33,7 @@ export async function readFactsFromHosts(
   isNested = false,
 ): Promise<Observed> {
   const facts = new Map<string, Json>()
-  const untold = new Map<string, string>()
+  const failureReasons = new Map<string, string>()
   const unreachable = new Map<HostName, Unreachable>()
   const byHost = new Map<HostName, FactRef[]>()
   for (const ref of uniqueQueries(refs)) getOrCompute(byHost, ref.host, () => []).push(ref)
@@ -51,7 +51,7 @@ export async function readFactsFromHosts(
       return [await buildFactQuery(ref, world, isNested ? rejectLateFact : readFact)]
     } catch (error) {
       if (!(error instanceof UnboundValueError)) throw error
-      untold.set(factKey(ref), error.message)
+      failureReasons.set(factKey(ref), error.message)
       return []
     }
   }
@@ -77,7 +77,7 @@ export async function readFactsFromHosts(
             exit?.code === undefined ? undefined : parseFactOutput(fact, { ...exit, asking }, ref.args, world)
           if (answer === undefined) {
             const reason = fact.secret ? SECRET_ANSWER_REASON : describeFailedQuery(exit, world)
-            untold.set(key, reason)
+            failureReasons.set(key, reason)
             continue
           }
           facts.set(key, answer)
@@ -89,11 +89,11 @@ export async function readFactsFromHosts(
       }
     }),
   )
-  return { facts, untold, unreachable }
+  return { facts, failureReasons, unreachable }
 }
 
 export function getObservedValue(observed: Observed, ref: FactRef, fieldPath: string): Json | undefined {
-  const failureReason = observed.untold.get(factKey(ref))
+  const failureReason = observed.failureReasons.get(factKey(ref))
   if (failureReason !== undefined) throw new UnboundValueError(ref, fieldPath, failureReason)
   return observed.facts.get(factKey(ref))
 }
@@ -122,7 +122,7 @@ export async function buildFactQuery(
   if (!fact) throw new Error(`no fact is called ${ref.fact}`)
   const lateRefs: FactRef[] = []
   const probe = fact.probe(ref.args)
-  const bound = await bindCommand(probe, world, (other, pick) => {
+  const bound = await resolveCommandPlaceholders(probe, world, (other, pick) => {
     lateRefs.push(other)
     return readFact(other, pick)
   })

@@ -20,7 +20,7 @@ function encodeChunk(bytes: Uint8Array): Buffer {
 }
 
 /** Decodes the complete lines of a replicated file. @throws Error if a line is damaged */
-export function decodeReplica(encoded: Buffer): Buffer {
+export function decodeJournalCopy(encoded: Buffer): Buffer {
   const lines = encoded.toString('latin1').split('\n').slice(0, -1)
   return Buffer.concat(lines.map(line => gunzipSync(Buffer.from(line, 'base64'))))
 }
@@ -39,7 +39,7 @@ const MAX_FAILURES = 20
  * A copy that lags behind is still safe to resume from, because a host never starts the same job twice.
  * @param isNew true for a new run, which skips looking for existing copies
  */
-export function createReplica(
+export function createJournalReplicator(
   run: string,
   hosts: readonly HostName[],
   sessions: Sessions,
@@ -220,7 +220,7 @@ async function findUploadPosition(
   const nothing = { bytes: 0, kept: 0 }
   if (stored === undefined || local === undefined) return nothing
   try {
-    const remote = decodeReplica(stored)
+    const remote = decodeJournalCopy(stored)
     const isWhole = stored.length === 0 || stored.at(-1) === 10
     if (isWhole && remote.length <= local.length && remote.equals(local.bytes.subarray(0, remote.length)))
       return { bytes: remote.length, kept: stored.length }
@@ -233,7 +233,7 @@ async function findUploadPosition(
 }
 
 /** Chooses two hosts to store copies of the journal: the first by name, and another, preferably in another site. */
-export function chooseReplicaHosts(
+export function chooseJournalCopyHosts(
   hosts: readonly { readonly name: HostName; readonly site?: string }[],
 ): readonly HostName[] {
   const [first, ...others] = hosts.toSorted((a, b) => (a.name < b.name ? -1 : 1))
@@ -246,13 +246,13 @@ export function chooseReplicaHosts(
  * Downloads and decodes a run's file from a host. Returns undefined if the host has no such file.
  * @throws Unreachable, or Error if the file is damaged
  */
-export async function fetchReplica(
+export async function downloadRunFile(
   host: HostName,
   path: string,
   sessions: Sessions,
 ): Promise<Buffer | undefined> {
   const encoded = await downloadEncodedJournalCopy(host, path, sessions)
-  return encoded && decodeReplica(encoded)
+  return encoded && decodeJournalCopy(encoded)
 }
 
 async function downloadEncodedJournalCopy(
@@ -272,7 +272,7 @@ async function downloadEncodedJournalCopy(
 }
 
 /** Lists the runs that a host has copies of, oldest first. */
-export async function listReplicas(host: HostName, sessions: Sessions): Promise<readonly string[]> {
+export async function listRunsStoredOnHost(host: HostName, sessions: Sessions): Promise<readonly string[]> {
   const session = await sessions.to(host)
   const names = Buffer.from((await session.keep?.({ verb: 'list' })) ?? '').toString()
   return names.split('\n').filter(Boolean).sort()

@@ -2,7 +2,7 @@ import type { ExecOptions, Session } from '../hosts/session.ts'
 import type { Exit } from '../plan/fact.ts'
 import { showOp } from '../plan/show.ts'
 import type { Command, Op, Step } from '../plan/step.ts'
-import { bindCommand, bindValue, type LateFactReader } from './bind.ts'
+import { resolveCommandPlaceholders, bindValue, type LateFactReader } from './bind.ts'
 import type { Failure } from './event.ts'
 import { getObservedValue } from './observe.ts'
 import { runCopyOp } from './copyOp.ts'
@@ -142,7 +142,7 @@ async function prepareCommand(
   position: OpPosition,
   context: StepContext,
 ): Promise<PreparedOperation> {
-  const line = await bindCommand(op.exec, context.world, createRuntimeFactReader(context))
+  const line = await resolveCommandPlaceholders(op.exec, context.world, createRuntimeFactReader(context))
   const job = jobName(context.runId, step, position.attempt, position.op)
   const timeoutMs = op.timeoutSeconds * 1000
   const mayStartAgain = position.mayResend === true && context.continued.has(op.on ?? step.host)

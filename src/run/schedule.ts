@@ -49,7 +49,7 @@ export interface InDoubtTracker {
    * Returns the interrupted steps that may still be running and could conflict with this step.
    * For speed, lists only one step per host, plus the steps with cluster-wide effects.
    */
-  beside(step: Step): readonly Step[]
+  listPossibleConflicts(step: Step): readonly Step[]
   resolve(step: Step): void
 }
 
@@ -88,7 +88,7 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
     return dependents.has(other.id)
   }
   return {
-    beside(step) {
+    listPossibleConflicts(step) {
       if (unresolved.size === 0) return []
       const yields = yieldsTo(step)
       const blockers = [...clusterWide].filter(other => !yields(other))
@@ -159,7 +159,10 @@ export function createGoalPrefetcher({
 }
 
 /** Returns the checks needed to recount the healthy members of each quorum that is blocking a step. */
-export function listVoterChecks({ quorums }: Plan, blockedSteps: readonly HeldStep[]): readonly Check[] {
+export function listChecksOfBlockingQuorums(
+  { quorums }: Plan,
+  blockedSteps: readonly HeldStep[],
+): readonly Check[] {
   const blockingQuorums = new Set(blockedSteps.map(({ quorum }) => quorum))
   return quorums
     .filter(({ name }) => blockingQuorums.has(name))
@@ -170,7 +173,7 @@ export function listVoterChecks({ quorums }: Plan, blockedSteps: readonly HeldSt
  * Returns the first quorum that starting this step would break, or undefined if the step may start.
  * As an exception, a healthy group of only one or two members may lose one at a time. The plan warns about that.
  */
-export function findQuorumBlockingStep(
+export function findQuorumThatBlocksStep(
   step: Step,
   activeSteps: readonly Step[],
   plan: Plan,

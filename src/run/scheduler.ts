@@ -11,12 +11,12 @@ import {
   type InDoubtTracker,
   trackStepsInDoubt,
   areHostsAndLockFree,
-  findQuorumBlockingStep,
+  findQuorumThatBlocksStep,
   areNeedsDone,
   sortByCriticalPath,
   findUnstartedBatchSteps,
   createGoalPrefetcher,
-  listVoterChecks,
+  listChecksOfBlockingQuorums,
 } from './schedule.ts'
 import type { StepContext } from './stepContext.ts'
 
@@ -89,7 +89,7 @@ export class Scheduler {
           continue
         }
         // Before giving up on steps that would break a quorum, check once whether the missing members are back.
-        const voters = listVoterChecks(this.plan, held)
+        const voters = listChecksOfBlockingQuorums(this.plan, held)
         if (this.hasRecounted || cache.isFresh(voters))
           return { unstartedCount: this.waiting.size + this.droppedCount, held }
         this.hasRecounted = true
@@ -114,9 +114,12 @@ export class Scheduler {
         this.waiting.delete(step.id)
         continue
       }
-      const active = [...[...running.values()].map(entry => entry.step), ...this.inDoubt.beside(step)]
+      const active = [
+        ...[...running.values()].map(entry => entry.step),
+        ...this.inDoubt.listPossibleConflicts(step),
+      ]
       if (!areHostsAndLockFree(step, active)) continue
-      const hold = findQuorumBlockingStep(step, active, this.plan, this.context.cache)
+      const hold = findQuorumThatBlocksStep(step, active, this.plan, this.context.cache)
       if (hold) held.push(hold)
       else this.start(step, before)
     }

@@ -193,7 +193,7 @@ function isLoginFailure(error: Unreachable | undefined): boolean {
 }
 
 function formatUnknownReason(check: Check, observed: Observed): string {
-  const reason = observed.untold.get(factKey(check))
+  const reason = observed.failureReasons.get(factKey(check))
   return reason === undefined ? '' : `: ${reason}`
 }
 

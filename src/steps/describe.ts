@@ -1,7 +1,7 @@
 import { checkHolds, isObject, matchesSubset } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import type { StepDescriber } from '../plan/kind.ts'
-import { describePendingAction, PENDING_MARKERS_FACT, stripMarkerBookkeeping } from '../plan/markers.ts'
+import { nameActionOfChangeHandler, PENDING_MARKERS_FACT, unwrapFromMarkerScripts } from '../plan/markers.ts'
 import type { Check, Command, Json, Step } from '../plan/step.ts'
 import { hideUrlPasswords } from '../plan/urlPasswords.ts'
 import { formatJsonValue } from '../catalog/os/text.ts'
@@ -30,10 +30,10 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
-  const withoutBookkeeping = commands.filter(command => stripMarkerBookkeeping(command) !== undefined)
+  const withoutBookkeeping = commands.filter(command => unwrapFromMarkerScripts(command) !== undefined)
   if (withoutBookkeeping.length === 0) return commands
   return isTriggeredByChange(step)
-    ? withoutBookkeeping.flatMap(command => stripMarkerBookkeeping(command) ?? [])
+    ? withoutBookkeeping.flatMap(command => unwrapFromMarkerScripts(command) ?? [])
     : withoutBookkeeping
 }
 
@@ -93,7 +93,7 @@ export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<
 
 function describeTriggeredAction(step: Step, [service]: readonly Check[]): readonly string[] {
   if (step.kind !== 'step.service' || service === undefined || !isTriggeredByChange(step)) return []
-  return [`service ${getSubjectName(service)}: ${describePendingAction(step)}`]
+  return [`service ${getSubjectName(service)}: ${nameActionOfChangeHandler(step)}`]
 }
 
 function listUrls({ run }: Step): readonly string[] {

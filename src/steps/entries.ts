@@ -52,7 +52,7 @@ export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec
 }
 
 /** True if `name`, written in the step `referrer`, means `candidate` or its group. Names are visible only within their file. */
-export function isReferredToAs(
+export function matchesNameVisibleFrom(
   candidate: StepEntry,
   name: string,
   referrer: Pick<StepEntry, 'groups'>,

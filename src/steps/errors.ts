@@ -12,13 +12,13 @@ export class StepError extends Error {
   readonly path: KeyPath
   readonly help: string | undefined
   /** The position of the faulty variable in the playbook, if the error comes from a variable that the step uses. */
-  readonly where: KeyPath | undefined
+  readonly variablePath: KeyPath | undefined
   constructor(code: string, path: KeyPath, message: string, help?: string, where?: KeyPath) {
     super(message)
     this.code = code
     this.path = path
     this.help = help
-    this.where = where
+    this.variablePath = where
   }
 }
 
@@ -26,10 +26,10 @@ export class StepError extends Error {
 export class UndecidedError extends Error {
   override readonly name = 'UndecidedError'
   /** The host query that would provide the missing value. Defaults to the query for the machine's details. */
-  readonly ask: FactRef | undefined
+  readonly missingQuery: FactRef | undefined
   constructor(message: string, ask?: FactRef) {
     super(message)
-    this.ask = ask
+    this.missingQuery = ask
   }
 }
 

@@ -6,7 +6,7 @@ import type { Check, FactRef, HostName, Json, Step } from '../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { machineQuery } from '../catalog/os/facts.ts'
-import { readFactValues, listPlanTimeQueries, listFactTypes } from './language/playbookFacts.ts'
+import { readFactValues, listPlanTimeFactQueries, listFactTypes } from './language/playbookFacts.ts'
 import type { StepDraft, HostContext } from './stepKind.ts'
 import { draftStep } from './kindTable.ts'
 import { draftUnresolvedOps } from './language/unresolvedOps.ts'
@@ -16,7 +16,7 @@ import { addDrainSteps } from './placing/drain.ts'
 import { mergeDuplicateFindings } from './duplicateFindings.ts'
 import { listStepEntries, type StepEntry, groupsInSameFile, listActions } from './entries.ts'
 import { type ExpressionLanguage, createLanguageWithFacts, createLanguage } from './language/expression.ts'
-import { type StepInstance, expandLoops, selectLanguage, mentionsItem } from './language/loops.ts'
+import { type StepInstance, expandLoops, selectExpressionLanguage, mentionsItem } from './language/loops.ts'
 import { splitIntoBatches } from './placing/batches.ts'
 import { evaluateWholeAction } from './language/actionFromValue.ts'
 import { omitNullKeys } from './language/omittedKeys.ts'
@@ -24,7 +24,7 @@ import { applyFailureLimits } from './placing/mayFail.ts'
 import { affectsSelection, partitionBySelection } from './placing/only.ts'
 import { StepError, UndecidedError, type KeyPath } from './errors.ts'
 import { stepFinding } from './pages.ts'
-import { findChangeTrigger, addTriggerMarkers } from './placing/onChange.ts'
+import { buildChangeTrigger, addTriggerMarkers } from './placing/onChange.ts'
 import { fileFact } from './kinds/paths.ts'
 import { branchFact } from './kinds/git.ts'
 import { extraFilesFact } from './kinds/prune.ts'
@@ -60,8 +60,8 @@ export interface ExpandedEntry extends StepEntry {
 }
 
 export interface Expansion {
-  readonly made: readonly ExpandedEntry[]
-  readonly others: readonly ExpandedEntry[]
+  readonly selectedEntries: readonly ExpandedEntry[]
+  readonly unselectedEntries: readonly ExpandedEntry[]
   readonly findings: readonly Finding[]
   /** Steps that could not be built yet, because they depend on a host's answer. */
   readonly undecided: readonly UndecidedStep[]
@@ -98,7 +98,7 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
   // Rules and planning call this function repeatedly, so cache the result by the few facts that affect it.
   const hosts = Object.keys(topology.hosts)
   const machines = hosts.map(host => readMachineFacts(host, facts) ?? null)
-  const answers = listPlanTimeQueries(topology, hosts).map(ref => lookUpAnswer(ref, facts) ?? null)
+  const answers = listPlanTimeFactQueries(topology, hosts).map(ref => lookUpAnswer(ref, facts) ?? null)
   const inputsKey = JSON.stringify([
     machines,
     readAvailableUpgrades(topology, facts),
@@ -121,18 +121,22 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   const specs = topology.steps ?? []
   const entries = listStepEntries(specs)
   const reportError = (path: KeyPath, error: StepError): void => {
-    const { code, where = path, message, help } = error
+    const { code, variablePath: variablePath = path, message, help } = error
     // Error codes of steps start with RB09. Any other code comes from schema validation and is always an error.
     const isStepCode = code.startsWith('RB09')
     findings.push(
       isStepCode
-        ? stepFinding(code, where, message, help)
-        : { code, severity: 'error', path: where, message, ...(help !== undefined && { help }) },
+        ? stepFinding(code, variablePath, message, help)
+        : { code, severity: 'error', path: variablePath, message, ...(help !== undefined && { help }) },
     )
   }
-  const reportUndecided = (path: KeyPath, host: HostName, { message, ask }: UndecidedError): void => {
+  const reportUndecided = (
+    path: KeyPath,
+    host: HostName,
+    { message, missingQuery }: UndecidedError,
+  ): void => {
     if (affectsSelection(path, host, entries, topology.only))
-      undecided.push({ path, host, asked: ask?.host ?? host, why: message })
+      undecided.push({ path, host, asked: missingQuery?.host ?? host, why: message })
   }
   const pathOf = (host: HostName, name: string): KeyPath => [
     ...(Object.hasOwn(topology.hostVars?.[host] ?? {}, name) ? ['hosts', host] : []),
@@ -151,11 +155,16 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
       const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
-        const trigger = findChangeTrigger(entry, { host, slug }, entries, topology.name)
+        const trigger = buildChangeTrigger(entry, { host, slug }, entries, topology.name)
         const createdPaths = isPruneStep(entry) ? listCreatedPaths(host, otherEntries) : undefined
         const site = { host, slug, facts, ...(trigger && { trigger }), createdPaths }
-        return buildHostStep({ entry, name }, site, topology, scope, selectLanguage(scope, language), error =>
-          reportUndecided(path, host, error),
+        return buildHostStep(
+          { entry, name },
+          site,
+          topology,
+          scope,
+          selectExpressionLanguage(scope, language),
+          error => reportUndecided(path, host, error),
         )
       } catch (error) {
         if (!(error instanceof StepError)) throw error
@@ -178,13 +187,16 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
         groupsInSameFile(entry.groups).includes(group) && hostScopes.has(host),
     )
     const scope = inside?.scopes.get(host) ?? scopeOf(host)
-    return createValueReader(selectLanguage(scope, language), scope)
+    return createValueReader(selectExpressionLanguage(scope, language), scope)
   }
-  const { chosen, others } = partitionBySelection(addTriggerMarkers(made, topology.name), topology.only)
+  const { chosen, others: unselectedEntries } = partitionBySelection(
+    addTriggerMarkers(made, topology.name),
+    topology.only,
+  )
   const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
   return {
-    made: applyFailureLimits(withDrains, topology),
-    others,
+    selectedEntries: applyFailureLimits(withDrains, topology),
+    unselectedEntries,
     findings: mergeDuplicateFindings(findings),
     undecided,
   }
@@ -220,12 +232,12 @@ function listFactsNeededByGitAndPruneSteps(
 }
 
 /** Returns the host queries that must be answered before the playbook's steps can be built. */
-export function listDecidingQueries(topology: Topology): readonly FactRef[] {
+export function listQueriesNeededToBuildSteps(topology: Topology): readonly FactRef[] {
   const hosts = [...new Set((topology.steps ?? []).flatMap(({ hosts }) => hosts))].sort()
   return [
     ...hosts.map(machineQuery),
     ...listUpgradeQueries(topology),
-    ...listPlanTimeQueries(topology, hosts),
+    ...listPlanTimeFactQueries(topology, hosts),
   ]
 }
 
@@ -257,17 +269,17 @@ function buildHostStep(
   const read = createValueReader(language, scope)
   const undecidedConditions = [...(scope.open ?? [])]
   const runtimeConditions = [...(scope.later ?? [])]
-  let ask: FactRef | undefined
+  let missingQuery: FactRef | undefined
   if (scope.itemsOf !== undefined) undecidedConditions.push(`there is something in ${scope.itemsOf}`)
   for (const { when } of [...groupsInSameFile(groups), spec]) {
     if (when === undefined || (scope.itemsOf !== undefined && mentionsItem(when))) continue
     const applies = catchUndecided(
       () => {
-        const deferred = read.later(when, ['when'])
+        const deferred = read.deferConditionToRunTime(when, ['when'])
         return deferred === undefined ? read.condition(when, ['when']) : runtimeConditions.push(deferred) > 0
       },
       error => {
-        ask ??= error.ask
+        missingQuery ??= error.missingQuery
         onUndecided(error)
       },
     )
@@ -283,8 +295,11 @@ function buildHostStep(
         () => draftUnlessValueIsMissing(action, context, undecidedConditions.length > 0),
         error => {
           // The step needs a host query that has not run yet. Save it for the step's goal, so that planning runs it next.
-          if (error.ask !== undefined && (GIT_AND_PRUNE_FACTS.has(error.ask.fact) || spec.whole))
-            decidingQuery = error.ask
+          if (
+            error.missingQuery !== undefined &&
+            (GIT_AND_PRUNE_FACTS.has(error.missingQuery.fact) || spec.whole)
+          )
+            decidingQuery = error.missingQuery
           onUndecided(error)
         },
       )) ??
@@ -292,7 +307,7 @@ function buildHostStep(
   const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
   const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
   if (undecidedConditions.length === 0) return [step]
-  const given = { condition: undecidedConditions.join(' && '), ask: ask ?? machineQuery(host) }
+  const given = { condition: undecidedConditions.join(' && '), ask: missingQuery ?? machineQuery(host) }
   return [{ ...step, requires: [buildAlwaysFailingCheck(host, slug, null), ...step.requires], given }]
 }
 

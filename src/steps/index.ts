@@ -15,12 +15,12 @@ import type { Product, ProductSteps } from '../catalog/product.ts'
 import { playbookStepFacts, playbookStepKindPages, simulatePlaybookCommand } from './kindTable.ts'
 import { listUnselectedHandlers } from './placing/unselectedHandlers.ts'
 import {
-  listMarkerQueries,
+  listPendingHandlerQueries,
   buildMarkerCleanupSteps,
   reportOrphanedMarkers,
 } from './placing/orphanedMarkers.ts'
 import { linkRuntimeFacts } from './placing/knownAfter.ts'
-import { decidedFact, listDecidingQueries, expandSteps } from './expand.ts'
+import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { playbookStepPages } from './pages.ts'
 import { insertPlaybookSteps, type Placement } from './placing/place.ts'
 import { guardRebootWithQuorums } from './kinds/reboot.ts'
@@ -35,7 +35,10 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     name: 'steps',
     wanted: topology => (topology.steps ?? []).length > 0,
     facts: [...playbookStepFacts, decidedFact],
-    asks: topology => [...listDecidingQueries(topology), ...listMarkerQueries(topology)],
+    listPlanningQueries: topology => [
+      ...listQueriesNeededToBuildSteps(topology),
+      ...listPendingHandlerQueries(topology),
+    ],
     plays: { converge: () => [] },
     quorums: () => [],
     healthy: () => [],
@@ -58,7 +61,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       // Clean up orphaned `onChange` marker files, except with `--only`, where a marker's step may just be unselected.
       ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
     ],
-    followers: listUnselectedHandlers,
+    listUnselectedHandlers,
   }
 }
 
@@ -68,7 +71,7 @@ function placeAndGuardReboots(
   stepsByProduct: readonly ProductSteps[],
   products: readonly Product[],
 ): readonly Step[] {
-  const { made: expanded } = expandSteps(topology, facts)
+  const { selectedEntries: expanded } = expandSteps(topology, facts)
   const lastStepIds = new Set(
     expanded.flatMap(({ spec, steps }) =>
       spec.before === undefined && spec.after === undefined ? steps.map(({ id }) => id) : [],
@@ -88,7 +91,7 @@ function placePlaybookSteps(
   stepsByProduct: readonly ProductSteps[],
   products: readonly Product[],
 ): Placement {
-  const { made: expanded } = expandSteps(topology, facts)
+  const { selectedEntries: expanded } = expandSteps(topology, facts)
   const listStepKinds = (): ReadonlySet<string> => listProductStepKinds(topology, products)
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds)
   const linked = linkRuntimeFacts(steps, expanded, stepsByProduct, topology, listStepKinds)

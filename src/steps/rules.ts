@@ -68,10 +68,10 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...entries.flatMap(({ spec, path }) => validateStepShape(spec, path)),
     ...groups.flatMap(({ spec, path }) => rejectStepOnlyKeysOnGroup(spec, path)),
     ...groups.flatMap(group => validateDrain(group, topology)),
-    ...findIdCollisions(expansion.made),
+    ...findIdCollisions(expansion.selectedEntries),
     ...entries.flatMap(entry => validateOnChange(entry, entries)),
     ...entries.flatMap(findUnderstatedRisk),
-    ...findUrlPasswords(expansion.made),
+    ...findUrlPasswords(expansion.selectedEntries),
     ...typeErrors,
     ...expansionErrors,
     ...findInvalidVariables(topology).filter(
@@ -82,7 +82,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
 }
 
 /** Reports steps that undo each other on every apply. Conditional steps are skipped, because they may apply to different hosts. */
-function findConflictingSteps({ made: expanded, undecided }: Expansion): readonly Finding[] {
+function findConflictingSteps({ selectedEntries: expanded, undecided }: Expansion): readonly Finding[] {
   const undecidedPaths = new Set(undecided.map(({ path }) => pathKey(path)))
   const unconditional = expanded.filter(
     entry =>
@@ -172,10 +172,10 @@ function findInvalidVariables(topology: Topology): readonly Finding[] {
   const findingsByPath = new Map<string, Finding>()
   for (const host of Object.keys(topology.hosts))
     for (const error of scopes.of(host).failed?.values() ?? []) {
-      if (!(error instanceof StepError) || error.where === undefined) continue
+      if (!(error instanceof StepError) || error.variablePath === undefined) continue
       const isHostSpecific = error.code === 'RB0905'
       if (isHostSpecific) continue
-      findingsByPath.set(pathKey(error.where), toFinding(error, error.where))
+      findingsByPath.set(pathKey(error.variablePath), toFinding(error, error.variablePath))
     }
   return [...findingsByPath.values()]
 }
@@ -184,7 +184,7 @@ function findInvalidVariables(topology: Topology): readonly Finding[] {
 export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readonly Finding[] {
   if ((topology.steps ?? []).length === 0) return []
   const expansion = expandSteps(topology, facts)
-  const { made: expanded, findings: errors, undecided } = expansion
+  const { selectedEntries: expanded, findings: errors, undecided } = expansion
   const hostFindings = expanded.flatMap(({ path, steps }) =>
     steps.flatMap(({ goal, host }) =>
       goal.flatMap(check => [
@@ -326,7 +326,7 @@ function typeCheckStep(
 ): readonly Finding[] {
   const isLooped = [...groupsInSameFile(groups), spec].some(({ forEach }) => forEach !== undefined)
   const base = groups.some(({ uses }) => uses !== undefined) ? getUntypedLanguage() : playbookLanguage
-  const language = isLooped ? base.looped : base
+  const language = isLooped ? base.withItemVariable : base
   const findings: Finding[] = []
   const check = (keyPath: KeyPath, validate: () => void): void => {
     try {

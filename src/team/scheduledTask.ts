@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DrillReport } from '../drills/report/report.ts'
 import { forecastPlan } from '../plan/preview.ts'
-import { computeMargins, type Margin } from '../plan/quorum.ts'
+import { computeQuorumMargins, type Margin } from '../plan/quorum.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
@@ -101,7 +101,7 @@ function toScheduleResult(child: ChildResult, problems: readonly string[] = []):
 
 function describeCluster(planJson: string): NonNullable<ScheduleResult['cluster']> {
   const { plan, facts } = readSavedPlan(planJson)
-  return { name: plan.name, groups: computeMargins(plan.quorums, new Map(Object.entries(facts))) }
+  return { name: plan.name, groups: computeQuorumMargins(plan.quorums, new Map(Object.entries(facts))) }
 }
 
 function listDriftedSteps(planJson: string): readonly string[] {

@@ -12,7 +12,7 @@ import { describeSchemaErrors } from '../playbook/shape.ts'
 import type { TeamFile } from '../playbook/team.gen.ts'
 import validate from '../playbook/validateTeam.gen.js'
 import { parseYaml } from '../playbook/yaml.ts'
-import { isAncestor, readCommittedFile, readGit, resolveCommit } from '../workflow/review/git.ts'
+import { isAncestor, readCommittedFile, tryGitCommand, resolveCommit } from '../workflow/review/git.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
 import { parseCron } from './cron.ts'
@@ -89,7 +89,7 @@ export function findBranchCommit(branch: string, folder: string): string | undef
 }
 
 function buildSettingsSourceFromCommit(hash: string, folder: string): SettingsSource {
-  const atSeconds = Number(readGit(folder, ['log', '-1', '--no-show-signature', '--format=%ct', hash]))
+  const atSeconds = Number(tryGitCommand(folder, ['log', '-1', '--no-show-signature', '--format=%ct', hash]))
   return {
     commit: { hash, atSeconds },
     // Order commits by Git ancestry, or by date if neither descends from the other (shallow clone, forced push).

@@ -17,7 +17,11 @@ export const buildTimeoutCases = (callCount: number): readonly FaultCase[] =>
   Array.from({ length: callCount }, (_, at) => [{ at, kind: 'timed-out' as const }])
 
 /** Generates random test cases with two faults each: one during the run, and one during its resume. */
-export function drawFaultPairs(callCount: number, count: number, random: () => number): readonly FaultCase[] {
+export function generateRandomFaultPairs(
+  callCount: number,
+  count: number,
+  random: () => number,
+): readonly FaultCase[] {
   const randomBelow = (limit: number): number => Math.floor(random() * limit)
   const drawFault = (from: number): Fault | TimeoutFault => ({
     at: randomBelow(callCount - from),

@@ -117,7 +117,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
 }
 
 /** Maps faults with the same effect to one fault. For example, on a read-only query, a lost reply equals a refusal. */
-export function canonicalFault(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
+export function normalizeEquivalentFault(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   const hitsReadOnlyCall = calls.probes.has(fault.at)
   if (!hitsReadOnlyCall) return fault
   if (fault.kind === 'reply-lost') return { at: fault.at, kind: 'refused' }

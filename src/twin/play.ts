@@ -4,7 +4,7 @@ import type { Fact } from '../plan/fact.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Digest, Plan } from '../plan/step.ts'
 import type { Event } from '../run/event.ts'
-import { execute, type ExecuteOptions } from '../run/execute.ts'
+import { executePlan, type ExecuteOptions } from '../run/execute.ts'
 import { applyEvents, createRunState, type Run } from '../run/fold.ts'
 import { readFactsFromHosts } from '../run/observe.ts'
 import { createRedact } from '../run/redact.ts'
@@ -149,7 +149,7 @@ export async function simulateFromCheckpoint(
       },
       ...(checkpoints && { atRest: (run, cache) => reportCheckpoint({ run, knowledge: cache }) }),
     }
-    return execute(plan, { ...world, connect: faultyConnect }, options)
+    return executePlan(plan, { ...world, connect: faultyConnect }, options)
   }
   const uncounted = (): CallCounter => ({ count: 0, probes: new Set(), dead: false })
   const calls = { ...uncounted(), count: from?.calls ?? 0 }

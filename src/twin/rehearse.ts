@@ -11,7 +11,7 @@ import { openSessions, type World } from '../run/world.ts'
 import { createVirtualClock } from './clock.ts'
 import { connectTwin } from './connect.ts'
 import type { Simulation } from './simulation.ts'
-import { type Fault, faultKinds, canonicalFault } from './faults.ts'
+import { type Fault, faultKinds, normalizeEquivalentFault } from './faults.ts'
 import { findSecretLeaks } from './leaks.ts'
 import type { SimulatedRun, SimulationSetup } from './play.ts'
 import { createTrials } from './trials.ts'
@@ -59,7 +59,10 @@ export async function rehearse(
       if (!isWanted(fault)) continue
       cases += 1
       onCase?.()
-      if (canonicalFault(fault, whole.calls) !== fault && isWanted(canonicalFault(fault, whole.calls)))
+      if (
+        normalizeEquivalentFault(fault, whole.calls) !== fault &&
+        isWanted(normalizeEquivalentFault(fault, whole.calls))
+      )
         continue
       played += 1
       const { end, leaks } = await play([fault])

@@ -41,7 +41,7 @@ export function buildAnnotations(
     return {
       code: `risk.${row.step.opaque === true ? 'opaque' : row.step.risk === 'none' ? 'margin' : row.step.risk}`,
       severity,
-      message: `step ${row.number} ${row.step.id} (${row.step.title}): ${row.why}`,
+      message: `step ${row.number} ${row.step.id} (${row.step.title}): ${row.reason}`,
       help: row.guard,
       ...parseSourceLocation(places[row.step.host], playbook),
       step: row.step.id,

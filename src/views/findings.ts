@@ -36,7 +36,7 @@ function isCountedOnly({ finding, inherited }: PlacedFinding): boolean {
   return inherited === true && finding.severity !== 'error'
 }
 
-export function countInheritedFindings({ findings }: PlanReport): string {
+export function summarizeInheritedFindings({ findings }: PlanReport): string {
   const counts = groupBy(findings.filter(isCountedOnly), ({ finding }) => finding.severity).map(group => {
     const codes = new Set(group.map(({ finding }) => finding.code))
     return `${pluralize(group.length, group[0].finding.severity)} (${[...codes].join(', ')})`

@@ -49,9 +49,9 @@ export interface FrameOptions {
   readonly rows: number
   readonly nowMs: number
   readonly sinceMs: number
-  readonly leftSeconds?: number
+  readonly remainingSeconds?: number
   /** A notice to show below the progress bar. */
-  readonly said?: string
+  readonly notice?: string
   readonly glyphs: Glyphs
   readonly paint: Paint
 }
@@ -60,22 +60,22 @@ export function renderProgressFrame(rows: readonly ProgressRow[], options: Frame
   const height = Math.max(3, options.rows - 1)
   // Try decreasing levels of detail until the frame fits the terminal.
   const levels: readonly DetailLevel[] = [
-    { tail: 3, sections: 'all' },
-    { tail: 1, sections: 'all' },
-    { tail: 1, sections: 'some' },
-    { tail: 0, sections: 'some' },
-    { tail: 0, sections: 'none' },
+    { outputLines: 3, sections: 'all' },
+    { outputLines: 1, sections: 'all' },
+    { outputLines: 1, sections: 'some' },
+    { outputLines: 0, sections: 'some' },
+    { outputLines: 0, sections: 'none' },
   ]
   for (const level of levels) {
     const lines = renderAtDetailLevel(rows, level, options)
     if (lines.length <= height) return lines
   }
-  const lines = renderAtDetailLevel(rows, { tail: 0, sections: 'none' }, options)
+  const lines = renderAtDetailLevel(rows, { outputLines: 0, sections: 'none' }, options)
   return [...lines.slice(0, height - 1), options.paint.dim(`  and ${lines.length - height + 1} more`)]
 }
 
 interface DetailLevel {
-  readonly tail: number
+  readonly outputLines: number
   readonly sections: 'all' | 'some' | 'none'
 }
 
@@ -100,7 +100,7 @@ function renderAtDetailLevel(
       columns - 1,
     )
   const lines: string[] = [renderProgressBar(rows, options)]
-  if (options.said !== undefined) lines.push(paint.yellow(truncate(options.said, columns - 1)))
+  if (options.notice !== undefined) lines.push(paint.yellow(truncate(options.notice, columns - 1)))
   if (level.sections !== 'all' && finishedSections.length > 0)
     lines.push(paint.green(`${glyphs.done} ${pluralize(finishedSections.length, 'section')} done`))
   for (const section of sections) {
@@ -129,7 +129,9 @@ function renderProgressBar(rows: readonly ProgressRow[], options: FrameOptions):
   const filled = rows.length === 0 ? barWidth : Math.floor((finished / rows.length) * barWidth)
   const bar = barWidth === 0 ? '' : `${glyphs.full.repeat(filled)}${glyphs.empty.repeat(barWidth - filled)} `
   const timeLeft =
-    options.leftSeconds === undefined ? '' : `, about ${formatDuration(Math.round(options.leftSeconds))} left`
+    options.remainingSeconds === undefined
+      ? ''
+      : `, about ${formatDuration(Math.round(options.remainingSeconds))} left`
   const elapsed = formatDuration(wholeSecondsBetween(options.sinceMs, options.nowMs))
   const line = `${bar}${finished}/${rows.length} ${options.name}, ${elapsed}${timeLeft}`
   return paint.bold(truncate(line, columns - 1))
@@ -145,10 +147,10 @@ function renderStepRow(row: ProgressRow, level: DetailLevel, options: FrameOptio
   const titleLine = `  ${failed ? glyphs.failed : spinner} ${truncate(row.title, Math.max(10, columns - 5 - suffix.length))}${suffix}`
   const outputLines = row.note === undefined ? row.tail : [...row.tail, row.note]
   const tail =
-    level.tail === 0
+    level.outputLines === 0
       ? []
       : outputLines
-          .slice(-level.tail)
+          .slice(-level.outputLines)
           .map(text => paint.dim(truncate(`    ${glyphs.bar} ${text}`, columns - 1)))
   return [(failed ? paint.red : paint.cyan)(truncate(titleLine, columns - 1)), ...tail]
 }

@@ -120,7 +120,7 @@ export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
 }
 
 /** Counts how many of a group's steps must run one after another, because of dependencies or shared hosts. */
-export function countTurns(plan: Plan, { steps }: StepGroup): number {
+export function countSequentialRounds(plan: Plan, { steps }: StepGroup): number {
   if (steps.length === 1) return 1
   const members = new Set(steps.map(({ id }) => id))
   const range = plan.steps.slice(

@@ -3,26 +3,26 @@ import type { Host } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
 import { listFindings } from './findings.ts'
-import { describeHeadline, listImpact } from './impact.ts'
+import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { pluralize } from './layout.ts'
 import { escapeMarkup, renderHtmlTable } from './markup.ts'
 import { getPlanOutline, type OutlineEntry } from './outline.ts'
 import * as overview from './overview.ts'
-import { describeDeferredWork } from './pendingHandlers.ts'
+import { describeDeferredHandlers } from './pendingHandlers.ts'
 import { formatQuorumCell } from './quorumText.ts'
 import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'
 import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
-import { mergeDetails, type Variant } from './variants.ts'
+import { mergeStepDetails, type Variant } from './variants.ts'
 import { groupBy } from './lists.ts'
 
 /** Renders the plan as a self-contained HTML page without scripts or external resources, in light and dark mode. */
 export function renderPlanHtml(rawReport: PlanReport, playbook: string): string {
   const report = escapeReportForDisplay(rawReport)
-  const title = `${report.plan.name}: ${describeHeadline(report)}`
+  const title = `${report.plan.name}: ${formatPlanHeadline(report)}`
   const { changes, checks } = getPlanOutline(report)
   const programs = new ShellPrograms()
-  const impact = listImpact(report).map(
+  const impact = listPlanImpacts(report).map(
     ({ severity, label, text }) =>
       `<li class="${severity}">${severity === 'note' ? escapeHtml(label) : `<strong>${escapeHtml(label)}</strong>`}${text === '' ? '' : `: ${escapeHtml(text.replaceAll(' -> ', ' → '))}`}</li>`,
   )
@@ -31,7 +31,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
     renderEntries('Changes', changes, report, programs),
     renderEntries('Checked on the way', checks, report, programs),
     renderFactCommands(report),
-    ...describeDeferredWork(report).map(line => `<p>${escapeHtml(line)}</p>`),
+    ...describeDeferredHandlers(report).map(line => `<p>${escapeHtml(line)}</p>`),
     renderQuorumTimeline(report),
     renderHostDiagram(report),
     renderRuntimeValues(report),
@@ -50,7 +50,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
 <header>
 <h1>${escapeHtml(title)}</h1>
 ${impact.length === 0 ? '' : `<ul>${impact.join('')}</ul>`}
-<p class="dim">${escapeHtml(`${overview.describeOtherSteps(report)} ${overview.describeCriticalPath(report)}`.trim())} Plan <code>${report.digest}</code> of ${escapeHtml(playbook)}, ${escapeHtml(overview.describePlanSource(report))}.</p>
+<p class="dim">${escapeHtml(`${overview.describeUnlistedSteps(report)} ${overview.describeCriticalPath(report)}`.trim())} Plan <code>${report.digest}</code> of ${escapeHtml(playbook)}, ${escapeHtml(overview.describePlanSource(report))}.</p>
 </header>
 <main>
 ${sections.filter(section => section !== '').join('\n')}
@@ -93,8 +93,13 @@ function renderEntries(
   programs: ShellPrograms,
 ): string {
   const articles = entries.map(({ steps, numbers, marker, remarks, hosts, duration, rolling, ...entry }) => {
-    const changes = mergeDetails(report.plan, steps, step => listChangeDetails(report, step, true), false)
-    const commands = mergeDetails(report.plan, steps, step => listAllDetails(report, step, programs), true)
+    const changes = mergeStepDetails(report.plan, steps, step => listChangeDetails(report, step, true), false)
+    const commands = mergeStepDetails(
+      report.plan,
+      steps,
+      step => listAllDetails(report, step, programs),
+      true,
+    )
     return [
       rolling === undefined ? '' : `<p><strong>${escapeHtml(rolling)}:</strong></p>`,
       `<article><span>${numbers} ${marker}</span><div><h3 class="${steps[0].risk}">${escapeHtml(entry.title)}</h3>`,

@@ -1,5 +1,5 @@
 import { isPlaybookAction } from '../plan/effects.ts'
-import { computeMargins, type Margin } from '../plan/quorum.ts'
+import { computeQuorumMargins, type Margin } from '../plan/quorum.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../plan/rehearsed.ts'
 import type { Step } from '../plan/step.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
@@ -25,7 +25,7 @@ export interface ImpactLine {
 }
 
 /** Returns a line such as '8 changes and 5 checks on 4 hosts, about 5 min (slow: 29 min)'. */
-export function describeHeadline(report: PlanReport): string {
+export function formatPlanHeadline(report: PlanReport): string {
   const pending = listPendingSteps(report)
   const planVerdict = describeIdlePlan(report)
   if (pending.length === 0) return `${planVerdict}, ${describeSatisfiedSteps(report)}`
@@ -46,7 +46,7 @@ function countSteps(entries: readonly OutlineEntry[]): number {
 }
 
 /** Summarizes a plan's impact: interrupted services, irreversible steps, quorum changes and the result of a simulated run. */
-export function listImpact(report: PlanReport): readonly ImpactLine[] {
+export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
   if (listPendingSteps(report).length === 0)
     return [...listQuorumChanges(report), ...describeRehearsal(report)]
   const { changes } = getPlanOutline(report)
@@ -135,7 +135,7 @@ function formatStepRefs({ plan }: PlanReport, steps: readonly Step[]): string {
 
 /** Describes how the quorums change. Quorums with identical changes share one line. */
 function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
-  const now = computeMargins(report.plan.quorums, report.facts)
+  const now = computeQuorumMargins(report.plan.quorums, report.facts)
   const lines = Object.entries(now).flatMap(([name, before]): ImpactLine[] => {
     const after = report.outlooks.at(-1)?.margins[name] ?? before
     if (before.members === 0 && after.members === 0) return []

@@ -1,7 +1,7 @@
 import { canonicalJson } from '../plan/canonical.ts'
 import { listPendingHandlers } from '../plan/only.ts'
 import { escapeInvisibleInJson } from '../plan/visible.ts'
-import { computeMargins } from '../plan/quorum.ts'
+import { computeQuorumMargins } from '../plan/quorum.ts'
 import {
   getPlanCriticalPath,
   estimatePlanDuration,
@@ -40,7 +40,7 @@ export function renderPlanJson(report: PlanReport): string {
       ...(learnt > 0 && { learnt }),
       criticalPath: getPlanCriticalPath(report).map(({ step, seconds }) => ({ step: step.id, seconds })),
     },
-    now: computeMargins(report.plan.quorums, report.facts),
+    now: computeQuorumMargins(report.plan.quorums, report.facts),
     outlook: report.outlooks,
     ...(unknown.length > 0 && { unknowns: unknown }),
     ...(owed.length > 0 && { owed }),

@@ -13,9 +13,9 @@ export function createJsonLinesView(
       write(`${escapeInvisibleInJson(canonicalJson(document))}\n`)
     },
     tick: () => {},
-    say: text => writeNotice(`${text}\n`),
-    drop: () => {},
-    take: () => {},
+    showNotice: text => writeNotice(`${text}\n`),
+    suspend: () => {},
+    resume: () => {},
     end: () => Promise.resolve(),
   }
 }

@@ -90,9 +90,9 @@ export function createLogView(
         writeLine(new Date(nowMs).toISOString(), active.step.host, text)
       }
     },
-    say: text => write(`${text}\n`),
-    drop: () => {},
-    take: () => {},
+    showNotice: text => write(`${text}\n`),
+    suspend: () => {},
+    resume: () => {},
     end: () => Promise.resolve(),
   }
 }

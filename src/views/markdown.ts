@@ -3,8 +3,8 @@ import { quote } from '../plan/quote.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
-import { countInheritedFindings, listFindings } from './findings.ts'
-import { describeHeadline, listImpact } from './impact.ts'
+import { summarizeInheritedFindings, listFindings } from './findings.ts'
+import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { renderChangeTable, renderEntryDetails } from './markdownEntries.ts'
 import {
   escapeMarkdown,
@@ -16,12 +16,12 @@ import {
 import { renderMarkdownTable } from './markup.ts'
 import { getPlanOutline } from './outline.ts'
 import * as overview from './overview.ts'
-import { describeDeferredWork } from './pendingHandlers.ts'
+import { describeDeferredHandlers } from './pendingHandlers.ts'
 import { formatQuorumCell } from './quorumText.ts'
 import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'
 import { describeWhenKnown, formatRuntimeValueName, listRuntimeValues } from './unknowns.ts'
-import { mergeDetails } from './variants.ts'
+import { mergeStepDetails } from './variants.ts'
 import { compareSeverity } from './lists.ts'
 
 export interface MarkdownOptions {
@@ -56,7 +56,8 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
     showsAllDetails ? listAllDetails(report, step, programs) : listChangeDetails(report, step, true)
   const entries = [...changes, ...checks].map(entry => ({
     entry,
-    variants: detail === 'titles' ? [] : mergeDetails(report.plan, entry.steps, listDetails, showsAllDetails),
+    variants:
+      detail === 'titles' ? [] : mergeStepDetails(report.plan, entry.steps, listDetails, showsAllDetails),
   }))
   const paragraphs = [
     renderImpact(report, rows),
@@ -65,7 +66,7 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
     ...entries.map(detailed => renderEntryDetails(detailed, !showsAllDetails)),
     ...(detail === 'titles' ? [] : renderFactCommands(report)),
     renderFindings(report, showsAllDetails, rows),
-    ...describeDeferredWork(report).map(line => [escapeMarkdown(line)]),
+    ...describeDeferredHandlers(report).map(line => [escapeMarkdown(line)]),
     renderChangesSinceLastPush(report, options),
     renderDrift(options),
     ...(showsAllDetails ? [renderQuorumTimeline(report), renderRuntimeValues(report)] : []),
@@ -98,18 +99,18 @@ export function renderMarkdownWithinBudget(
 }
 
 function getSeverityEmoji(report: PlanReport): string {
-  const severities = new Set(listImpact(report).map(({ severity }) => severity))
+  const severities = new Set(listPlanImpacts(report).map(({ severity }) => severity))
   if (report.findings.some(({ finding }) => finding.severity === 'error')) return '🔴'
   if (overview.listPendingSteps(report).length === 0) return '⚪'
   return severities.has('error') ? '🔴' : severities.has('warning') ? '🟠' : '🟢'
 }
 
 function renderImpact(report: PlanReport, maxRows: number): readonly string[] {
-  const impact = listImpact(report)
+  const impact = listPlanImpacts(report)
   // If the list must be cut short, sort it by severity so that errors and warnings remain.
   const lines = impact.length <= maxRows ? impact : impact.toSorted(compareSeverity)
   return [
-    `### ${getSeverityEmoji(report)} runbook plan · ${escapeMarkdown(`${report.plan.name}: ${describeHeadline(report)}`)}`,
+    `### ${getSeverityEmoji(report)} runbook plan · ${escapeMarkdown(`${report.plan.name}: ${formatPlanHeadline(report)}`)}`,
     ...lines.slice(0, maxRows).map(({ severity, label, text }) => {
       const emoji = severity === 'note' ? '' : `${severityEmojis[severity]} `
       const subject = severity === 'note' ? escapeMarkdown(label) : `**${escapeMarkdown(label)}**`
@@ -152,8 +153,8 @@ function renderFindings(report: PlanReport, showsAllDetails: boolean, maxRows: n
 function renderFooter(report: PlanReport, options: MarkdownOptions): readonly string[] {
   const { playbook, saved, age, commit, link, detail } = options
   const counts = [
-    overview.describeOtherSteps(report),
-    detail === 'commands' ? overview.describeCriticalPath(report) : countInheritedFindings(report),
+    overview.describeUnlistedSteps(report),
+    detail === 'commands' ? overview.describeCriticalPath(report) : summarizeInheritedFindings(report),
   ]
   const hasChanges = overview.listPendingSteps(report).length > 0
   const allCommands =

@@ -1,9 +1,9 @@
-import { classifyChange } from '../plan/action.ts'
+import { classifyStepChange } from '../plan/action.ts'
 import { isPlaybookAction } from '../plan/effects.ts'
 import { estimateStepDuration } from '../plan/pace.ts'
 import type { Step } from '../plan/step.ts'
 import { listFileChanges } from './fileChange.ts'
-import { countTurns, groupSteps, type StepGroup } from './groupSteps.ts'
+import { countSequentialRounds, groupSteps, type StepGroup } from './groupSteps.ts'
 import { formatMinutes } from './layout.ts'
 import { describeRunCondition, listPendingSteps } from './overview.ts'
 import { findStepForecast, getStepPosition } from './stepLookup.ts'
@@ -56,7 +56,7 @@ function buildOutlineEntries(report: PlanReport, steps: readonly Step[]): readon
     )
     return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
   })
-  const turns = groups.map(group => countTurns(plan, group))
+  const turns = groups.map(group => countSequentialRounds(plan, group))
   // Detect rolling updates, in which the next group of steps begins before the current group has ended.
   const alternatesWithNext = groups.map((group, i) => {
     const next = groups[i + 1]
@@ -90,7 +90,7 @@ function describePace(steps: number, turns: number): string {
 function chooseChangeSymbol(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
   if (getForecast(report, step) === 'depend') return '?'
   const isRemoval = !isPlaybookAction(step) && /^(Remove|Delete|Uninstall) /.test(step.title)
-  if (isRemoval || classifyChange(step, report.facts) === 'delete') return '-'
+  if (isRemoval || classifyStepChange(step, report.facts) === 'delete') return '-'
   const editsFile = listFileChanges(step, report.present ?? new Map()).some(
     file => !file.isNew && file.diff !== '',
   )

@@ -1,9 +1,9 @@
 import { isObject } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
-import { stripMarkerBookkeeping, PENDING_MARKERS_FACT } from '../plan/markers.ts'
+import { unwrapFromMarkerScripts, PENDING_MARKERS_FACT } from '../plan/markers.ts'
 import { listMissingHosts } from '../plan/only.ts'
 import { quote } from '../plan/quote.ts'
-import { isMajorityLost, type Margin, computeMargins } from '../plan/quorum.ts'
+import { isMajorityLost, type Margin, computeQuorumMargins } from '../plan/quorum.ts'
 import { summarizeRehearsal } from '../plan/rehearsed.ts'
 import type { Step, StepId } from '../plan/step.ts'
 import type { StepForecast } from '../plan/preview.ts'
@@ -23,7 +23,7 @@ export interface RiskRow {
   readonly step: Step
   readonly number: number
   readonly severity: 'error' | 'warning' | 'note'
-  readonly why: string
+  readonly reason: string
   readonly guard: string
 }
 
@@ -148,7 +148,7 @@ function describeTriggeringSteps(
 
 /** For an onChange handler that is still pending from an earlier run, returns that run's id ('' if the id is unknown). */
 function findRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
-  const isOnlyBookkeeping = ops.every(op => 'exec' in op && stripMarkerBookkeeping(op.exec) === undefined)
+  const isOnlyBookkeeping = ops.every(op => 'exec' in op && unwrapFromMarkerScripts(op.exec) === undefined)
   if (isOnlyBookkeeping) return undefined
   const runIds = goal.flatMap(check => {
     const pendingMarkers = check.fact === PENDING_MARKERS_FACT ? facts.get(factKey(check)) : undefined
@@ -176,7 +176,7 @@ export function describeSatisfiedSteps({ plan }: PlanReport): string {
 }
 
 /** Returns a sentence about the steps that the printed plan omits: satisfied steps, and steps on excluded hosts. */
-export function describeOtherSteps(report: PlanReport): string {
+export function describeUnlistedSteps(report: PlanReport): string {
   const { steps, without } = report.plan
   const pendingCount = listPendingSteps(report).length
   const satisfiedCount = steps.filter(step => !step.barrier).length - pendingCount
@@ -198,15 +198,20 @@ export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
     .flatMap((step): RiskRow[] => {
       const row = { step, number: getStepPosition(report.plan, step.id), guard: describeSafeguard(step) }
       const undo = step.undo === undefined ? 'nothing undoes it' : 'can be undone'
-      if (step.risk === 'irreversible') return [{ ...row, severity: 'error', why: `irreversible, ${undo}` }]
+      if (step.risk === 'irreversible')
+        return [{ ...row, severity: 'error', reason: `irreversible, ${undo}` }]
       const quorumRisk = describeQuorumRisk(report, step)
       if (step.risk === 'interrupts')
         return [
-          { ...row, severity: 'warning', why: ['interrupts', quorumRisk, undo].filter(Boolean).join(', ') },
+          {
+            ...row,
+            severity: 'warning',
+            reason: ['interrupts', quorumRisk, undo].filter(Boolean).join(', '),
+          },
         ]
-      if (quorumRisk !== undefined) return [{ ...row, severity: 'warning', why: quorumRisk }]
+      if (quorumRisk !== undefined) return [{ ...row, severity: 'warning', reason: quorumRisk }]
       return step.opaque
-        ? [{ ...row, severity: 'note', why: 'has no goal to check, so it runs every time', guard: 'none' }]
+        ? [{ ...row, severity: 'note', reason: 'has no goal to check, so it runs every time', guard: 'none' }]
         : []
     })
     .sort((a, b) => compareSeverity(a, b) || a.number - b.number)
@@ -222,7 +227,7 @@ function describeQuorumRisk(report: PlanReport, step: Step): string | undefined 
   const index = getStepPosition(report.plan, step.id) - 1
   const forecast = report.outlooks[index]
   const marginsBefore =
-    report.outlooks[index - 1]?.margins ?? computeMargins(report.plan.quorums, report.facts)
+    report.outlooks[index - 1]?.margins ?? computeQuorumMargins(report.plan.quorums, report.facts)
   for (const [name, during] of Object.entries(forecast?.lowest ?? {})) {
     const before = marginsBefore[name]
     if (before === undefined || before.members === 0 || during.spare >= before.spare || during.spare > 0)
@@ -238,7 +243,7 @@ function describeQuorumRisk(report: PlanReport, step: Step): string | undefined 
 export function buildQuorumTimeline(report: PlanReport): readonly TimelineRow[] {
   const names = report.plan.quorums.map(quorum => quorum.name)
   if (names.length === 0) return []
-  let before = computeMargins(report.plan.quorums, report.facts)
+  let before = computeQuorumMargins(report.plan.quorums, report.facts)
   const rows: TimelineRow[] = [{ label: 'now', low: before, after: before }]
   for (const forecast of report.outlooks) {
     const changesQuorum = names.some(
@@ -261,10 +266,10 @@ function haveDifferentCounts(a: Margin | undefined, b: Margin | undefined): bool
 
 export function describePlanSource(report: PlanReport): string {
   const rehearsed = report.rehearsed === undefined ? '' : `; ${summarizeRehearsal(report.rehearsed)}`
-  return `${formatOnlyFlag(report)}${describeHostDataSource(report)}${rehearsed}`
+  return `${describeOnlySelection(report)}${describeHostDataSource(report)}${rehearsed}`
 }
 
-export function formatOnlyFlag({ plan: { only } }: PlanReport): string {
+export function describeOnlySelection({ plan: { only } }: PlanReport): string {
   return only === undefined ? '' : `--only ${quote(only.chosen.join(','))}, `
 }
 

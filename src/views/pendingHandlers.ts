@@ -5,7 +5,7 @@ import type { PlanReport } from './text.ts'
 import { groupBy } from './lists.ts'
 
 /** Describes the onChange handlers that a run limited by `--only` triggers but does not run. The next full apply runs them. */
-export function describeDeferredWork({ plan, outlooks }: PlanReport): readonly string[] {
+export function describeDeferredHandlers({ plan, outlooks }: PlanReport): readonly string[] {
   const { sure: certain, may: possible } = listPendingHandlers(plan, outlooks)
   return [
     ...(certain.length === 0 ? [] : [`left for the next apply: ${formatHandlers(certain)}`]),

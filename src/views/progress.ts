@@ -76,7 +76,7 @@ export function createProgressView(
         nowMs,
         sinceMs: sinceMs ?? nowMs,
         ...(!isOver && estimateTimeLeft([...progressByStep.values()], nowMs)),
-        ...(notice !== undefined && { said: notice }),
+        ...(notice !== undefined && { notice }),
         glyphs: terminal.unicode ? unicodeGlyphs : asciiGlyphs,
         paint: terminal.paint,
       }),
@@ -119,12 +119,12 @@ export function createProgressView(
       drawnMs = ms
       draw()
     },
-    say(text) {
+    showNotice(text) {
       notice = text
       draw()
     },
-    drop: () => screen.end(),
-    take: () => screen.begin(),
+    suspend: () => screen.end(),
+    resume: () => screen.begin(),
     async end() {
       isOver = true
       for (const step of plan.steps) finish(step.id, 'never begun')
@@ -172,13 +172,16 @@ function runTaskList(
   ).run()
 }
 
-function estimateTimeLeft(steps: readonly StepProgress[], nowMs: number): { readonly leftSeconds?: number } {
+function estimateTimeLeft(
+  steps: readonly StepProgress[],
+  nowMs: number,
+): { readonly remainingSeconds?: number } {
   const unfinished = steps.filter(({ result }) => result === undefined)
   const remainingWork = unfinished.map(({ step, startedMs = nowMs }) => {
     const p50Seconds = Math.max(1, step.takes.p50Seconds - (nowMs - startedMs) / 1000)
     return { ...step, takes: { ...step.takes, p50Seconds } }
   })
-  return unfinished.length === 0 ? {} : { leftSeconds: estimateDuration(remainingWork).p50Seconds }
+  return unfinished.length === 0 ? {} : { remainingSeconds: estimateDuration(remainingWork).p50Seconds }
 }
 
 function applyStepEvent(progress: StepProgress, event: Event, subjects: FactDescriptions): void {

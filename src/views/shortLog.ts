@@ -104,9 +104,9 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
         NEXT_HEARTBEAT_MS,
       )
     },
-    say: text => write(`${text}\n`),
-    drop: () => {},
-    take: () => {},
+    showNotice: text => write(`${text}\n`),
+    suspend: () => {},
+    resume: () => {},
     end: () => Promise.resolve(),
   }
 }

@@ -77,7 +77,7 @@ function listFailedSteps({ plan, run }: RunReport): readonly FailedStep[] {
 }
 
 /** Builds a GitHub Actions annotation for each failed step, with the reason, the last output lines and the likely cause. */
-export function annotateFailures(report: RunReport): readonly WorkflowCommand[] {
+export function buildFailureAnnotations(report: RunReport): readonly WorkflowCommand[] {
   return listFailedSteps(report).map(({ step, failure }) => {
     const likelyCause = report.meaning?.(failure, step)
     const lines = [

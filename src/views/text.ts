@@ -9,15 +9,20 @@ import type { Digest, Plan, Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
 import type { CurrentFiles } from './fileChange.ts'
-import { countInheritedFindings, type FindingEntry, listFindings } from './findings.ts'
-import { describeHeadline, listImpact } from './impact.ts'
+import { summarizeInheritedFindings, type FindingEntry, listFindings } from './findings.ts'
+import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { noPaint, type Paint, pluralize, wrapCommand, wrapText } from './layout.ts'
 import { getPlanOutline } from './outline.ts'
-import { countQueriedHosts, describeCriticalPath, describeOtherSteps, formatOnlyFlag } from './overview.ts'
-import { describeDeferredWork } from './pendingHandlers.ts'
+import {
+  countQueriedHosts,
+  describeCriticalPath,
+  describeUnlistedSteps,
+  describeOnlySelection,
+} from './overview.ts'
+import { describeDeferredHandlers } from './pendingHandlers.ts'
 import { renderQuorumTimeline } from './quorumTimeline.ts'
 import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
-import { renderEntries, renderPrograms } from './textEntries.ts'
+import { renderEntries, renderShellPrograms } from './textEntries.ts'
 import { renderRuntimeValues } from './unknowns.ts'
 
 /** A finding with its location in the playbook, as `file:line:column`. */
@@ -81,11 +86,13 @@ export function renderPlanText(
       ? []
       : [paint.bold('Checked on the way'), ...renderEntries(checks, { ...layout, areChecks: true })],
     renderFactCommands(report, paint),
-    describeDeferredWork(report).flatMap(wrap).map(paint.yellow),
+    describeDeferredHandlers(report).flatMap(wrap).map(paint.yellow),
     renderFindings(notes, paint, commands),
-    ...renderPrograms(programs, paint),
+    ...renderShellPrograms(programs, paint),
     [
-      ...wrap([describeOtherSteps(report), commands ? '' : countInheritedFindings(report)].join(' ').trim()),
+      ...wrap(
+        [describeUnlistedSteps(report), commands ? '' : summarizeInheritedFindings(report)].join(' ').trim(),
+      ),
       ...wrap(commands ? describeCriticalPath(report) : ''),
       ...wrap(
         `${formatPlanIdAndDataSource(report)}${report.level === 'live' ? ', nothing was changed' : ''}`,
@@ -101,7 +108,9 @@ export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint):
   return [
     ...renderImpact(report, paint),
     ...renderFindings(listFindings(report, false), paint),
-    ...describeDeferredWork(report).flatMap(line => wrapText(line, paint.columns, '  ').map(paint.yellow)),
+    ...describeDeferredHandlers(report).flatMap(line =>
+      wrapText(line, paint.columns, '  ').map(paint.yellow),
+    ),
     ...wrapText(formatPlanIdAndDataSource(report), paint.columns, '  ').map(paint.dim),
   ].join('\n')
 }
@@ -125,8 +134,8 @@ function joinParagraphs(paragraphs: readonly (readonly string[])[]): string {
 function renderImpact(report: PlanReport, paint: Paint): readonly string[] {
   const colours = { error: paint.red, warning: paint.yellow, note: (line: string) => line }
   return [
-    ...wrapText(`${report.plan.name}: ${describeHeadline(report)}`, paint.columns, '  ').map(paint.bold),
-    ...listImpact(report).flatMap(({ severity, label, text }) =>
+    ...wrapText(`${report.plan.name}: ${formatPlanHeadline(report)}`, paint.columns, '  ').map(paint.bold),
+    ...listPlanImpacts(report).flatMap(({ severity, label, text }) =>
       wrapText(`  ${label}${text === '' ? '' : `: ${text}`}`, paint.columns, '    ').map(colours[severity]),
     ),
   ]
@@ -141,7 +150,7 @@ function renderFactCommands(report: PlanReport, paint: Paint): readonly string[]
 }
 
 function formatPlanIdAndDataSource(report: PlanReport): string {
-  const prefix = `plan ${report.digest.slice(0, 12)}, ${formatOnlyFlag(report)}`
+  const prefix = `plan ${report.digest.slice(0, 12)}, ${describeOnlySelection(report)}`
   const assumedState = report.after === undefined ? 'fresh hosts' : `${report.after} was applied`
   if (report.level === 'offline') return `${prefix}no host was asked (assumes ${assumedState})`
   if (report.level === 'snapshot') return `${prefix}no host was asked (as seen ${report.seenAt ?? 'earlier'})`

@@ -7,7 +7,7 @@ import { describeRunCondition, formatDependencies } from './overview.ts'
 import { type Detail, listAllDetails, ShellPrograms } from './stepDetails.ts'
 import { findStepForecast } from './stepLookup.ts'
 import type { PlanReport } from './text.ts'
-import { mergeDetails } from './variants.ts'
+import { mergeStepDetails } from './variants.ts'
 
 interface EntryLayout {
   readonly plan: Plan
@@ -28,7 +28,7 @@ export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLay
   const hasHeadings = !areChecks && entries.length >= MIN_ENTRIES_FOR_HEADINGS
   return entries.flatMap((entry, i) => {
     const { section } = entry.steps[0]
-    const variants = mergeDetails(plan, entry.steps, listDetails, isExact)
+    const variants = mergeStepDetails(plan, entry.steps, listDetails, isExact)
     const prefix = ` ${entry.numbers.padStart(numberWidth)} ${areChecks ? ' ' : entry.marker} `
     return [
       ...(hasHeadings && section !== entries[i - 1]?.steps[0].section ? [paint.bold(section)] : []),
@@ -73,7 +73,7 @@ function renderDetail({ type, text }: Detail, margin: string, paint: Paint): rea
   return text.split('\n').map(colourLine)
 }
 
-export function renderPrograms(programs: ShellPrograms, paint: Paint): readonly (readonly string[])[] {
+export function renderShellPrograms(programs: ShellPrograms, paint: Paint): readonly (readonly string[])[] {
   return programs
     .list()
     .map(({ name, text }) => [
@@ -109,5 +109,5 @@ export function renderStepText(rawReport: PlanReport, position: number, paint: P
     ...(step.undo === undefined ? [] : ['  rollback runs:', ...operations(step.undo.run)]),
     ...field('more about this kind of step', [`runbook explain ${step.kind}`]),
   ]
-  return `${[lines, ...renderPrograms(programs, paint)].map(paragraph => paragraph.join('\n')).join('\n\n')}\n`
+  return `${[lines, ...renderShellPrograms(programs, paint)].map(paragraph => paragraph.join('\n')).join('\n\n')}\n`
 }

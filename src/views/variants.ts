@@ -25,7 +25,7 @@ const PLACEHOLDERS = ['«A»', '«B»', '«C»', '«D»', '«E»', '«F»']
  * placeholders for those words.
  * @param isExact if true, avoids placeholders unless there are many variants, so that commands can be copied
  */
-export function mergeDetails(
+export function mergeStepDetails(
   plan: Plan,
   steps: readonly Step[],
   listDetails: (step: Step) => readonly Detail[],

@@ -5,11 +5,11 @@ export interface View {
   show(event: Event): void
   /** Reports the current time in milliseconds since the epoch, from the same clock as the events' timestamps. */
   tick(nowMs: number): void
-  say(text: string): void
+  showNotice(text: string): void
   /** Releases the terminal immediately, for a prompt or an abrupt exit. */
-  drop(): void
+  suspend(): void
   /** Resumes drawing after the terminal was released. */
-  take(): void
+  resume(): void
   /** Leaves the last frame on screen and restores the terminal. Safe to call twice. */
   end(): Promise<void>
 }

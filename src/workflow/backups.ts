@@ -24,8 +24,8 @@ import { openStore } from './reach/store/open.ts'
 import {
   listCompleteBackupsOwnHostsFirst,
   type SetSummary,
-  readSetSummary,
-  listSetSummaries,
+  readBackupSummary,
+  listBackupSummaries,
   parseChecksumFile,
 } from './reach/store/sets.ts'
 import { Quit } from './terminal/exit.ts'
@@ -84,7 +84,7 @@ export function createBackupProducts({ path }: ValidPlaybook, setName: string): 
 }
 
 /** Reads every file of a backup set and returns the problems found. A set without problems can be restored. */
-export async function findSetProblems(
+export async function findBackupProblems(
   { store, spec, secret }: Pick<OpenBackups, 'store' | 'spec' | 'secret'>,
   summary: SetSummary,
   log: (line: string) => void = () => undefined,
@@ -124,7 +124,7 @@ export async function findSetProblems(
 }
 
 /** Verifies the named backup set, or else the newest complete one. Throws with the set's problems if it is unusable. */
-export async function verifySetForRestore(
+export async function verifyBackupForRestore(
   opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
   name: string | undefined,
   log?: (line: string) => void,
@@ -132,7 +132,7 @@ export async function verifySetForRestore(
   const { spec } = opened
   const { file } = opened.playbook
   const summary = await quitOnStoreError(chooseBackupSet(opened, name))
-  const problems = await quitOnStoreError(findSetProblems(opened, summary, log))
+  const problems = await quitOnStoreError(findBackupProblems(opened, summary, log))
   const { set } = summary
   if (set === undefined || problems.length > 0)
     throw new Quit(
@@ -163,10 +163,10 @@ export async function chooseBackupSet(
   if (name !== undefined) {
     if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name))
       throw new Quit('usage', `'${name}' is not a valid name for a backup set`, listCommand)
-    if ((await store.folders()).includes(name)) return readSetSummary(store, name)
+    if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
     throw new Quit('usage', `there is no backup set ${name}`, `${listCommand} shows the existing sets`)
   }
-  const allSets = await listSetSummaries(store)
+  const allSets = await listBackupSummaries(store)
   const newest = listCompleteBackupsOwnHostsFirst(topology, allSets)[0] ?? allSets[0]
   if (newest) return newest
   const help = `runbook backup create ${file} makes one`
@@ -177,7 +177,7 @@ export async function chooseBackupSet(
  * Throws if the backup that a plan's irreversible steps rely on is missing or incomplete. Only warns if the backup store is
  * unreadable from this machine.
  */
-export async function requireSetInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
+export async function requireBackupInStore(set: string, playbook: ValidPlaybook, io: Io): Promise<void> {
   const { store } = requireBackupSpec(playbook)
   const missing = await findMissingBackupParts(set, playbook, io).catch((error: unknown) => {
     if (!(error instanceof StoreError || (error instanceof Quit && error.exit === 'unanswered'))) throw error
@@ -207,7 +207,7 @@ async function findMissingBackupParts(
     if (names.length === 0 && 'directory' in spec.store)
       return { unreadable: `${showStore(spec.store)} contains no backup set` }
     return names.includes(setName)
-      ? (await readSetSummary(store, setName)).missing
+      ? (await readBackupSummary(store, setName)).missing
       : ['it is not in the backup store']
   } finally {
     await sessions.closeAll()
@@ -232,7 +232,7 @@ export async function pruneBackups(file: string, createdName: string, io: Io): P
   try {
     const { keep } = opened.spec
     if (keep === undefined) return
-    const sets = await quitOnStoreError(listSetSummaries(opened.store))
+    const sets = await quitOnStoreError(listBackupSummaries(opened.store))
     const created = sets.find(({ name }) => name === createdName)?.set
     if (!created || clusterIdentityOf(created) === '') return
     const clusterSets = sets.filter(

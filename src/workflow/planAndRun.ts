@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { findReliedOnBackup } from '../catalog/backup/backupRequired.ts'
+import { findBackupThatPlanReliesOn } from '../catalog/backup/backupRequired.ts'
 import type { Product } from '../catalog/product.ts'
 import type { PinnedHostKeys } from '../hosts/login/pins.ts'
 import type { Finding } from '../plan/finding.ts'
@@ -13,10 +13,10 @@ import { excludeTolerableUnreachable, listSkippedUnreachable } from './reach/may
 import { type HostsRead, readHosts, requireNoErrorFindings, requireReachable } from './reach/readHosts.ts'
 import { checkForRestorableData } from './reach/restorable.ts'
 import { fetchSecrets } from './reach/secrets.ts'
-import { requireWorkingIdentity } from './reach/store/tryIdentity.ts'
+import { requireWorkingDecryptionKey } from './reach/store/tryIdentity.ts'
 import type { Survey } from './reach/survey.ts'
 import { readRecentDurations } from './review/durations.ts'
-import { getPlanReport, saveDocument, buildSavedPlan } from './review/planFile.ts'
+import { getPlanReport, savePlanOrSnapshot, buildSavedPlan } from './review/planFile.ts'
 import { readCurrentFiles } from './review/currentFiles.ts'
 import { createFreezeExemption, requireUnlocked, requireUnlockedInSnapshot } from './runs/lock.ts'
 import { requireNoRunningCommands } from './runs/mayResume.ts'
@@ -61,25 +61,25 @@ const GONE_HOST_HELP = '; if a host is gone for good, remove it from `hosts` and
 
 export interface PlanRequest {
   readonly playbook: ValidPlaybook
-  readonly of: readonly Product[]
+  readonly products: readonly Product[]
   /** The command that requested the plan, stored so that a resume can plan again. Undefined means `runbook apply`. */
   readonly by?: PlanCommand
   readonly pins?: PinnedHostKeys
   /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
-  readonly maySilent?: readonly string[]
+  readonly optionalHosts?: readonly string[]
   /** If true, unreachable hosts are skipped, provided that no step needs them. */
-  readonly withoutIdle?: true
-  readonly worded?: (finding: Finding) => Finding
+  readonly skipsUnneededHosts?: true
+  readonly rewordFinding?: (finding: Finding) => Finding
   readonly brief?: boolean
   /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
-  readonly undoStopped?: true
+  readonly rollsBackIfInterrupted?: true
   /** Called before the plan is shown. Returns true to skip this plan because another plan must run first. */
   readonly defer?: (seen: Survey) => boolean
   readonly out?: string
   /** Compares the new plan with a previously saved plan, and throws if they differ. Also called in a dry run. */
   readonly compare?: (current: SavedPlan, show: (text: string) => void) => void
   /** Asks for the plan's approval, and throws if it is not given. */
-  readonly agree: (report: PlanReport, current: SavedPlan) => Promise<void> | void
+  readonly requireApproval: (report: PlanReport, current: SavedPlan) => Promise<void> | void
 }
 
 export function requireValidArgs({ dryRun, parallel }: RunArgs, io: Io): void {
@@ -107,13 +107,13 @@ export async function planAndRun(
     const { saved, report } = await buildLivePlan(request, hosts, args, io)
     choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
     io.simulation?.onPlan(report)
-    if (request.out !== undefined) saveDocument(request.out, serializeSavedPlan(saved), io)
+    if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)
     await enforceSafetyRules(request, hosts, args)
     request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: 0 }
     await requireReadyToRun(request, hosts, report, args, io)
-    await request.agree(report, saved)
+    await request.requireApproval(report, saved)
     const code = await runPlan(request, hosts, report, args, io)
     return { code: reportSkippedHosts(request, hosts, code, io), steps: countPendingSteps(report) }
   } catch (error) {
@@ -125,25 +125,25 @@ export async function planAndRun(
 
 /** Reads the hosts. Throws if a required host is unreachable or is still running a command of an interrupted run. */
 async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<HostsRead> {
-  const { playbook, maySilent } = request
-  const hosts = await readHosts(playbook, request.of, args.dryRun ? 'look' : 'change', io, request.pins)
+  const { playbook, optionalHosts } = request
+  const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
     // Check the backup store for lost data first, as `apply` does. Running these commands on empty storage would hide the loss.
     const surveyed = ['recover', 'collect', 'backup'].includes(request.by?.verb ?? '')
       ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
       : hosts.seen
     const reachable =
-      request.withoutIdle === true
+      request.skipsUnneededHosts === true
         ? excludeUnneededUnreachable(surveyed)
         : excludeTolerableUnreachable(surveyed)
     const seen = {
       ...reachable,
-      findings: reachable.findings.map(finding => request.worded?.(finding) ?? finding),
+      findings: reachable.findings.map(finding => request.rewordFinding?.(finding) ?? finding),
     }
     const [replacedId] = args.continues ?? []
     if (replacedId !== undefined)
       await requireNoRunningCommands(loadRun(resolve(io.cwd, args.runsDir), replacedId), hosts.sessions)
-    if (maySilent) requireReachable(seen, [...maySilent, ...listSkippedUnreachable(seen)], playbook)
+    if (optionalHosts) requireReachable(seen, [...optionalHosts, ...listSkippedUnreachable(seen)], playbook)
     else requireReachable(seen, seen.plan.without?.hosts, undefined, GONE_HOST_HELP)
     return { ...hosts, seen }
   } catch (error) {
@@ -197,7 +197,7 @@ async function requireReadableBackups(
   if (age === undefined || !makesBackup) return
   try {
     const secret = dryRun ? await fetchSecrets([age.identity.secret], { env: io.env, folder }) : world.secret
-    await requireWorkingIdentity(age, secret)
+    await requireWorkingDecryptionKey(age, secret)
   } catch (error) {
     // A dry run must work even if the decryption key is not on this machine, so a missing secret is only a warning.
     if (!dryRun || !(error instanceof Quit) || error.exit !== 'unanswered') throw error
@@ -221,9 +221,9 @@ async function requireReadyToRun(
     requireUnlockedInSnapshot(listHostsToLock(survey.plan), survey.before, args.continues, mayIgnoreFreeze)
   if (playbook.topology.bundle)
     await (await import('./bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
-  const backupName = findReliedOnBackup(playbook.topology, survey)
+  const backupName = findBackupThatPlanReliesOn(playbook.topology, survey)
   if (backupName !== undefined)
-    await (await import('./backups.ts')).requireSetInStore(backupName, playbook, io)
+    await (await import('./backups.ts')).requireBackupInStore(backupName, playbook, io)
 }
 
 function createRun(
@@ -261,7 +261,7 @@ async function runPlan(
   args: RunArgs,
   io: Io,
 ): Promise<number> {
-  const { playbook, of, undoStopped } = request
+  const { playbook, products, rollsBackIfInterrupted } = request
   const { seen, world, sessions } = hosts
   const { at, plan, origin } = createRun(request, hosts, report, args, io)
   const job = {
@@ -282,9 +282,10 @@ async function runPlan(
     },
     io,
   }
-  const code = await lockAndRun(playbook, report, { ...args, of }, job)
+  const code = await lockAndRun(playbook, report, { ...args, products }, job)
   const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
-  const isStopped = undoStopped === true && (code === exits.interrupted || code === exits.terminated)
+  const isStopped =
+    rollsBackIfInterrupted === true && (code === exits.interrupted || code === exits.terminated)
   if (!isStopped) return rollBackIfRequested(code, args.onFailure, at.id, rollbackArgs, io)
   await rollBackIfRequested(exits.failed, args.onFailure, at.id, rollbackArgs, io)
   return code
@@ -292,7 +293,7 @@ async function runPlan(
 
 /** Turns a success into a failure if hosts were skipped because they were unreachable. Returns the exit code. */
 function reportSkippedHosts(request: PlanRequest, hosts: HostsRead, exitCode: number, io: Io): number {
-  const skippedHosts = request.withoutIdle === true ? [] : listSkippedUnreachable(hosts.seen)
+  const skippedHosts = request.skipsUnneededHosts === true ? [] : listSkippedUnreachable(hosts.seen)
   if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
   const isApply = request.by === undefined
   const onlyFlag = quote(formatOnlyFlag(skippedHosts, request.playbook.topology))

@@ -27,7 +27,7 @@ export async function startClusterThenRun(request: PlanRequest, args: RunArgs, i
   // RB0862 means that the Docker Engines finished starting in the meantime, so the start-up plan can be skipped.
   const isAlreadyRunning = ({ findings }: Survey): boolean => findings.some(({ code }) => code === 'RB0862')
   const startup = await planAndRun(
-    { ...request, of: powerCut.products(lost), defer: isAlreadyRunning },
+    { ...request, products: powerCut.products(lost), defer: isAlreadyRunning },
     args,
     io,
   )

@@ -17,7 +17,7 @@ const product = (name: string, changes: Partial<Product> = {}): Product => ({
   name,
   wanted: () => true,
   facts: [],
-  asks: () => [],
+  listPlanningQueries: () => [],
   plays: { converge: ({ after }) => [step(`${name}.1`, ...after), step(`${name}.2`, `${name}.1`)] },
   quorums: () => [],
   healthy: () => [],
@@ -48,7 +48,7 @@ describe('the order of products', () => {
   it('leaves out what the playbook does not ask for, its findings and questions too', () => {
     const loud = {
       rules: () => [{ code: 'X', severity: 'error' as const, message: '', path: [] }],
-      asks: () => [{ fact: 'f', host: 'a' }],
+      listPlanningQueries: () => [{ fact: 'f', host: 'a' }],
       facts: [member],
     }
     const unwanted = product('x', { ...loud, wanted: () => false })
@@ -107,7 +107,7 @@ describe('the bytes of a plan', () => {
 
 it('asks what steers, what the plan checks, and what is to be well, each once', () => {
   const curious = product('q', {
-    asks: () => [{ fact: 'steer', host: 'a' }],
+    listPlanningQueries: () => [{ fact: 'steer', host: 'a' }],
     healthy: () => [
       { fact: 'well', host: 'a', is: true },
       { fact: 'web.member', host: 'a', is: {} },

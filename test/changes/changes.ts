@@ -18,7 +18,7 @@ import { openSessions } from '../../src/run/world.ts'
 import type { RehearsalResult } from '../../src/plan/rehearsed.ts'
 import type { SavedPlan } from '../../src/plan/saved.ts'
 import type { Simulation } from '../../src/twin/simulation.ts'
-import { copyImages } from '../../src/catalog/dtr/simulatedState.ts'
+import { simulateReadOnlyImageCopy } from '../../src/catalog/dtr/simulatedState.ts'
 import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 
@@ -182,7 +182,7 @@ export const changes: readonly Change[] = [
     name: 'move-storage',
     after: all(set('storage.url', 'nfs://198.51.100.41/export/images'), copied),
     meanwhile: simulation => {
-      copyImages(simulation, { kind: 'nfs', url: 'nfs://198.51.100.41/export/images' })
+      simulateReadOnlyImageCopy(simulation, { kind: 'nfs', url: 'nfs://198.51.100.41/export/images' })
     },
   },
   {
@@ -203,7 +203,7 @@ export const changes: readonly Change[] = [
       copied,
     ),
     meanwhile: simulation => {
-      copyImages(simulation, { kind: 's3', bucket: 'images' })
+      simulateReadOnlyImageCopy(simulation, { kind: 's3', bucket: 'images' })
     },
   },
   {

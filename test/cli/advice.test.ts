@@ -25,11 +25,11 @@ function textsOf(path: string): readonly string[] {
   return found
 }
 
-const entries = verbTable.flatMap(entry => [entry, ...(entry.more ?? [])])
-const verbs = verbTable.map(({ typed }) => typed.split(' ')[0] ?? '')
+const entries = verbTable.flatMap(entry => [entry, ...(entry.subcommands ?? [])])
+const verbs = verbTable.map(({ usage: typed }) => typed.split(' ')[0] ?? '')
 /** Words that are no prose behind a command: values of its own, and names of recipes. */
 const known = new Set([
-  ...entries.flatMap(({ typed, words }) => [
+  ...entries.flatMap(({ usage: typed, positionals: words }) => [
     typed.split(' ')[0] ?? '',
     ...Object.values(words ?? {}).flatMap(({ choices }) => choices ?? []),
   ]),

@@ -65,7 +65,7 @@ beforeAll(async () => {
     err: text => void (err += text),
   }).io
   cluster = await simulateCluster((await loadValidPlaybook('three.yml', io)).topology, io, {
-    faster: 2000,
+    speedFactor: 2000,
     spoil,
   })
 })

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { stopReplica, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
@@ -41,7 +41,7 @@ beforeAll(async () => {
     three.replace(/\n( +)- host: d2\n[^]*?- host: d3[^\n]*(\n\1 +\S[^\n]*)*/, ''),
   )
   cluster = await simulateCluster((await loadValidPlaybook('dtr-ha.yml', said.io)).topology, said.io, {
-    faster: 2000,
+    speedFactor: 2000,
     spoil,
   })
 })
@@ -92,7 +92,7 @@ it('a donor that is not well is not asked to remove anybody', async () => {
   fails = /^d3 [^]*dtr:\S+ join/
   expect(await applying('dtr-ha.yml')).toBe(15)
   fails = undefined
-  stopReplica(cluster.simulation, donor())
+  simulateReplicaCrash(cluster.simulation, donor())
   expect(await back()).not.toBe(0)
   expect(members()).toEqual(['d1', 'd2'])
   expect(ran.filter(words => words.includes('runbook-dtr-leave'))).toEqual([])

@@ -55,7 +55,9 @@ beforeAll(async () => {
     err: text => void (err += text),
     env: { UCP_ADMIN_PASSWORD: 'Pa55-phrase', BUCKET_KEY: 'access', BUCKET_SECRET: 'geheim/+=' },
   })
-  cluster = await simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, { faster: 2000 })
+  cluster = await simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, {
+    speedFactor: 2000,
+  })
 })
 afterAll(async () => {
   await cluster.close()

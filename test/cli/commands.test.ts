@@ -35,7 +35,7 @@ const wrong: readonly (readonly [string, string, RegExp | undefined])[] = [
 
 describe('runCommand', () => {
   it('leaves the words of a command as they are', async () => {
-    const entry = verbTable.find(one => one.typed.startsWith('exec'))
+    const entry = verbTable.find(one => one.usage.startsWith('exec'))
     if (entry === undefined) throw new Error('exec is gone')
     const verb = vi.fn(() => 0)
     const load = vi.spyOn(entry as { load: VerbEntry['load'] }, 'load').mockResolvedValue(verb)

@@ -32,7 +32,9 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-facts-'))
   writeFileSync(join(folder, 'site.yml'), playbook)
   const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
-  cluster = await simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, { faster: 2000 })
+  cluster = await simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, {
+    speedFactor: 2000,
+  })
 })
 afterAll(async () => {
   await cluster.close()

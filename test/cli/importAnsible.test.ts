@@ -70,7 +70,7 @@ it('makes the same files as Ansible', async () => {
   const { topology, diagnostics } = loadPlaybook(join(folder, 'files/runbook.yml'), () => [], [`to=${to}`])
   expect(diagnostics).toEqual([])
   if (topology === undefined) throw new Error('no topology')
-  const { made, findings } = expandSteps(topology, new Map())
+  const { selectedEntries: made, findings } = expandSteps(topology, new Map())
   expect(findings).toEqual([])
   for (const { steps } of made)
     for (const step of steps) for (const op of step.run) perform(op, join(folder, 'files'))

@@ -42,7 +42,7 @@ it('logs 46 steps, one of them failing, in 40 lines that end with the reason', a
     env: { UCP_ADMIN_PASSWORD: 'Pa55-phrase', GITHUB_ACTIONS: 'true' },
   })
   const { topology } = await loadValidPlaybook('dtr-ha.yml', base)
-  const cluster = await simulateCluster(topology, base, { faster: 2000, spoil: failFirstJoin })
+  const cluster = await simulateCluster(topology, base, { speedFactor: 2000, spoil: failFirstJoin })
   onTestFinished(cluster.close)
   const running = { output: 'auto', parallel: 10, runsDir: 'runs' } as const
   const args = { ...running, file: 'dtr-ha.yml', dryRun: false, yes: true }

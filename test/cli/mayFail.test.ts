@@ -31,7 +31,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-may-fail-'))
   writeFileSync(join(folder, file), playbook)
   const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { faster: 2000 })
+  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000 })
 })
 afterAll(async () => {
   await cluster.close()
@@ -99,7 +99,7 @@ steps:
   writeFileSync(join(folder, 'fifty.yml'), many)
   const { io } = heard(folder, { out: text => void (said += text), err: text => void (said += text) })
   const { topology } = await loadValidPlaybook('fifty.yml', io)
-  const fifty = await simulateCluster(topology, io, { faster: 2000 })
+  const fifty = await simulateCluster(topology, io, { speedFactor: 2000 })
   try {
     const lost = fifty.simulation.hosts['h17']
     if (lost === undefined) throw new Error('there is no h17')

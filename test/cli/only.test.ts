@@ -7,7 +7,7 @@ import { apply } from '../../src/cli/verbs/apply.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
 import { resume } from '../../src/cli/verbs/resume.ts'
 import { getOsState } from '../../src/catalog/os/bareHost.ts'
-import { readStepState } from '../../src/steps/kinds/simulatedState.ts'
+import { readSimulatedHostState } from '../../src/steps/kinds/simulatedState.ts'
 import { parseOnlyFlag } from '../../src/workflow/reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
@@ -48,7 +48,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'runbook-only-'))
   writeFileSync(join(folder, file), playbook)
   const { io } = heard(folder, { out: text => void (out += text), err: text => void (err += text) })
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { faster: 2000 })
+  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000 })
 })
 afterAll(async () => {
   await cluster.close()
@@ -193,7 +193,7 @@ it('a host that is chosen leaves its balancer for its steps, and comes back', as
   for (const name of ['w2', 'db1']) up(name, false)
   expect(await applying('w1', 'roll.yml')).toBe(0)
   expect(err).toMatch(/Take w1 out of app on db2[^]*Release \[w1[^]*Application \[w1[^]*Put w1 back/)
-  expect(readStepState(cluster.simulation, 'db2').drained).toEqual([])
+  expect(readSimulatedHostState(cluster.simulation, 'db2').drained).toEqual([])
   expect([has('/srv/rolled'), has('/srv/store')]).toEqual([['w1'], []])
   Reflect.deleteProperty(hosts['w1']?.files ?? {}, '/srv/rolled')
   expect(await applying('Release', 'roll.yml', 1)).toBe(15)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../src/cli/verbs/apply.ts'
 import { plan } from '../../src/cli/verbs/plan.ts'
-import { readStepState } from '../../src/steps/kinds/simulatedState.ts'
+import { readSimulatedHostState } from '../../src/steps/kinds/simulatedState.ts'
 import { loadValidPlaybook } from '../../src/workflow/reach/load.ts'
 import { simulateCluster, type SimulatedCluster } from '../../src/workflow/review/simulated.ts'
 import { findPackageRoot } from '../../src/workflow/terminal/package.ts'
@@ -32,7 +32,7 @@ steps:
 `
   writeFileSync(join(folder, file), readFileSync(join(folder, 'dtr-ha.yml'), 'utf8') + own)
   const { io } = heard(folder, { out: text => void (out += text), err: text => void (out += text) })
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { faster: 2000 })
+  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000 })
 })
 afterAll(async () => {
   await cluster.close()
@@ -63,7 +63,7 @@ const wantsReboot = (name: string): void => {
 it('a reboot of a bare host waits for no cluster that nobody has built', async () => {
   wantsReboot('m2')
   expect(await applying('m2,Updates in use')).toBe(0)
-  expect(readStepState(cluster.simulation, 'm2').boots).toBe(1)
+  expect(readSimulatedHostState(cluster.simulation, 'm2').boots).toBe(1)
 })
 
 it('a first manager alone is refused while others could not vote', async () => {
@@ -95,6 +95,6 @@ it('a manager is rebooted by itself, while the others are seen to be up', async 
   wantsReboot('m2')
   wantsReboot('m3')
   expect(await applying('m2,Updates in use')).toBe(0)
-  expect(readStepState(cluster.simulation, 'm2').boots).toBe(2)
-  expect(readStepState(cluster.simulation, 'm3').boots).toBeUndefined()
+  expect(readSimulatedHostState(cluster.simulation, 'm2').boots).toBe(2)
+  expect(readSimulatedHostState(cluster.simulation, 'm3').boots).toBeUndefined()
 })

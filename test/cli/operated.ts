@@ -57,7 +57,7 @@ export async function operate(
   })
   const { topology } = await loadValidPlaybook(`${name}.yml`, said.io)
   const { io, simulation, close } = await simulateCluster(topology, said.io, {
-    faster: 5000,
+    speedFactor: 5000,
     ...(spoil && { spoil }),
   })
   return {

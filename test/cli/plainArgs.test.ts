@@ -18,8 +18,8 @@ const same = async (argv: readonly string[]): Promise<boolean> => {
   const plain = parseSimpleArgs(argv)
   if (plain === undefined) return false
   const other = await readLine(argv).catch(() => undefined)
-  expect({ verb: other?.entry.typed, ...named(other?.args ?? {}) }, argv.join(' ')).toEqual({
-    verb: plain.entry.typed,
+  expect({ verb: other?.entry.usage, ...named(other?.args ?? {}) }, argv.join(' ')).toEqual({
+    verb: plain.entry.usage,
     ...named(plain.args),
   })
   return true

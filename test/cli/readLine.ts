@@ -11,7 +11,7 @@ export type Args = { readonly [name: string]: unknown }
 export async function readLine(argv: readonly string[]): Promise<{ entry: VerbEntry; args: Args }> {
   let called: { entry: VerbEntry; args: Args } | undefined
   const mocks = verbTable
-    .flatMap(one => [one, ...(one.more ?? [])])
+    .flatMap(one => [one, ...(one.subcommands ?? [])])
     .map(entry =>
       vi.spyOn(entry as { load: VerbEntry['load'] }, 'load').mockResolvedValue((args: Args) => {
         called = { entry, args }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { ensureEngineState } from '../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { recover, type RecoverArgs } from '../../src/cli/verbs/recover.ts'
 import { resume } from '../../src/cli/verbs/resume.ts'
 import type { Connect } from '../../src/hosts/session.ts'
@@ -76,7 +76,7 @@ it('refuses a whole cluster with exit 12 and lists the recipes, none of which fi
 
 it('marks the recipe that fits, shows its plan, and saves it without changing anything', async () => {
   const members = getSimulatedDtr(cluster.simulation)?.members ?? {}
-  stopReplica(cluster.simulation, Object.keys(members).find(id => members[id]?.host === 'd2') ?? '')
+  simulateReplicaCrash(cluster.simulation, Object.keys(members).find(id => members[id]?.host === 'd2') ?? '')
   const before = normalizeSimulation(cluster.simulation)
   const { file: _file, ...rest } = args
   const shown = await cluster.run(io => recover({ ...rest, scenario: 'dtr-ha.yml' }, io))
@@ -105,7 +105,7 @@ it('asks for the name of the cluster before what nothing undoes, and repairs wha
   const { members = {} } = getSimulatedDtr(cluster.simulation) ?? {}
   for (const [id, { host }] of Object.entries(members)) {
     if (host === 'd2') continue
-    stopReplica(cluster.simulation, id)
+    simulateReplicaCrash(cluster.simulation, id)
     const { containers, volumes } = ensureEngineState(cluster.simulation, host)
     for (const kind of [containers, volumes])
       for (const name of Object.keys(kind)) if (name.endsWith(`-${id}`)) Reflect.deleteProperty(kind, name)

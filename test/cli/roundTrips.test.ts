@@ -43,7 +43,7 @@ async function roundTrips(steps: readonly object[], runs: number): Promise<reado
     question: () => Promise.reject(new Error('nobody is there')),
   }
   const { topology } = await loadValidPlaybook('site.yml', io)
-  const { io: there, close } = await simulateCluster(topology, io, { faster: 1 })
+  const { io: there, close } = await simulateCluster(topology, io, { speedFactor: 1 })
   const { detour } = there
   const { h1 } = topology.hosts
   if (detour === undefined || h1 === undefined) throw new Error('no way to the pretended host')

@@ -4,7 +4,7 @@ import { surveyHosts } from '../../src/workflow/reach/survey.ts'
 import type { Connect } from '../../src/hosts/session.ts'
 import type { Digest, HostName, StepId } from '../../src/plan/step.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
-import { execute } from '../../src/run/execute.ts'
+import { executePlan } from '../../src/run/execute.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
 
 export interface SecondRun {
@@ -32,7 +32,7 @@ export async function secondRun(topology: Topology, playbook: Digest, world: Wor
   try {
     const seen = await surveyHosts(topology, playbook, products, counting, sessions)
     await readCurrentFiles(seen, counting, sessions)
-    const run = await execute(seen.plan, counting, {
+    const run = await executePlan(seen.plan, counting, {
       runId: 'again',
       observed: { facts: seen.facts, refs: seen.refs },
       width: 10,

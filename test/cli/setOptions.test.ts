@@ -30,11 +30,11 @@ describe('--set', () => {
   })
 
   it('is a flag of every command that reads a playbook', () => {
-    const drills = (drillVerb.more ?? []).filter(({ flags }) => flags.includes('set'))
+    const drills = (drillVerb.subcommands ?? []).filter(({ flags }) => flags.includes('set'))
     expect(
       [
         ...verbTable.filter(({ flags }) => flags.includes('set')).map(getCommandName),
-        ...drills.map(({ typed }) => `drill ${typed.split(' ')[0] ?? ''}`),
+        ...drills.map(({ usage: typed }) => `drill ${typed.split(' ')[0] ?? ''}`),
       ].sort(),
     ).toEqual([...COMMANDS_WITH_SET].sort())
     const words = ['drill', 'run', 'x.yml', '--set', 'a=1']

@@ -45,7 +45,7 @@ export async function standing(name: string, spoil?: SimulationOptions['spoil'])
   }).io
   const { topology } = await loadValidPlaybook(`${name}.yml`, base)
   const built = (await simulateRun(plan, stage, {})).simulation
-  const cluster = await simulateCluster(topology, base, { faster: 2000, ...(spoil && { spoil }) })
+  const cluster = await simulateCluster(topology, base, { speedFactor: 2000, ...(spoil && { spoil }) })
   Object.assign(cluster.simulation.hosts, built.hosts)
   Object.assign(cluster.simulation.shared, built.shared)
   for (const host of Object.values(cluster.simulation.hosts)) host.jobs = {}

@@ -58,7 +58,7 @@ beforeAll(async () => {
     question: () => Promise.resolve('n'),
   }).io
   const { topology } = await loadValidPlaybook(file, io)
-  cluster = await simulateCluster(topology, io, { faster: 2000, spoil })
+  cluster = await simulateCluster(topology, io, { speedFactor: 2000, spoil })
 })
 afterAll(async () => {
   await cluster.close()

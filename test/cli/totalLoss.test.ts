@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { createBareSimulation } from '../../src/catalog/os/bareHost.ts'
-import { setStore, getStore } from '../../src/catalog/storage/state.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../src/catalog/storage/state.ts'
 import { bucket } from '../workflow/reach/store/bucket.ts'
 import { operate, type Operated } from './operated.ts'
 
@@ -59,7 +59,7 @@ describe('the open registry, with its sets in a bucket', () => {
     else answer(request, response)
   })
   let site: Operated
-  const stored = () => getStore(site.simulation, EXPORT).files
+  const stored = () => getSimulatedStore(site.simulation, EXPORT).files
 
   beforeAll(async () => {
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
@@ -97,9 +97,9 @@ describe('the open registry, with its sets in a bucket', () => {
   })
 
   it('is restored when its storage is empty under running members', async () => {
-    setStore(site.simulation, EXPORT, { files: { ...stored(), ...IMAGES } })
+    setSimulatedStore(site.simulation, EXPORT, { files: { ...stored(), ...IMAGES } })
     await site.type('runbook backup create registry-ha.yml --set newer --yes')
-    setStore(site.simulation, EXPORT, { files: {} })
+    setSimulatedStore(site.simulation, EXPORT, { files: {} })
     const { next } = await site.type('runbook status registry-ha.yml')
     expect(next).toEqual(['runbook restore registry-ha.yml --set newer'])
     site.reinstall(['r3'])
@@ -111,16 +111,16 @@ describe('the open registry, with its sets in a bucket', () => {
 
   it('warns when clients have already pushed into an emptied storage', async () => {
     const before = stored()
-    setStore(site.simulation, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
+    setSimulatedStore(site.simulation, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
     const { code, text } = await site.type('runbook plan registry-ha.yml')
-    setStore(site.simulation, EXPORT, { files: before })
+    setSimulatedStore(site.simulation, EXPORT, { files: before })
     expect(text).toMatch(/RB1122.*restore backup set newer; 'runbook explain RB0536' shows how/)
     expect(code).toBe(0)
   })
 
   it('keeps newer images when only its members were lost', async () => {
     const newer = { 'team/app:2': `sha256:${'b'.repeat(64)}` }
-    setStore(site.simulation, EXPORT, { files: { ...stored(), ...newer } })
+    setSimulatedStore(site.simulation, EXPORT, { files: { ...stored(), ...newer } })
     site.reinstall(['r1', 'r2', 'r3'])
     const { next } = await site.type('runbook status registry-ha.yml')
     expect(await site.type(next.at(-1) ?? '')).toMatchObject({ code: 0 })

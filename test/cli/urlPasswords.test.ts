@@ -39,7 +39,7 @@ it('warns of each step with a password in a URL, and shows the password in no vi
 it('keeps the password out of the log and the journal of a failed download', async () => {
   const said = heard(folder)
   const cluster = await simulateCluster((await loadValidPlaybook(site, said.io)).topology, said.io, {
-    faster: 2000,
+    speedFactor: 2000,
     spoil: connect => async host => ({
       ...(await connect(host)),
       exec: ({ argv }) =>

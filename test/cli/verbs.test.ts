@@ -61,7 +61,10 @@ beforeAll(async () => {
       return Promise.resolve(answers.shift() ?? '')
     },
   }).io
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { faster: 2000, spoil })
+  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
+    speedFactor: 2000,
+    spoil,
+  })
 })
 afterAll(async () => {
   await cluster.close()

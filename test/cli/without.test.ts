@@ -25,7 +25,7 @@ beforeAll(async () => {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io
-  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { faster: 2000 })
+  cluster = await simulateCluster((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000 })
   up('w2', false)
 })
 afterAll(async () => {

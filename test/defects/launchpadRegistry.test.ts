@@ -7,7 +7,7 @@ import {
   dtrReplicaQuery,
   asDtrTopology,
 } from '../../src/catalog/dtr/queries.ts'
-import { stopReplica } from '../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash } from '../../src/catalog/dtr/simulatedState.ts'
 import { readEngineState } from '../../src/catalog/docker/simulatedState.ts'
 import { factKey } from '../../src/plan/fact.ts'
 import { forecastPlan } from '../../src/plan/preview.ts'
@@ -98,7 +98,7 @@ describe('defects of another installer, on the side of the registry', () => {
 
   it('5: a replica that is not well is noticed, and nothing joins while it is not', async () => {
     const ill = structuredClone(three)
-    stopReplica(ill, '22222222222a')
+    simulateReplicaCrash(ill, '22222222222a')
     const { steps } = await due(playbook(['d1', 'd2', 'd3', 'd4', 'd5']), ill)
     expect(steps.find(({ section }) => section === 'Registry')?.id).toBe('dtr.start@d2')
     const join = steps.find(({ kind }) => kind === 'dtr.join')

@@ -56,13 +56,13 @@ export async function rehearse(
   const events: Event[] = []
   const outcome = await runDrillSegment(
     {
-      ...{ of, id: 'drill', answers, past: [], signal: new AbortController().signal, io },
+      ...{ validDrill: of, id: 'drill', answers, past: [], signal: new AbortController().signal, io },
       emit: event => {
         events.push(event)
         meddle?.(event, simulation)
       },
-      kept: () => undefined,
-      keep: () => undefined,
+      readPhasePlan: () => undefined,
+      savePhasePlan: () => undefined,
       ...more,
     },
     world,

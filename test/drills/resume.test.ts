@@ -63,7 +63,7 @@ it('goes on from where the drill is by then, when it had to wait for its hosts',
     }
   }
   const end = (): void => {
-    const { at, past } = readSavedDrill(drillsDir, id)
+    const { at, journal: past } = readSavedDrill(drillsDir, id)
     const journal = openJournal(at.journal, past)
     const say = (event: DrillEvent): void => {
       journal.append({ at: new Date().toISOString(), ...event })

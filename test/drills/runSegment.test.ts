@@ -18,8 +18,8 @@ class Killed extends Error {}
 function plansKept() {
   const plans = new Map<string, Plan>()
   return {
-    kept: (phase: string) => plans.get(phase),
-    keep: (phase: string, { plan }: { readonly plan: Plan }) => void plans.set(phase, plan),
+    readPhasePlan: (phase: string) => plans.get(phase),
+    savePhasePlan: (phase: string, { plan }: { readonly plan: Plan }) => void plans.set(phase, plan),
   }
 }
 

@@ -263,7 +263,7 @@ phases:
         { ...io, interactive: true, question: answer },
       )
       heard()
-      const { at, past } = readSavedDrill(own, undefined)
+      const { at, journal: past } = readSavedDrill(own, undefined)
       rmSync(at.folder, { recursive: true })
       return { code, events: past.events }
     }

@@ -11,7 +11,7 @@ import type { Connect } from '../../src/hosts/session.ts'
 import { connectSsh } from '../../src/hosts/login/ssh.ts'
 import { listPlanQueries } from '../../src/plan/refs.ts'
 import type { Plan } from '../../src/plan/step.ts'
-import { fetchReplica, listReplicas } from '../../src/run/replicate.ts'
+import { downloadRunFile, listRunsStoredOnHost } from '../../src/run/replicate.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
@@ -210,7 +210,7 @@ export async function go(
       parallel: 10,
       next: { done: '', resume: '' },
       io: by.io,
-      scope: Object.keys(where.plan.hosts),
+      lockedHosts: Object.keys(where.plan.hosts),
       lockTimeout: undefined,
     })
     return { code, at, runsDir }
@@ -232,10 +232,10 @@ export async function fetched(
   const sessions = openSessions(where.plan.hosts, by.connect)
   try {
     for (const host of ['h1', 'h2']) {
-      if (!(await listReplicas(host, sessions)).includes(id)) continue
+      if (!(await listRunsStoredOnHost(host, sessions)).includes(id)) continue
       const parts = ['plan.json', 'run.json', 'journal.jsonl']
       const files = await Promise.all(
-        parts.map(part => fetchReplica(host, `${id}/${part.replace(/\..*/, '.kept')}`, sessions)),
+        parts.map(part => downloadRunFile(host, `${id}/${part.replace(/\..*/, '.kept')}`, sessions)),
       )
       if (files.some(file => file === undefined || file.length === 0)) continue
       const runsDir = join(where.folder, `elsewhere-${String(++runs)}`)

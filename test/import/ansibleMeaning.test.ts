@@ -40,7 +40,7 @@ function importFiles(files: { readonly [path: string]: string }) {
     )
     const { topology, diagnostics } = loadPlaybook(join(cwd, 'runbook.yml'), () => [])
     if (topology === undefined) throw new Error(diagnostics[0]?.message)
-    const { made, findings } = expandSteps(topology, new Map())
+    const { selectedEntries: made, findings } = expandSteps(topology, new Map())
     const effects = made.flatMap(({ steps }) =>
       steps.flatMap(({ host, run }) =>
         run.map(

@@ -4,13 +4,13 @@ import {
   readEngineState,
   simulateEngineStop,
 } from '../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
-import { markHostUnresponsive, restartContainers } from '../../src/catalog/faults/model.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
+import { markHostUnresponsive, simulateContainerRestart } from '../../src/catalog/faults/model.ts'
 import { updateAddressHeldSince } from '../../src/catalog/loadBalancer/address/state.ts'
 import { getSimulatedBalancer } from '../../src/catalog/loadBalancer/state.ts'
 import { createBareHost, getOsState } from '../../src/catalog/os/bareHost.ts'
-import { FILLER, loadUnitFiles } from '../../src/catalog/registry/state.ts'
-import { getStore, setStore } from '../../src/catalog/storage/state.ts'
+import { FILLER, simulateRegistryLoadingFiles } from '../../src/catalog/registry/state.ts'
+import { getSimulatedStore, setSimulatedStore } from '../../src/catalog/storage/state.ts'
 import { getSimulatedUcp } from '../../src/catalog/ucp/simulatedState.ts'
 import type { Site } from './site.ts'
 
@@ -33,8 +33,8 @@ function powerOn({ simulation }: Site, name: string): void {
   host.up = true
   const { services } = getOsState(simulation, name)
   for (const service of Object.values(services)) service.active = service.enabled
-  if (isEngineUp(simulation, name)) restartContainers(simulation, name)
-  if (services['docker-registry']?.active) loadUnitFiles(simulation, name)
+  if (isEngineUp(simulation, name)) simulateContainerRestart(simulation, name)
+  if (services['docker-registry']?.active) simulateRegistryLoadingFiles(simulation, name)
   updateAddressHeldSince(simulation)
 }
 
@@ -59,13 +59,13 @@ function replaceDisk(site: Site, name: string): void {
 
 function changeStore(
   { simulation, acceptedPlaybook }: Site,
-  change: (store: ReturnType<typeof getStore>) => void,
+  change: (store: ReturnType<typeof getSimulatedStore>) => void,
 ): void {
   const url = acceptedPlaybook.storage?.url
   if (url === undefined) return
-  const store = structuredClone(getStore(simulation, url))
+  const store = structuredClone(getSimulatedStore(simulation, url))
   change(store)
-  setStore(simulation, url, store)
+  setSimulatedStore(simulation, url, store)
 }
 
 function repairStorage(site: Site): void {
@@ -92,7 +92,7 @@ export const hostDamage: { readonly [event: string]: Damage } = {
     Reflect.deleteProperty(simulation.hosts[host]?.files ?? {}, path),
   'stop-replica'(site, host) {
     const id = findReplicaOn(site, host)
-    if (id !== undefined) stopReplica(site.simulation, id)
+    if (id !== undefined) simulateReplicaCrash(site.simulation, id)
   },
   'wipe-replica'({ simulation }, host) {
     const { containers, volumes } = readEngineState(simulation, host)
@@ -135,7 +135,7 @@ export const siteDamage: { readonly [event: string]: (site: Site) => void } = {
 
 /** Lists the damage that no command can repair: hosts without power, and storage that is down or full. */
 export function listOutages({ simulation, acceptedPlaybook }: Site): readonly string[] {
-  const { down, files } = getStore(simulation, acceptedPlaybook.storage?.url ?? '')
+  const { down, files } = getSimulatedStore(simulation, acceptedPlaybook.storage?.url ?? '')
   return [
     ...Object.keys(simulation.hosts).filter(host => simulation.hosts[host]?.up === false),
     ...(down === true || FILLER in files ? ['storage'] : []),

@@ -235,7 +235,7 @@ async function runLine(command: string, io: Io): Promise<number> {
   const argv = [...command.matchAll(/'([^']*)'|\S+/g)].map(([word, quoted]) => quoted ?? word).slice(1)
   const simple = parseSimpleArgs(argv)
   if (simple) return (await simple.entry.load())(simple.args as never, io)
-  const entries = verbTable.flatMap(entry => [entry, ...(entry.more ?? [])])
+  const entries = verbTable.flatMap(entry => [entry, ...(entry.subcommands ?? [])])
   const loaders = entries.map(entry => entry.load)
   const restore = (): void => entries.forEach((entry, i) => Object.assign(entry, { load: loaders[i] }))
   for (const entry of entries)

@@ -8,7 +8,7 @@ import {
 } from '../../src/catalog/docker/simulatedState.ts'
 import { hasMajority, isReplicaRunning, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { registryPaths } from '../../src/catalog/registry/paths.ts'
-import { getLoadedFiles, simulateHttpStatus } from '../../src/catalog/registry/state.ts'
+import { getFilesLoadedByRegistry, simulateHttpStatus } from '../../src/catalog/registry/state.ts'
 import { getSimulatedUcp } from '../../src/catalog/ucp/simulatedState.ts'
 import type { Step } from '../../src/plan/step.ts'
 import { findSecretLeaks } from '../../src/twin/leaks.ts'
@@ -177,7 +177,11 @@ function* listDifferences({ simulation, playbook, env }: Site): Iterable<string>
   for (const host of registry?.hosts ?? []) {
     if (simulateHttpStatus(simulation, host, registry?.port ?? 5000) !== 401)
       yield `the member on ${host} does not serve`
-    if (!getLoadedFiles(simulation, host)?.[registryPaths.secrets]?.includes(env['REGISTRY_SECRET'] ?? ''))
+    if (
+      !getFilesLoadedByRegistry(simulation, host)?.[registryPaths.secrets]?.includes(
+        env['REGISTRY_SECRET'] ?? '',
+      )
+    )
       yield `the member on ${host} runs with an old secret`
   }
   for (const [host, { roles }] of Object.entries(playbook.hosts)) {

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { beforeAll, expect, it } from 'vitest'
 import { ensureEngineState } from '../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import type { Simulation } from '../../src/twin/simulation.ts'
 import { built, pair, playbook } from './pairs.ts'
 
@@ -20,7 +20,7 @@ function fail(simulation: Simulation, host: string, failure: (typeof failures)[n
   if (failure === 'helper')
     engine.containers['dtr-phase2'] = { image: '', startsMs: 0, healthyMs: null, exitCode: 1, labels: {} }
   if (id === undefined) return
-  if (failure === 'stop') stopReplica(simulation, id)
+  if (failure === 'stop') simulateReplicaCrash(simulation, id)
   if (failure === 'forget') Reflect.deleteProperty(members, id)
   if (failure === 'wipe')
     for (const parts of [engine.containers, engine.volumes])

@@ -1,5 +1,5 @@
 import { ensureEngineState, findSwarmOfHost } from '../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../src/catalog/dtr/simulatedState.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../src/catalog/loadBalancer/state.ts'
 import { getOsState } from '../../src/catalog/os/bareHost.ts'
 import { getSimulatedUcp, withTomlSetting } from '../../src/catalog/ucp/simulatedState.ts'
@@ -42,7 +42,7 @@ const relabel = (simulation: Simulation, hosts: readonly string[], version: stri
 }
 
 const stop = (simulation: Simulation, ...hosts: readonly string[]): void => {
-  for (const host of hosts) stopReplica(simulation, memberOn(simulation, host))
+  for (const host of hosts) simulateReplicaCrash(simulation, memberOn(simulation, host))
 }
 
 const helper = (simulation: Simulation, host: string, running: boolean): void => {

@@ -2,20 +2,22 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { canonicalJson } from '../../src/plan/canonical.ts'
 import { checkHolds } from '../../src/plan/check.ts'
-import { assumeChecks } from '../../src/plan/assumeChecks.ts'
+import { factsAfterChecksPass } from '../../src/plan/assumeChecks.ts'
 import type { Check, Json } from '../../src/plan/step.ts'
 import { json } from '../json.ts'
 
 const check = (is: Json): Check => ({ fact: 'f', host: 'h', is })
 const after = (seen: Json, ...wanted: Json[]): Json | undefined =>
-  assumeChecks(new Map([['f@h', seen]]), wanted.map(check)).get('f@h')
+  factsAfterChecksPass(new Map([['f@h', seen]]), wanted.map(check)).get('f@h')
 
 describe('project', () => {
   it('makes every check come true, whatever was seen before', () => {
     fc.assert(
       fc.property(json, json, (seen, wanted) => {
-        expect(checkHolds(check(wanted), assumeChecks(new Map([['f@h', seen]]), [check(wanted)]))).toBe(true)
-        expect(checkHolds(check(wanted), assumeChecks(new Map(), [check(wanted)]))).toBe(true)
+        expect(
+          checkHolds(check(wanted), factsAfterChecksPass(new Map([['f@h', seen]]), [check(wanted)])),
+        ).toBe(true)
+        expect(checkHolds(check(wanted), factsAfterChecksPass(new Map(), [check(wanted)]))).toBe(true)
       }),
     )
   })
@@ -24,7 +26,7 @@ describe('project', () => {
       fc.property(json, json, (seen, wanted) => {
         const facts = new Map([['f@h', seen]])
         const before = canonicalJson([...facts])
-        assumeChecks(facts, [check(wanted)])
+        factsAfterChecksPass(facts, [check(wanted)])
         expect(canonicalJson([...facts])).toBe(before)
       }),
     )
@@ -47,6 +49,6 @@ describe('project', () => {
     expect(after(seen, wanted)).toEqual(wanted)
   })
   it('leaves what nothing speaks of unknown', () => {
-    expect([...assumeChecks(new Map(), [check(1)]).keys()]).toEqual(['f@h'])
+    expect([...factsAfterChecksPass(new Map(), [check(1)]).keys()]).toEqual(['f@h'])
   })
 })

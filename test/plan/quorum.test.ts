@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isMajorityLost, type Margin, computeMargins, countQuorum } from '../../src/plan/quorum.ts'
+import { isMajorityLost, type Margin, computeQuorumMargins, countQuorum } from '../../src/plan/quorum.ts'
 import type { Json, Quorum } from '../../src/plan/step.ts'
 
 const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
@@ -83,7 +83,7 @@ describe('tally', () => {
 
 describe('margins', () => {
   it('has every group by its name', () => {
-    const { web, api } = computeMargins([quorum(1), { ...quorum(3), name: 'api' }], facts(up, down, up))
+    const { web, api } = computeQuorumMargins([quorum(1), { ...quorum(3), name: 'api' }], facts(up, down, up))
     expect([web, api]).toEqual([
       { up: 1, members: 1, spare: 0 },
       { up: 2, members: 3, spare: 0 },

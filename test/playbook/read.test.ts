@@ -58,7 +58,7 @@ describe('files that are no playbook', () => {
 
   it('puts findings about such a file on the file', () => {
     const finding = { code: 'RB0801', severity: 'error', message: 'x', path: ['hosts'] } as const
-    expect(loadPlaybook(join(folder, 'nowhere.yml')).place([finding])).toMatchObject([
+    expect(loadPlaybook(join(folder, 'nowhere.yml')).locateFindings([finding])).toMatchObject([
       { line: 0, code: 'RB0801' },
     ])
   })
@@ -111,14 +111,17 @@ describe('reading', () => {
     const loaded = loadPlaybook(path)
     put('under.yml', 'not: a playbook')
     const odd = { code: 'RB0312', severity: 'error', message: 'odd', path: ['name'] } as const
-    const held = loaded.under(() => [odd])
+    const held = loaded.recheckWithRules(() => [odd])
     expect(held.diagnostics).toMatchObject([{ code: 'RB0312', line: 2 }])
     expect(held.topology).toBeUndefined()
-    expect(held.under(() => [])).toMatchObject({ topology: loaded.topology, digest: loaded.digest })
+    expect(held.recheckWithRules(() => [])).toMatchObject({
+      topology: loaded.topology,
+      digest: loaded.digest,
+    })
   })
 
   it('places later findings: values, keys, list items, and what only a default has', () => {
-    const { place } = readPlaybook(
+    const { locateFindings: place } = readPlaybook(
       good.replace(
         "docker: { version: '19.03' }",
         "docker:\n  version: '19.03'\nucp: {version: 3.2.6, managers: [m1], adminPassword: env:A}",

@@ -52,7 +52,7 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
     expect(JSON.parse(await drill('report', id, '--format', 'json'))).toMatchObject(then)
     for (const format of ['text', 'md', 'html', 'junit', 'csv', 'chaostoolkit'])
       expect(await drill('report', id, '--format', format)).not.toBe('')
-    const { at, record, past } = readSavedDrill(join(here, 'drills'), id)
+    const { at, record, journal: past } = readSavedDrill(join(here, 'drills'), id)
     const plans = record.drill.phases.flatMap(phase => readPhasePlan(at, phase.id) ?? [])
     const begun = past.events.flatMap(event => (event.kind === 'run-started' ? [event.plan] : []))
     expect(plans.length).toBeGreaterThan(0)

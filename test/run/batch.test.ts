@@ -4,7 +4,7 @@ import { runBatchSequentially } from '../../src/hosts/protocol/batch.ts'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
-import { execute, type ExecuteOptions } from '../../src/run/execute.ts'
+import { executePlan, type ExecuteOptions } from '../../src/run/execute.ts'
 import type { Run } from '../../src/run/fold.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { planRollback } from '../../src/run/undo.ts'
@@ -109,7 +109,7 @@ async function go(
     ...changes,
   }
   const events: Event[] = []
-  const run = await execute(plan, world, {
+  const run = await executePlan(plan, world, {
     ...{ runId: 'R', observed: { facts: new Map(), refs: [] }, width: 10 },
     ...{ signal: new AbortController().signal, emit: (event: Event) => events.push(event) },
     ...options,

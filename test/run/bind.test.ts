@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import type { Json, Value } from '../../src/plan/step.ts'
-import { bindCommand, bindValue, UnboundValueError, UnresolvedReferenceError } from '../../src/run/bind.ts'
+import {
+  resolveCommandPlaceholders,
+  bindValue,
+  UnboundValueError,
+  UnresolvedReferenceError,
+} from '../../src/run/bind.ts'
 import { scripted, setting } from './scripted.ts'
 
 const token = { fact: { fact: 'web.token', host: 'a' }, pick: 'token' }
@@ -18,13 +23,13 @@ describe('argv', () => {
     ['a late value that is secret', token],
     ['one deep inside', { join: ['x', { join: [{ json: token }] }] }],
   ])('never carries %s', async (_, word) => {
-    await expect(bindCommand({ argv: ['web', word] }, world, late({ token: 'x' }))).rejects.toThrow(
-      'must not be passed in argv',
-    )
+    await expect(
+      resolveCommandPlaceholders({ argv: ['web', word] }, world, late({ token: 'x' })),
+    ).rejects.toThrow('must not be passed in argv')
   })
   it('may carry a late value that is none', async () => {
     const seen = { fact: { fact: 'web.member', host: 'a' }, pick: 'version' }
-    expect(await bindCommand({ argv: ['web', seen] }, world, late({ version: 2 }))).toEqual({
+    expect(await resolveCommandPlaceholders({ argv: ['web', seen] }, world, late({ version: 2 }))).toEqual({
       argv: ['web', '2'],
       env: {},
     })
@@ -70,7 +75,7 @@ describe('a value', () => {
   )
   it('stands in environment and standard input', async () => {
     expect(
-      await bindCommand(
+      await resolveCommandPlaceholders(
         { argv: ['web'], env: { PW: { secret: 's' } }, stdin: { file: 'f', sha256: 'x' } },
         world,
         never,

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import type { Fact } from '../../src/plan/fact.ts'
 import type { Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
-import { execute, type ExecuteOptions } from '../../src/run/execute.ts'
+import { executePlan, type ExecuteOptions } from '../../src/run/execute.ts'
 import type { Run } from '../../src/run/fold.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { createVirtualClock } from '../../src/twin/clock.ts'
@@ -67,7 +67,7 @@ async function part(
 ): Promise<{ readonly run: Run; readonly events: readonly Event[] }> {
   const clock = createVirtualClock(simulation.clockMs)
   const events: Event[] = []
-  const run = await execute(
+  const run = await executePlan(
     plan,
     {
       ...{

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Session } from '../../src/hosts/session.ts'
-import { syncBeforeEffects, syncBeforeUploads } from '../../src/run/intentFirst.ts'
+import { syncJournalBeforeHostChanges, syncJournalBeforeUploads } from '../../src/run/intentFirst.ts'
 
 it('no effect leaves before the disk has its intent, and questions wait for nothing', async () => {
   const order: string[] = []
@@ -18,7 +18,7 @@ it('no effect leaves before the disk has its intent, and questions wait for noth
     take: does('take'),
     close: () => Promise.resolve(),
   }
-  const sessions = syncBeforeEffects(
+  const sessions = syncJournalBeforeHostChanges(
     { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() },
     () => disk,
   )
@@ -47,7 +47,7 @@ it('nothing is put into a store before the disk has the intent', async () => {
       return Promise.resolve({ bytes: 0, sha256: '' })
     },
   } as never
-  const put = syncBeforeUploads(depot, () => disk).put('swarm.tar', [] as never)
+  const put = syncJournalBeforeUploads(depot, () => disk).put('swarm.tar', [] as never)
   order.push('written')
   write()
   await put

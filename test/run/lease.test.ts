@@ -62,7 +62,7 @@ async function reach(
   const taken = await takeLease(wanted, sessions, holder(run), {
     nonce: run,
     continues: ['old'],
-    isGone: () => false,
+    hasProcessExited: () => false,
     waitSeconds: 0,
     onWait: () => undefined,
     clock,
@@ -131,7 +131,13 @@ it('a run that is not over keeps others off also when it could not be gone on wi
     },
   }
   for (const run of ['r1', 'r2']) {
-    const options = { continues: ['r1'], waitSeconds: 0, isGone: () => false, onWait: () => undefined, clock }
+    const options = {
+      continues: ['r1'],
+      waitSeconds: 0,
+      hasProcessExited: () => false,
+      onWait: () => undefined,
+      clock,
+    }
     await expect(takeLease(['h1', 'h2'], isLost, holder(run), { ...options, nonce: run })).rejects.toThrow(
       'h2 is gone',
     )
@@ -154,7 +160,7 @@ it('who saw free hosts, and reads a plan for long, is kept off by a run that cam
   const taken = await takeLease(['h1'], sessions, holder('r2'), {
     nonce: 'r2',
     continues: [],
-    isGone: () => false,
+    hasProcessExited: () => false,
     waitSeconds: 0,
     onWait: () => undefined,
     clock,

@@ -21,7 +21,9 @@ const look = (hosts: { [name: string]: Script }, refs: readonly FactRef[], facts
 
 describe('observe', () => {
   it('takes what could not be told for unknown, and says why', async () => {
-    const { facts, untold } = await look({ a: scripted({ show: () => undefined }) }, [ref('a')])
+    const { facts, failureReasons: untold } = await look({ a: scripted({ show: () => undefined }) }, [
+      ref('a'),
+    ])
     expect(facts.size).toBe(0)
     expect(untold.get('web.member@a')).toBe('the query exited with code 7 (curl: (7) refused)')
   })
@@ -39,7 +41,7 @@ describe('observe', () => {
       'ended with 0 (502)',
     ],
   ] as const)('takes %s for unknown', async (_, fact: Fact, exit, why) => {
-    const { facts, untold } = await look(
+    const { facts, failureReasons: untold } = await look(
       { a: scripted({ token: () => exit }) },
       [ref('a')],
       new Map([[fact.name, fact]]),
@@ -48,7 +50,7 @@ describe('observe', () => {
     expect(untold.get('web.member@a')).toContain(why)
   })
   it('does not repeat what a question about a secret printed', async () => {
-    const { untold } = await look({ a: scripted({ token: () => bad(1, 'SWMTKN-1-half') }) }, [
+    const { failureReasons: untold } = await look({ a: scripted({ token: () => bad(1, 'SWMTKN-1-half') }) }, [
       ref('a', 'web.token'),
     ])
     expect(JSON.stringify([...untold])).not.toContain('SWMTKN')
@@ -59,7 +61,11 @@ describe('observe', () => {
         throw new Unreachable('b', 'connect', 'no route', 'look')
       },
     })
-    const { facts, untold, unreachable } = await look({ a: scripted(), b: gone }, [ref('a'), ref('b')])
+    const {
+      facts,
+      failureReasons: untold,
+      unreachable,
+    } = await look({ a: scripted(), b: gone }, [ref('a'), ref('b')])
     expect([...facts]).toEqual([['web.member@a', null]])
     expect(untold.size).toBe(0)
     expect([...unreachable.keys()]).toEqual(['b'])
@@ -84,7 +90,7 @@ describe('observe', () => {
       const said = bad(7, `${'x'.repeat(before)}a-Passphrase-of-26-letters`)
       const session = { probe: () => Promise.resolve([said]) } as never
       const sessions = { to: () => Promise.resolve(session), closeAll: () => Promise.resolve() }
-      const { untold } = await readFactsFromHosts([ref('a')], world, sessions)
+      const { failureReasons: untold } = await readFactsFromHosts([ref('a')], world, sessions)
       expect(untold.get('web.member@a')).not.toMatch(/a-P/)
     }
   })
@@ -120,7 +126,7 @@ describe('observe', () => {
     }
     const facts = new Map([member, needing].map(fact => [fact.name, fact]))
     const a = scripted()
-    const { untold } = await look({ a }, [{ fact: 'web.needing', host: 'a' }], facts)
+    const { failureReasons: untold } = await look({ a }, [{ fact: 'web.needing', host: 'a' }], facts)
     expect([...untold.values()]).toEqual([expect.stringContaining("gave no value for 'no'")])
     expect(a.calls).toEqual(['connect', 'probe web show'])
   })

@@ -1,7 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import type { RunStoreAction } from '../../src/hosts/agent/lease.ts'
-import { createReplica, fetchReplica } from '../../src/run/replicate.ts'
+import { createJournalReplicator, downloadRunFile } from '../../src/run/replicate.ts'
 import type { Sessions } from '../../src/run/world.ts'
 import { applyRunStoreAction, ensureLeaseState } from '../../src/twin/lease.ts'
 
@@ -35,7 +35,7 @@ function host(kept: { readonly [path: string]: string } = {}): {
 
 it('of a new run no host is asked what it has', async () => {
   const { sessions, kept, asked } = host()
-  const keeper = createReplica('R', ['h'], sessions, sleep, true)
+  const keeper = createJournalReplicator('R', ['h'], sessions, sleep, true)
   keeper.append('plan.json', '{}')
   keeper.append('journal.jsonl', 'one\n')
   await keeper.settle(1000)
@@ -47,7 +47,7 @@ it('of a new run no host is asked what it has', async () => {
 
 it('what gathers goes along with an effect', async () => {
   const { sessions, kept } = host()
-  const keeper = createReplica('R', ['h'], sessions, sleep, true)
+  const keeper = createJournalReplicator('R', ['h'], sessions, sleep, true)
   keeper.append('journal.jsonl', 'one\n')
   await sleep(600)
   keeper.append('journal.jsonl', 'seen\n')
@@ -60,7 +60,7 @@ it('what gathers goes along with an effect', async () => {
 
 it('what a run says in plenty does not wait for its end', async () => {
   const { sessions, kept } = host()
-  const keeper = createReplica('R', ['h'], sessions, sleep, true)
+  const keeper = createJournalReplicator('R', ['h'], sessions, sleep, true)
   keeper.append('journal.jsonl', 'one\n')
   await sleep(20)
   const much = 'x'.repeat(600_000)
@@ -79,7 +79,7 @@ it.each([
   ['what is no copy at all', 'something else\n'],
 ])('%s is found all the same', async (_, before) => {
   const { sessions, kept } = host({ 'R/journal.jsonl': before })
-  const keeper = createReplica('R', ['h'], sessions, sleep, true)
+  const keeper = createJournalReplicator('R', ['h'], sessions, sleep, true)
   keeper.append('journal.jsonl', 'one, two and three\n')
   await keeper.settle(1000)
   expect(kept()).toEqual({ 'R/journal.jsonl': 'one, two and three\n' })
@@ -87,7 +87,7 @@ it.each([
 
 it('of a run gone on with it is asked, and what is there is not sent again', async () => {
   const { sessions, kept, asked } = host({ 'R/journal.jsonl': packed('one\n') })
-  const keeper = createReplica('R', ['h'], sessions, sleep)
+  const keeper = createJournalReplicator('R', ['h'], sessions, sleep)
   keeper.append('journal.jsonl', 'one\ntwo\n')
   await keeper.settle(1000)
   expect(kept()).toEqual({ 'R/journal.jsonl': 'one\ntwo\n' })
@@ -99,7 +99,7 @@ it('a copy is read as far as it came, and one that was altered is none', async (
     'R/cut.kept': packed('one\n') + packed('two\n').slice(0, 9),
     'R/altered.kept': packed('one\n').replace(/.{6}\n$/, 'AAAA==\n'),
   })
-  expect((await fetchReplica('h', 'R/cut.kept', sessions))?.toString()).toBe('one\n')
-  await expect(fetchReplica('h', 'R/altered.kept', sessions)).rejects.toThrow()
-  expect(await fetchReplica('h', 'R/none.kept', sessions)).toBeUndefined()
+  expect((await downloadRunFile('h', 'R/cut.kept', sessions))?.toString()).toBe('one\n')
+  await expect(downloadRunFile('h', 'R/altered.kept', sessions)).rejects.toThrow()
+  expect(await downloadRunFile('h', 'R/none.kept', sessions)).toBeUndefined()
 })

@@ -27,7 +27,7 @@ describe('a host has one step at a time', () => {
     const waiting = new Map([fetch, other, enter].map(step => [step.id, step]))
     const besideOf = (inDoubt: readonly Step[]): readonly StepId[] =>
       trackStepsInDoubt(inDoubt, waiting)
-        .beside(enter)
+        .listPossibleConflicts(enter)
         .map(({ id }) => id)
     expect(besideOf([fetch])).toEqual([])
     expect(besideOf([fetch, other])).toEqual(['other'])

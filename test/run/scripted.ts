@@ -2,7 +2,7 @@ import type { ExecOptions, CommandLine, Session } from '../../src/hosts/session.
 import type { Exit } from '../../src/plan/fact.ts'
 import type { FactRef, Json, Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
-import { execute, type ExecuteOptions } from '../../src/run/execute.ts'
+import { executePlan, type ExecuteOptions } from '../../src/run/execute.ts'
 import type { Run } from '../../src/run/fold.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import type { World } from '../../src/run/world.ts'
@@ -101,7 +101,7 @@ export async function go(
   const { seen = {}, past = [], ...rest } = options
   const events: Event[] = [...past]
   const refs: FactRef[] = Object.keys(seen).map(host => ({ fact: 'web.member', host }))
-  const run = await execute(plan, world, {
+  const run = await executePlan(plan, world, {
     runId: 'R',
     past,
     observed: {

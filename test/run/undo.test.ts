@@ -3,7 +3,7 @@ import { digest } from '../../src/plan/canonical.ts'
 import type { Plan, Step } from '../../src/plan/step.ts'
 import type { Event } from '../../src/run/event.ts'
 import { applyEvent, createRunState } from '../../src/run/fold.ts'
-import { findQuorumBlockingStep } from '../../src/run/schedule.ts'
+import { findQuorumThatBlocksStep } from '../../src/run/schedule.ts'
 import { planRollback } from '../../src/run/undo.ts'
 import { toyPlan } from '../toy.ts'
 
@@ -87,7 +87,9 @@ describe('the way back', () => {
         ['a', 'b', 'c'].map((host, i) => [`web.member@${host}`, { joined: true, up: ups[i] === true }]),
       )
       const [step] = plan.steps
-      return step && findQuorumBlockingStep(step, [], plan, { latest: () => believed, isFresh: () => false })
+      return (
+        step && findQuorumThatBlocksStep(step, [], plan, { latest: () => believed, isFresh: () => false })
+      )
     }
     expect(held([true, true, true])).toBeUndefined()
     expect(held([true, false, true])).toMatchObject({ quorum: 'web', up: 1, members: 2 })

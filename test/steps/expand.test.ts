@@ -18,8 +18,10 @@ it('makes the steps once for what is known of the machines, and anew when they s
   const seen = (hostname: string) => new Map([['os.machine@a', { hostname }]])
   const first = expandSteps(topology, seen('one'))
   expect(expandSteps(topology, new Map([...seen('one'), ['os.path@a', null]]))).toBe(first)
-  expect(first.made[0]?.steps[0]?.run).toMatchObject([{ content: 'one' }])
+  expect(first.selectedEntries[0]?.steps[0]?.run).toMatchObject([{ content: 'one' }])
   expect(expandSteps(topology, new Map()).undecided).toHaveLength(1)
-  expect(expandSteps(topology, seen('two')).made[0]?.steps[0]?.run).toMatchObject([{ content: 'two' }])
+  expect(expandSteps(topology, seen('two')).selectedEntries[0]?.steps[0]?.run).toMatchObject([
+    { content: 'two' },
+  ])
   expect(expandSteps(topology, seen('one'))).toEqual(first)
 })

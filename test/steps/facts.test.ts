@@ -155,7 +155,7 @@ describe('facts of a playbook', () => {
 
   it('leave a step open while their host was not seen', async () => {
     const { topology } = await stage(release + onChange, {})
-    const { made, undecided } = expandSteps(topology, new Map())
+    const { selectedEntries: made, undecided } = expandSteps(topology, new Map())
     const [step] = made.flatMap(({ steps }) => steps)
     expect(undecided[0]).toMatchObject({ host: 'a', why: "'facts.release' is told by a" })
     expect(step).toMatchObject({

@@ -146,7 +146,10 @@ describe('a folder beside the playbook', () => {
   })
 
   it('says that the rest goes where the host was not asked', () => {
-    const { made } = expandSteps(topologyOf('{ path: /srv/site, source: site, prune: true }'), new Map())
+    const { selectedEntries: made } = expandSteps(
+      topologyOf('{ path: /srv/site, source: site, prune: true }'),
+      new Map(),
+    )
     expect(made.at(-1)?.steps[0]?.run).toEqual([
       {
         ask: 'By hand on w1: remove from /srv/site what these steps did not put there.',
@@ -174,7 +177,7 @@ describe('a folder beside the playbook', () => {
   it('can be an archive, which is unpacked', () => {
     execFileSync('tar', ['-czf', `${root}/site.tgz`, '-C', `${root}/site`, 'css'])
     const topology = topologyOf('{ path: /srv/css, source: site.tgz, extract: css }')
-    const [step] = expandSteps(topology, new Map()).made[0]?.steps ?? []
+    const [step] = expandSteps(topology, new Map()).selectedEntries[0]?.steps ?? []
     const [send, unpack] = step?.run ?? []
     if (send === undefined || unpack === undefined || !('send' in send) || !('exec' in unpack))
       throw new Error('no ops')

@@ -8,7 +8,7 @@ import { forecastPlan } from '../../src/plan/preview.ts'
 import type { Json } from '../../src/plan/step.ts'
 import type { StepSpec } from '../../src/playbook/steps.ts'
 import type { Event } from '../../src/run/event.ts'
-import { execute } from '../../src/run/execute.ts'
+import { executePlan } from '../../src/run/execute.ts'
 import { compareRunWithPlan } from '../../src/run/fidelity.ts'
 import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { createRedact } from '../../src/run/redact.ts'
@@ -116,7 +116,7 @@ async function applyOn(root: string, runId: string, steps: readonly StepSpec[]) 
   }
   const outlooks = forecastPlan(plan, known)
   const events: Event[] = []
-  const ended = await execute(plan, world, {
+  const ended = await executePlan(plan, world, {
     runId,
     observed: { facts: known, refs: listRequiredFacts(topology, products, plan) },
     width: 4,

@@ -20,7 +20,7 @@ import { factKey } from '../../src/plan/fact.ts'
 import type { Json } from '../../src/plan/step.ts'
 import type { StepSpec } from '../../src/playbook/steps.ts'
 import type { Event } from '../../src/run/event.ts'
-import { execute } from '../../src/run/execute.ts'
+import { executePlan } from '../../src/run/execute.ts'
 import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
@@ -140,7 +140,7 @@ describe('own steps on this machine', () => {
     }
     const asked = batches
     const events: Event[] = []
-    const ended = await execute(plan, world, {
+    const ended = await executePlan(plan, world, {
       runId: `${run}-${applied}`,
       observed: { facts: known, refs: listRequiredFacts(topology, products, plan) },
       width: 4,

@@ -54,7 +54,7 @@ describe('own steps that are wrong', () => {
       const { topology, diagnostics } = await check(all.map(step).join(''))
       expect(diagnostics.filter(one => one.severity === 'error')).toEqual([])
       if (topology === undefined) throw new Error('no playbook')
-      return expandSteps(topology, new Map()).made.map(({ steps }) => steps[0]?.id ?? '')
+      return expandSteps(topology, new Map()).selectedEntries.map(({ steps }) => steps[0]?.id ?? '')
     }
     const ids = await idsOf([...names, `${long} one`, `${long} two`])
     expect(new Set(ids).size).toBe(names.length + 2)

@@ -8,7 +8,7 @@ import type { Json, Plan, Step } from '../../src/plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../src/playbook/steps.ts'
 import type { Topology } from '../../src/playbook/topology.ts'
 import type { Event } from '../../src/run/event.ts'
-import { execute } from '../../src/run/execute.ts'
+import { executePlan } from '../../src/run/execute.ts'
 import { readFactsFromHosts } from '../../src/run/observe.ts'
 import { createRedact } from '../../src/run/redact.ts'
 import { openSessions, type World } from '../../src/run/world.ts'
@@ -66,7 +66,7 @@ export const seen: Facts = new Map<string, Json>([[factKey({ fact: 'os.machine',
 
 /** The one step that an action becomes on m1. @throws when it has findings */
 export function made(action: ActionSpec, more: Partial<Topology> = {}, facts: Facts = seen): Step {
-  const { made: all, findings } = expandSteps(topologyOf([step(action)], more), facts)
+  const { selectedEntries: all, findings } = expandSteps(topologyOf([step(action)], more), facts)
   if (findings.length > 0)
     throw new Error(findings.map(one => `${one.code} ${one.path.join('.')}: ${one.message}`).join('\n'))
   const [only] = all.flatMap(one => one.steps)
@@ -141,7 +141,7 @@ export function stageOf(topology: Topology, simulation: Simulation = createBareS
   const apply = async () => {
     const { plan: wanted, facts: known } = await plan()
     const events: Event[] = []
-    const run = await execute(wanted, world, {
+    const run = await executePlan(wanted, world, {
       runId: `run-${(runs += 1)}`,
       observed: { facts: known, refs: listRequiredFacts(topology, products, wanted) },
       width: 9,

@@ -3,7 +3,12 @@ import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { changeNames, example, exampleNames } from './examples.ts'
-import { type CaseSummary, buildTimeoutCases, drawFaultPairs, playFaultCases } from '../../src/twin/cases.ts'
+import {
+  type CaseSummary,
+  buildTimeoutCases,
+  generateRandomFaultPairs,
+  playFaultCases,
+} from '../../src/twin/cases.ts'
 import { random } from '../faults/random.ts'
 
 /**
@@ -37,7 +42,7 @@ async function work(share: string): Promise<void> {
       const found = await playFaultCases(plan, stage, calls =>
         [
           ...buildTimeoutCases(calls),
-          ...drawFaultPairs(calls, Number(values.pairs), random(Number(values.seed))),
+          ...generateRandomFaultPairs(calls, Number(values.pairs), random(Number(values.seed))),
         ].filter((_, i) => i % of === mine),
       )
       process.send?.({ name, found } satisfies Told)

@@ -5,7 +5,7 @@ import {
   type CallCounter,
   faultKinds,
   ControllerKilled,
-  canonicalFault,
+  normalizeEquivalentFault,
   injectFault,
 } from '../../src/twin/faults.ts'
 import { toyHost } from '../toy.ts'
@@ -80,5 +80,7 @@ it.each([
   [0, ['refused', 'refused', 'exit-1', 'killed-before', 'killed-before']],
   [1, faultKinds],
 ] as const)('call %i: faults on a probe that cannot be told apart are one', (at, same) => {
-  expect(faultKinds.map(kind => canonicalFault({ at, kind }, { probes: new Set([0]) }).kind)).toEqual(same)
+  expect(
+    faultKinds.map(kind => normalizeEquivalentFault({ at, kind }, { probes: new Set([0]) }).kind),
+  ).toEqual(same)
 })

@@ -4,7 +4,7 @@ import type { Session } from '../../src/hosts/session.ts'
 import { injectTimeout } from '../../src/twin/timeouts.ts'
 import { simulateRun } from '../../src/twin/play.ts'
 import { random } from '../faults/random.ts'
-import { buildTimeoutCases, drawFaultPairs, playFaultCases } from '../../src/twin/cases.ts'
+import { buildTimeoutCases, generateRandomFaultPairs, playFaultCases } from '../../src/twin/cases.ts'
 import { toyHost, toyPlan, toyStage } from '../toy.ts'
 
 const line = { argv: ['x'], env: {} }
@@ -42,7 +42,7 @@ test('the call that is due runs into its time limit, and no other; a file is not
 test('every call of a small plan beyond its time, and pairs of faults: whole after the resume', async () => {
   const found = await playFaultCases(toyPlan(['a', 'b', 'c']), toyStage(['a', 'b', 'c']), calls => [
     ...buildTimeoutCases(calls),
-    ...drawFaultPairs(calls, 60, random(1)),
+    ...generateRandomFaultPairs(calls, 60, random(1)),
   ])
   expect(found).toMatchObject({ stuck: [], diverged: [], leaks: [] })
   expect(found.cases).toBe(found.calls + 60)

@@ -7,7 +7,7 @@ import { createVirtualClock } from '../../src/twin/clock.ts'
 import { connectTwin } from '../../src/twin/connect.ts'
 import { classifyOutcome, normalizeSimulation } from '../../src/twin/outcomes.ts'
 import { type Simulation, type CommandModel, SETTLED_MS } from '../../src/twin/simulation.ts'
-import { type Fault, faultKinds, canonicalFault } from '../../src/twin/faults.ts'
+import { type Fault, faultKinds, normalizeEquivalentFault } from '../../src/twin/faults.ts'
 import { simulateRun, simulateFromCheckpoint, type SimulationSetup } from '../../src/twin/play.ts'
 import { createTrials } from '../../src/twin/trials.ts'
 import type { Plan } from '../../src/plan/step.ts'
@@ -26,7 +26,7 @@ async function compared(
   const final = normalizeSimulation(trials.whole.simulation)
   const faults = Array.from({ length: trials.whole.calls.count }, (_, at) => at)
     .flatMap(at => faultKinds.map((kind): Fault => ({ at, kind })))
-    .filter(fault => isWanted(fault) && canonicalFault(fault, trials.whole.calls) === fault)
+    .filter(fault => isWanted(fault) && normalizeEquivalentFault(fault, trials.whole.calls) === fault)
   const ends: { [kind: string]: number } = {}
   /** A leak is told once: what follows from a rest was looked through when it was played. */
   const told = new Set(trials.whole.leaks)

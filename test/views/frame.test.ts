@@ -15,7 +15,7 @@ const options: FrameOptions = {
   rows: 24,
   nowMs: 200_000,
   sinceMs: 0,
-  leftSeconds: 754,
+  remainingSeconds: 754,
   glyphs: unicodeGlyphs,
   paint: noPaint,
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { forecastPlan } from '../../src/plan/preview.ts'
 import type { Event } from '../../src/run/event.ts'
 import { createShortLogView, type ShortLogOptions } from '../../src/views/shortLog.ts'
-import { annotateFailures } from '../../src/views/summary.ts'
+import { buildFailureAnnotations } from '../../src/views/summary.ts'
 import { formatWorkflowCommand } from '../../src/views/workflowCommand.ts'
 import { bare, built, events, plan, runOf, startMs } from './sample.ts'
 
@@ -79,7 +79,13 @@ describe('the short log', () => {
 
 it('an annotation says why a step failed, in one line that no text can end', () => {
   const meaning = (): string => '100%\n::error::forged'
-  const [annotation] = annotateFailures({ plan, run: runOf(events), tookSeconds: 1, next: '', meaning })
+  const [annotation] = buildFailureAnnotations({
+    plan,
+    run: runOf(events),
+    tookSeconds: 1,
+    next: '',
+    meaning,
+  })
   expect(annotation && formatWorkflowCommand({ ...annotation, properties: { title: 'a, b::c\r' } })).toBe(
     '::error title=a%2C b%3A%3Ac\\r::exit code 1 on node-2%0Aline 18%0Aline 19%0Aline 20%0Ausually means: 100%25%0A\\x3a:error::forged\n',
   )

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { computeMargins } from '../../src/plan/quorum.ts'
+import { computeQuorumMargins } from '../../src/plan/quorum.ts'
 import { renderRunSummary } from '../../src/views/summary.ts'
 import { built, events, half, plan, runOf } from './sample.ts'
 
@@ -12,7 +12,7 @@ describe('summaryText', () => {
       {
         run: runOf(events),
         tookSeconds: 81,
-        quorums: computeMargins(plan.quorums, half),
+        quorums: computeQuorumMargins(plan.quorums, half),
         meaning,
         next: 'runbook resume 01RUN',
       },
@@ -42,7 +42,7 @@ describe('summaryText', () => {
           { at: '2026-01-02T15:06:00.000Z', kind: 'run-ended', outcome: 'done' },
         ]),
         tookSeconds: 2,
-        quorums: computeMargins(plan.quorums, built),
+        quorums: computeQuorumMargins(plan.quorums, built),
         next: 'runbook status site.yml',
       },
     ],

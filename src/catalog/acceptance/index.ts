@@ -28,7 +28,7 @@ export const acceptance: Product = {
   name: 'acceptance',
   wanted: topology => asDtrTopology(topology) !== undefined,
   facts: [...acceptanceFacts, clientPullFact],
-  asks: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(buildLicenseStoredCheck) : []),
+  listPlanningQueries: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(buildLicenseStoredCheck) : []),
   plays: { converge: planAcceptanceTest },
   // DTR accepts no push without a licence, so there is no test image to check then.
   healthy: topology => (topology.ucp?.license === undefined ? [] : buildTestImageChecks(topology)),
@@ -39,7 +39,7 @@ export const acceptance: Product = {
           ...buildClientStatusRows(topology, facts),
         ]
       : [],
-  reports: (topology, facts) => [queryClientPull(topology, facts) ?? []].flat(),
+  listStatusQueries: (topology, facts) => [queryClientPull(topology, facts) ?? []].flat(),
   findings: (topology, facts) => (hasLicenseToPush({ topology, facts }) ? [] : [NO_LICENSE_FINDING]),
   pages: [
     {

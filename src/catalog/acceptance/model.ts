@@ -3,7 +3,7 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import { isEngineUp, readEngineState, findSwarmOfHost } from '../docker/simulatedState.ts'
 import { isAdminLogin, connectionRefusedExit } from '../dtr/modelApi.ts'
-import { reachesUcp } from '../dtr/modelTrust.ts'
+import { dtrCanReachUcp } from '../dtr/modelTrust.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
 import {
   simulatePing,
@@ -114,7 +114,7 @@ function simulatePull(
     )
     return isReplicaDown ? connectionRefusedExit(Number(port)) : exit(70, '', 'no replica is here\n')
   }
-  if (ping.code !== 200 || !reachesUcp(simulation)) return exit(22, '', 'status 500\n')
+  if (ping.code !== 200 || !dtrCanReachUcp(simulation)) return exit(22, '', 'status 500\n')
   if (!isAdminLogin(simulation, curlConfig))
     return exit(22, '', '{"details":"incorrect username or password"}\n')
   const image = ref.startsWith('sha256:')

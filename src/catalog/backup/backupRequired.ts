@@ -90,7 +90,7 @@ export function downgradeIfBackedUp(finding: Finding, topology: Topology, facts:
 }
 
 /** Returns the name of the recent backup that allowed the plan's irreversible steps, or undefined if the plan relies on none. */
-export function findReliedOnBackup(
+export function findBackupThatPlanReliesOn(
   topology: Topology,
   { findings, facts }: { readonly findings: readonly Finding[]; readonly facts: Facts },
 ): string | undefined {

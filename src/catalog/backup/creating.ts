@@ -34,11 +34,15 @@ export function productsForBackup(backupName: string, args: CreateBackupArgs): r
       }
     // Keep the load balancer's queries, because the backup takes a manager out of the load balancer before stopping it.
     if (name === 'loadBalancer')
-      return { ...disableProduct(product), wanted, asks: topology => product.asks(topology) }
+      return {
+        ...disableProduct(product),
+        wanted,
+        listPlanningQueries: topology => product.listPlanningQueries(topology),
+      }
     if (name !== 'backup') return disableProduct(product)
     return {
       ...product,
-      asks: listQueriesOfBackedUpProducts,
+      listPlanningQueries: listQueriesOfBackedUpProducts,
       findings: (topology, facts) => [
         ...checkRegistryBackup(topology, facts),
         ...checkSwarmExists(topology, facts),
@@ -60,7 +64,7 @@ function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
   const names = includesRegistry ? [...quorumProducts, 'registry'] : quorumProducts
   return products
     .filter(product => names.includes(product.name) && product.wanted(topology))
-    .flatMap(product => product.asks(topology))
+    .flatMap(product => product.listPlanningQueries(topology))
 }
 
 const createFinding = createFindingFactory(restorePages)

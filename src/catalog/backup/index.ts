@@ -12,7 +12,7 @@ export const backup: Product = {
   name: 'backup',
   wanted: topology => topology.backup !== undefined,
   facts: backupFacts,
-  asks: listBackupRecordQueries,
+  listPlanningQueries: listBackupRecordQueries,
   plays: { converge: () => [] },
   quorums: () => [],
   healthy: () => [],

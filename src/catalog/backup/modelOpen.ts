@@ -3,7 +3,7 @@ import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { resolveFolderStore } from '../registry/state.ts'
-import { setStore, getStore } from '../storage/state.ts'
+import { setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
 import { writeConfigArchive, writePrivateFile } from './modelArchives.ts'
 import { packTextTar, unpackTextTar } from './textTar.ts'
 
@@ -29,7 +29,7 @@ export function simulateRegistryBackupScript(
   }
   if (scriptName === 'runbook-backup-open-images') {
     const images = filterImageFiles(
-      getStore(simulation, resolveFolderStore(simulation, host, imageFolder)).files,
+      getSimulatedStore(simulation, resolveFolderStore(simulation, host, imageFolder)).files,
     )
     const archive = packTextTar({ state: JSON.stringify(images) })
     return {
@@ -39,7 +39,10 @@ export function simulateRegistryBackupScript(
   }
   if (scriptName === 'runbook-backup-stored') {
     const [storageFolder = '', set = ''] = args
-    const storedFiles = getStore(simulation, resolveFolderStore(simulation, host, storageFolder)).files
+    const storedFiles = getSimulatedStore(
+      simulation,
+      resolveFolderStore(simulation, host, storageFolder),
+    ).files
     if (storedFiles[`.runbook-restore-${set}`] !== undefined) return exit(0, 'restored\n')
     return exit(0, Object.keys(filterImageFiles(storedFiles)).length > 0 ? 'some\n' : 'none\n')
   }
@@ -47,14 +50,14 @@ export function simulateRegistryBackupScript(
     const state = unpackTextTar(files[`${folder}/images.tar`]?.content ?? '')?.['state']
     if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
     const name = resolveFolderStore(simulation, host, imageFolder)
-    const store = getStore(simulation, name)
+    const store = getSimulatedStore(simulation, name)
     const marker = `.runbook-${folder.slice(folder.lastIndexOf('/') + 1)}`
     if (store.files[marker] === undefined && Object.keys(filterImageFiles(store.files)).length > 0) {
       const stderr = `runbook: there are images in ${imageFolder}, and a restore would mix two registries\n`
       return exit(3, '', stderr)
     }
     const restored = JSON.parse(state) as { readonly [name: string]: string }
-    setStore(simulation, name, { ...store, files: { ...store.files, ...restored, [marker]: '' } })
+    setSimulatedStore(simulation, name, { ...store, files: { ...store.files, ...restored, [marker]: '' } })
     Reflect.deleteProperty(files, `${folder}/images.tar`)
     return exit(0)
   }

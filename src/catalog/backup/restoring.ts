@@ -56,7 +56,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
     return {
       ...product,
       wanted: () => true,
-      asks: topology => [
+      listPlanningQueries: topology => [
         ...listRestoreQueries(topology),
         ...listImageRestoreQueries(topology, source),
         ...(source.set.dtr && topology.hosts[source.set.dtr.host]

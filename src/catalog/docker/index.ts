@@ -22,7 +22,10 @@ export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,
   facts: [...dockerFacts, raftSnapshotFact, nodeCountFact, unlockKeyFact, stoppedEngineFact],
-  asks: topology => [...listDockerPreflightQueries(topology), ...listFormerManagerQueries(topology)],
+  listPlanningQueries: topology => [
+    ...listDockerPreflightQueries(topology),
+    ...listFormerManagerQueries(topology),
+  ],
   plays: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),

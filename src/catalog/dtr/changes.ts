@@ -1,6 +1,11 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { contradictsExpectedJson, matchesSubset } from '../../plan/check.ts'
-import { type DtrMembership, readDtrMembership, type ObservedMember, type StrayReplica } from './members.ts'
+import {
+  type DtrMembership,
+  readDtrMembership,
+  type ObservedMember,
+  type LeftoverReplica,
+} from './members.ts'
 import { diagnoseRegistry, type Diagnosis } from './verdict.ts'
 import type { UpgradePath } from '../hops.ts'
 import { findDtrUpgradePath } from './upgradePath.ts'
@@ -33,9 +38,9 @@ export interface DtrChanges {
   /** Healthy DTR replicas to remove after all new replicas have joined. */
   readonly healthyToRemove: readonly ObservedMember[]
   /** Leftover replicas that DTR's database does not list, and that the playbook allows to be destroyed. */
-  readonly leftoversToDestroy: readonly StrayReplica[]
+  readonly leftoversToDestroy: readonly LeftoverReplica[]
   /** Existing DTR replicas that the playbook neither lists nor marks for removal. */
-  readonly unlistedReplicas: readonly (ObservedMember | StrayReplica)[]
+  readonly unlistedReplicas: readonly (ObservedMember | LeftoverReplica)[]
   /** Upgrade path to the playbook's version; undefined if no replica is installed. */
   readonly upgradePath: UpgradePath | undefined
   /** True if the external host name differs from the playbook or cannot be read. */

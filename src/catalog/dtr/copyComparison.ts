@@ -3,7 +3,7 @@ import type { Command } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
 import { quote } from '../../plan/quote.ts'
 import { parseKeyValueLines, getProperty, requireStringArg } from '../os/text.ts'
-import { findDirectStorage } from '../storage/target.ts'
+import { findDirectStorageAccess } from '../storage/target.ts'
 import type { StorageSettings } from './settings.ts'
 
 /** Awk program that reads file listings of the new and the old storage, and counts the files missing from the new. */
@@ -99,7 +99,7 @@ export function compareAllFilesCommand(storage: StorageSpec, replica: ReplicaSpe
 }
 
 function buildStorageTargetArgs(storage: StorageSpec): readonly string[] | undefined {
-  const target = findDirectStorage(storage)
+  const target = findDirectStorageAccess(storage)
   if (target?.kind === 'path') return ['path', target.path]
   return target?.kind === 'nfs' ? ['nfs', target.server, target.export, target.options] : undefined
 }

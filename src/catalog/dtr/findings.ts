@@ -3,7 +3,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { stoppedEngineQuery, findPossibleFormerDtrHosts } from '../docker/stoppedEngine.ts'
+import { stoppedEngineQuery, listRolelessHostsThatMayHaveDtr } from '../docker/stoppedEngine.ts'
 import { engineQuery } from '../docker/preflight.ts'
 import { clockFact } from '../os/facts.ts'
 import { applyAcceptances } from '../accept.ts'
@@ -45,7 +45,7 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
     .flatMap(host => [dtrReplicaQuery({ host }), dtrHelperContainerQuery({ host })])
   // A host with a stopped Docker Engine may still hold a replica.
   const engines = topology.docker.hosts.map(host => engineQuery(topology, host))
-  const stoppedEngines = findPossibleFormerDtrHosts(topology).flatMap(host => [
+  const stoppedEngines = listRolelessHostsThatMayHaveDtr(topology).flatMap(host => [
     engineQuery(topology, host),
     stoppedEngineQuery(host),
   ])

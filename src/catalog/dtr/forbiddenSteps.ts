@@ -1,6 +1,6 @@
 import type { Facts } from '../../plan/fact.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { assumeChecks } from '../../plan/assumeChecks.ts'
+import { factsAfterChecksPass } from '../../plan/assumeChecks.ts'
 import type { Step } from '../../plan/step.ts'
 import { ALLOWED_OPERATIONS, type Operation, type Verdict, classifyHealthByCounts } from './verdict.ts'
 import type { DtrChanges } from './changes.ts'
@@ -44,7 +44,7 @@ export function findForbiddenSteps(
     // them done.
     if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
     if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
-    expectedFacts = assumeChecks(expectedFacts, step.goal)
+    expectedFacts = factsAfterChecksPass(expectedFacts, step.goal)
     if (id !== undefined) {
       // An emergency repair drops all other replicas from DTR's database.
       if (operation === 'emergency-repair') stateById.clear()

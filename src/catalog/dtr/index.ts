@@ -47,7 +47,7 @@ export const dtr: Product = {
     storeKeyFact,
     serviceImagesFact,
   ],
-  asks: listDtrQueries,
+  listPlanningQueries: listDtrQueries,
   plays: { converge: convergeDtr },
   quorums: dtrQuorums,
   healthy: topology => {
@@ -60,7 +60,7 @@ export const dtr: Product = {
   },
   status: dtrStatus,
   health: assessDtrHealth,
-  reports: listDtrStatusQueries,
+  listStatusQueries: listDtrStatusQueries,
   rules: checkDtrSpec,
   findings: listDtrFindings,
   pages: [...rulePages, ...dtrFindingPages],

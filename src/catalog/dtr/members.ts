@@ -38,7 +38,7 @@ export interface ObservedMember {
 }
 
 /** A DTR replica that has containers or volumes on a host, but that DTR's database does not list. */
-export interface StrayReplica {
+export interface LeftoverReplica {
   readonly id: string
   readonly host: HostName
 }
@@ -57,11 +57,11 @@ export interface DtrMembership {
   readonly reportingReplica: ReplicaSpec | undefined
   readonly members: readonly ObservedMember[]
   /** Replicas that exist on a host but not in DTR's database. Empty if the database could not be queried. */
-  readonly leftovers: readonly StrayReplica[]
+  readonly leftovers: readonly LeftoverReplica[]
   /** Every replica that has containers or volumes on a host, even if DTR is down. */
-  readonly installed: readonly (StrayReplica & ReplicaContainers)[]
+  readonly installed: readonly (LeftoverReplica & ReplicaContainers)[]
   /** DTR replicas from the playbook that have data volumes but no containers. Empty if any replica responds. */
-  readonly withVolumesOnly: readonly StrayReplica[]
+  readonly withVolumesOnly: readonly LeftoverReplica[]
   /** DTR hosts whose containers could not be listed. */
   readonly unreadableHosts: readonly HostName[]
   /** True if DTR's database accepts writes, which proves that a majority of the replicas is running. */

@@ -10,7 +10,7 @@ import { findForbiddenSteps } from './forbiddenSteps.ts'
 import { createDtrFinding } from './createFinding.ts'
 import { convergeDtr } from './plays/converge.ts'
 import { hostsWithStoppedEngine } from './selfRecovery.ts'
-import { describeVerdict, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
+import { describeDtrHealthVerdict, ADVICE_BY_VERDICT, type Verdict } from './verdict.ts'
 import { interruptedRunQuery, dtrReplicaQuery, getReplicaRunState, type DtrTopology } from './queries.ts'
 
 const path = ['dtr', 'replicas']
@@ -169,7 +169,7 @@ export function checkForbiddenSteps(
       return createDtrFinding(
         'RB0885',
         ['dtr'],
-        `${step.id} (${operation}) is not allowed while the registry is ${describeVerdict(verdict)}`,
+        `${step.id} (${operation}) is not allowed while the registry is ${describeDtrHealthVerdict(verdict)}`,
         suggestFixForRegistryState(verdict, changes),
       )
     })

@@ -5,7 +5,7 @@ import { exit } from '../os/model.ts'
 import { getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { sha256 } from '../ucp/modelBootstrapper.ts'
 import { stringOrEmpty } from '../os/text.ts'
-import { reachesUcp, trustsUcp } from './modelTrust.ts'
+import { dtrCanReachUcp, dtrTrustsUcpCertificate } from './modelTrust.ts'
 import {
   hasMajority,
   isReplicaRunning,
@@ -37,7 +37,7 @@ export function httpErrorExit({ code, body }: ApiResponse): Exit {
 export function isAdminLogin(simulation: Simulation, curlConfig: string): boolean {
   const ucp = getSimulatedUcp(simulation)
   const login = /^user = (".*")$/m.exec(curlConfig)?.[1]
-  if (!ucp || login === undefined || !trustsUcp(simulation)) return false
+  if (!ucp || login === undefined || !dtrTrustsUcpCertificate(simulation)) return false
   const [username, ...passwordParts] = (JSON.parse(login) as string).split(':')
   return username === ucp.adminUsername && sha256(passwordParts.join(':')) === ucp.adminPasswordSha256
 }
@@ -54,7 +54,7 @@ export function simulateApiRequest(
   const dtr = getSimulatedDtr(simulation)
   const ping = simulatePing(simulation, host, port)
   if (!dtr || !ping) return undefined
-  if (ping.code === 500 || !reachesUcp(simulation))
+  if (ping.code === 500 || !dtrCanReachUcp(simulation))
     return {
       code: 500,
       body: '{"errors":[{"code":"INTERNAL_ERROR","message":"An internal server error occurred."}]}',

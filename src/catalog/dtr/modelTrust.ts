@@ -16,16 +16,16 @@ export function ucpEndpointFromFlags(flag: (name: string) => string): Pick<Simul
 }
 
 /** True if DTR trusts the certificate of the UCP manager that authenticates its users. */
-export function trustsUcp(simulation: Simulation): boolean {
+export function dtrTrustsUcpCertificate(simulation: Simulation): boolean {
   const ucpEndpoint = getSimulatedDtr(simulation)?.asks
   const manager = ucpEndpoint && findHostByUrl(simulation, ucpEndpoint.url)
-  // If the UCP manager is down, its certificate is not the problem; `reachesUcp` covers that case.
+  // If the UCP manager is down, its certificate is not the problem; `dtrCanReachUcp` covers that case.
   if (!ucpEndpoint || manager === undefined || !findControllerOnHost(simulation, manager)) return true
   return ucpEndpoint.ca.trim() === ucpCaAtUrl(simulation, ucpEndpoint.url).trim()
 }
 
 /** False while the UCP manager that authenticates DTR's users is down. */
-export function reachesUcp(simulation: Simulation): boolean {
+export function dtrCanReachUcp(simulation: Simulation): boolean {
   const ucpEndpoint = getSimulatedDtr(simulation)?.asks
   const manager = ucpEndpoint && findHostByUrl(simulation, ucpEndpoint.url)
   return manager === undefined || findControllerOnHost(simulation, manager) !== undefined

@@ -1,7 +1,7 @@
 import type { Simulation, MutableJson } from '../../twin/simulation.ts'
 import { findContainerOnHost, isEngineUp, ensureEngineState } from '../docker/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
-import { getStorageHost, getStore } from '../storage/state.ts'
+import { getStorageHost, getSimulatedStore } from '../storage/state.ts'
 import { stringOrEmpty } from '../os/text.ts'
 
 export interface SimulatedDtrMember {
@@ -134,11 +134,14 @@ export function canReachStorage(simulation: Simulation, dtr: SimulatedDtr, host:
   // Tests can list S3 endpoints here that the simulated DTR cannot reach.
   const unreachableEndpoints = (simulation.shared['unreachable'] ?? []) as readonly MutableJson[]
   if (unreachableEndpoints.includes(dtr.storage['regionendpoint'] ?? '')) return false
-  return dtr.storage.kind !== 'nfs' || getStore(simulation, stringOrEmpty(dtr.storage['url'])).down !== true
+  return (
+    dtr.storage.kind !== 'nfs' ||
+    getSimulatedStore(simulation, stringOrEmpty(dtr.storage['url'])).down !== true
+  )
 }
 
 /** Test helper: makes the registry read-only and copies all images to another storage. */
-export function copyImages(simulation: Simulation, target: SimulatedDtr['storage']): void {
+export function simulateReadOnlyImageCopy(simulation: Simulation, target: SimulatedDtr['storage']): void {
   const dtr = getSimulatedDtr(simulation)
   const [id] = Object.keys(dtr?.members ?? {})
   if (!dtr || id === undefined) throw new Error('there is no registry')
@@ -170,7 +173,7 @@ export function hostUnixTime(simulation: Simulation, host: string): number {
 }
 
 /** Kills a simulated replica's containers, for tests and drills. */
-export function stopReplica(simulation: Simulation, id: string): void {
+export function simulateReplicaCrash(simulation: Simulation, id: string): void {
   const member = getSimulatedDtr(simulation)?.members[id]
   if (!member) throw new Error(`no replica ${id}`)
   member.downFromMs = simulation.clockMs

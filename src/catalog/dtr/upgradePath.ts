@@ -1,6 +1,6 @@
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { DtrSpec } from '../../playbook/topology.ts'
-import { minorVersionOf, findUpgradePath, specAtVersion, type UpgradePath } from '../hops.ts'
+import { minorVersionOf, findUpgradePath, withVersionAndMatchingImage, type UpgradePath } from '../hops.ts'
 
 /** DTR's minor versions in order. An upgrade cannot skip a minor version. */
 const MINOR_VERSIONS = ['2.5', '2.6', '2.7', '2.8', '2.9', '2.10']
@@ -19,7 +19,7 @@ export function findDtrUpgradePath(from: string, to: string, newest?: string): U
 }
 
 export function withDtrVersion(dtr: DtrSpec, version: string): DtrSpec {
-  return specAtVersion(dtr, 'dtr', version, getDtrImageRepository)
+  return withVersionAndMatchingImage(dtr, 'dtr', version, getDtrImageRepository)
 }
 
 export function getDtrImageRepository(version: string): string {

@@ -104,7 +104,7 @@ export function classifyHealthByCounts(
 }
 
 /** Describes DTR's health for an error message, in words that can follow "the registry is". */
-export function describeVerdict(verdict: Verdict): string {
+export function describeDtrHealthVerdict(verdict: Verdict): string {
   const phrases: { readonly [verdict in Verdict]?: string } = {
     lost: 'without its majority',
     none: 'not installed',

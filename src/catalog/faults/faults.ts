@@ -91,7 +91,7 @@ function buildFaultUndo(host: HostName, faultId: string, undoneBy = 'drill'): Ch
   }
 }
 
-export function buildUndoStep(host: HostName, faultId: string, undoneBy: string): Step {
+export function buildUndoFaultStep(host: HostName, faultId: string, undoneBy: string): Step {
   return {
     ...stepDefaults,
     id: `drill.undo@${host}:${faultId}`,

@@ -14,7 +14,7 @@ import { programNames } from '../loadBalancer/programs.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/model.ts'
 import { resolveFolderStore } from '../registry/state.ts'
-import { updateStorageHost, setStore, getStore } from '../storage/state.ts'
+import { updateStorageHost, setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
 import { getSimulatedUcp } from '../ucp/simulatedState.ts'
 import { simulateDtrCanary } from './canaryModel.ts'
 import { simulateRegistryCanary } from './openCanaryModel.ts'
@@ -216,11 +216,11 @@ function wipeEngineDataAndReturnUndoState(simulation: Simulation, host: string):
 
 function removeImagesAndReturnUndoState(simulation: Simulation, host: string, folder: string): MutableJson {
   const storeName = resolveFolderStore(simulation, host, folder)
-  const { files, ...store } = getStore(simulation, storeName)
+  const { files, ...store } = getSimulatedStore(simulation, storeName)
   const isImageFile = ([path, content]: readonly [string, string]): boolean =>
     content.startsWith('sha256:') || content === 'image' || path.startsWith('.runbook-restore-')
   const allFiles = Object.entries(files)
-  setStore(simulation, storeName, {
+  setSimulatedStore(simulation, storeName, {
     ...store,
     files: Object.fromEntries(allFiles.filter(file => !isImageFile(file))),
   })
@@ -261,13 +261,13 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
   }
   switch (fault.kind) {
     case 'stop-containers':
-      restartContainers(simulation, host, new Set(saved.map(String)))
+      simulateContainerRestart(simulation, host, new Set(saved.map(String)))
       break
     case 'stop-engine':
       // If the Docker engine was restarted in the meantime, leave it and its containers alone.
       if (os.services['docker']?.active === false) {
         os.services['docker'].active = true
-        restartContainers(simulation, host)
+        simulateContainerRestart(simulation, host)
       }
       break
     case 'stop-balancer':
@@ -293,16 +293,19 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
       if (!state || swarm !== null || Object.keys(containers).length > 0) break
       state['docker'] = saved[0] ?? {}
       if (saved[1] !== undefined) simulation.shared['ucp'] ??= saved[1]
-      restartContainers(simulation, host)
+      simulateContainerRestart(simulation, host)
       break
     }
     case 'lose-images': {
       const [name] = saved
       if (typeof name !== 'string') break
-      const store = getStore(simulation, name)
+      const store = getSimulatedStore(simulation, name)
       // Do not overwrite images that were restored from a backup since the fault.
       if (Object.keys(store.files).some(path => path.startsWith('.runbook-restore-'))) break
-      setStore(simulation, name, { ...store, files: { ...(saved[1] as typeof store.files), ...store.files } })
+      setSimulatedStore(simulation, name, {
+        ...store,
+        files: { ...(saved[1] as typeof store.files), ...store.files },
+      })
       break
     }
     case 'expire-certificate': {
@@ -332,7 +335,11 @@ export function markHostUnresponsive(simulation: Simulation, host: string): void
 }
 
 /** Starts the named containers if they have exited. Without names, simulates a Docker restart, which restarts all running containers. */
-export function restartContainers(simulation: Simulation, host: string, names?: ReadonlySet<string>): void {
+export function simulateContainerRestart(
+  simulation: Simulation,
+  host: string,
+  names?: ReadonlySet<string>,
+): void {
   for (const [name, container] of Object.entries(readEngineState(simulation, host).containers)) {
     const isRunning = container.exitCode === null
     const shouldRestart = names === undefined ? isRunning : !isRunning && names.has(name)

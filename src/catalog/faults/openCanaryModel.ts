@@ -3,8 +3,8 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
-import { simulateHttpStatus, getLoadedFiles, resolveStoreName } from '../registry/state.ts'
-import { setStore, getStore } from '../storage/state.ts'
+import { simulateHttpStatus, getFilesLoadedByRegistry, resolveStoreName } from '../registry/state.ts'
+import { setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
 import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
 import { CURL_CANNOT_CONNECT } from '../os/text.ts'
 
@@ -30,16 +30,16 @@ function answerCanaryRequest(
   if (verb === 'prepare') return exit(0)
   const registryHost = findServingRegistryHost(simulation)
   if (registryHost === undefined) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  const registryConfig = getLoadedFiles(simulation, registryHost)?.[registryPaths.config] ?? ''
+  const registryConfig = getFilesLoadedByRegistry(simulation, registryHost)?.[registryPaths.config] ?? ''
   if (registryConfig.includes('\nauth:\n') && !curlConfig.startsWith('user = '))
     return exit(22, '', 'status 401\n')
   const storeName = resolveStoreName(simulation, registryHost, registryConfig)
-  const store = getStore(simulation, storeName)
+  const store = getSimulatedStore(simulation, storeName)
   const markerTag = `${repository.split('/')[0] ?? ''}/${target}:made`
   const push = (tag: string): Exit => {
     if (registryConfig.includes('readonly: { enabled: true }')) return exit(22, '', 'status 405\n')
     const pushedDigest = `sha256:${createHash('sha256').update(tag).digest('hex')}`
-    setStore(simulation, storeName, { ...store, files: { ...store.files, [tag]: pushedDigest } })
+    setSimulatedStore(simulation, storeName, { ...store, files: { ...store.files, [tag]: pushedDigest } })
     return exit(0, `digest ${pushedDigest}\n`)
   }
   const reportPresence = (exists: boolean): Exit =>
@@ -63,7 +63,7 @@ function answerCanaryRequest(
 
 function findServingRegistryHost(simulation: Simulation): string | undefined {
   const isHealthy = (host: string): boolean => {
-    const registryConfig = getLoadedFiles(simulation, host)?.[registryPaths.config] ?? ''
+    const registryConfig = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] ?? ''
     const [, port] = /^ {2}addr: ':(\d+)'$/m.exec(registryConfig) ?? []
     return port !== undefined && [200, 401].includes(simulateHttpStatus(simulation, host, Number(port)))
   }

@@ -6,7 +6,7 @@ import { applyAcceptances } from '../accept.ts'
 import { machineQuery, fileFact, packageFact, serviceFact } from '../os/facts.ts'
 import { listAddressFindings, addressFindingPages } from './address/findings.ts'
 import { balancerQuery, haproxyQuery } from './facts.ts'
-import { findRejectedLine, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
+import { findLineRejectedByHaproxy, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
 import { nginxFact } from './nginx.ts'
 import { type ManagedSpec, MIGRATED_POOL, listPools } from './pools.ts'
 import { findTakenPorts, takenPortPage } from './ports.ts'
@@ -73,7 +73,7 @@ function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts
       installed === null
         ? machine && findOutdatedPackagedHaproxy(machine.distribution, machine.release)
         : installed?.version
-    if (!release || findRejectedLine(text, release) === undefined) return []
+    if (!release || findLineRejectedByHaproxy(text, release) === undefined) return []
     return [
       {
         code: 'RB0816',

@@ -2,7 +2,7 @@ import type { Exit, Fact } from '../../plan/fact.ts'
 import { exit } from '../os/model.ts'
 import { haproxyActivate } from './activation.ts'
 import { renderHaproxyConfig, haproxyPaths, renderStatusFrontend } from './haproxyConfig.ts'
-import { findRejectedLine } from './haproxyReleases.ts'
+import { findLineRejectedByHaproxy } from './haproxyReleases.ts'
 import { startSteeringScript, stopSteeringScript, steeringLoopScript } from './haproxySteering.ts'
 import type { BalancerProgram, ExecOp, RuntimeState, ServerState } from './program.ts'
 import { haproxyWaitIdleScript, haproxySetStateScript, haproxyStateScript } from './scripts.ts'
@@ -95,7 +95,7 @@ function buildScriptOp(
 
 /** Simulates `haproxy -c`. Detects only directives that this HAProxy release rejects, and addresses without a port. */
 function simulateConfigTest(text: string, path: string, release: string): Exit {
-  const rejected = findRejectedLine(text, release)
+  const rejected = findLineRejectedByHaproxy(text, release)
   if (rejected)
     return exit(1, '', `[ALERT] (1) : config : parsing [${path}:${rejected.number}] : ${rejected.why}\n`)
   const badLine = text.split('\n').find(line => /^\s*(server|bind)\s/.test(line) && !/:\d+/.test(line))

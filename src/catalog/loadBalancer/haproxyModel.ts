@@ -4,7 +4,7 @@ import { simulatePing } from '../dtr/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
-import { simulateHttpStatus, getLoadedFiles } from '../registry/state.ts'
+import { simulateHttpStatus, getFilesLoadedByRegistry } from '../registry/state.ts'
 import { findControllerOnHost } from '../ucp/simulatedState.ts'
 import { getSimulatedBalancer, isProgramRunning, type ProgramModel, setSimulatedBalancer } from './state.ts'
 
@@ -88,7 +88,7 @@ function passesHealthCheck(
 ) {
   if (pool.startsWith('dtr')) return simulatePing(simulation, host, port)?.code === 200
   if (pool !== 'registry') return findControllerOnHost(simulation, host)?.healthy === true
-  const usesTls = /^ +tls:/m.test(getLoadedFiles(simulation, host)?.[registryPaths.config] ?? '')
+  const usesTls = /^ +tls:/m.test(getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] ?? '')
   return (
     [200, 401].includes(simulateHttpStatus(simulation, host, port)) && (checksOverTls ?? usesTls) === usesTls
   )

@@ -40,7 +40,7 @@ const VERSIONED_DIRECTIVES: readonly VersionedDirective[] = [
 ]
 
 /** Returns the first line (counted from 1) that this HAProxy release rejects, with the error message. */
-export function findRejectedLine(
+export function findLineRejectedByHaproxy(
   config: string,
   release: string,
 ): { readonly number: number; readonly why: string } | undefined {

@@ -26,7 +26,7 @@ export const loadBalancer: Product = {
   name: 'loadBalancer',
   wanted: topology => topology.loadBalancer !== undefined,
   facts: [...balancerFacts, ...sharedAddressFacts, deliveryFact],
-  asks: topology => {
+  listPlanningQueries: topology => {
     const spec = topology.loadBalancer
     if (!spec || spec.kind === 'external') return []
     const pruneQuestions = topology.prune ? spec.hosts.map(keepalivedQuery) : []

@@ -11,7 +11,7 @@ import {
   servicesFact,
   type Workload,
 } from './clientFacts.ts'
-import { isTagExcepted, pairRepositories, type Selection } from './names.ts'
+import { isTagExcludedFromCopy, pairRepositories, type Selection } from './names.ts'
 
 export interface ClientSearch {
   readonly sinceSeconds: number
@@ -134,7 +134,7 @@ export function buildClientSteps(
       ) ?? []
     const [names] = pairRepositories([repository], selection).pairs
     const name = describeWorkload(workload)
-    if (names === undefined || isTagExcepted(names, tag ?? 'latest', selection))
+    if (names === undefined || isTagExcludedFromCopy(names, tag ?? 'latest', selection))
       manual.push(`${name}: ${workload.image} is not copied`)
     else if (['job', 'pod'].includes(workload.kind))
       manual.push(`${name}: change the file that it was created from`)

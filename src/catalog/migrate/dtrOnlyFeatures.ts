@@ -47,7 +47,10 @@ function formatScalar(value: unknown): string {
 }
 
 /** Returns the names of the entries in a DTR API response, or undefined if the response neither is nor contains an array. */
-export function listEntryNames(feature: DtrOnlyFeature, body: unknown): readonly string[] | undefined {
+export function parseFeatureEntryNames(
+  feature: DtrOnlyFeature,
+  body: unknown,
+): readonly string[] | undefined {
   if (body === null) return []
   if (typeof body !== 'object') return undefined
   const list: unknown = Array.isArray(body)

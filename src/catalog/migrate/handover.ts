@@ -15,7 +15,7 @@ import {
   type CutoverMarker,
   CUTOVER_MARKER_PATH,
 } from './facts.ts'
-import { withDtrBackend } from './activeBackend.ts'
+import { withDtrFrontendServedBy } from './activeBackend.ts'
 import type { Selection } from './names.ts'
 import {
   buildDtrReadOnlyStep,
@@ -202,7 +202,10 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
   const { servers: takeoverServers, way } = handover
   if (takeoverServers === undefined) return { before: [], then: () => [] }
   const { topology, dtr } = dtrTopology
-  const [atDtr, atTarget] = [withDtrBackend(topology), withDtrBackend(topology, takeoverServers)]
+  const [atDtr, atTarget] = [
+    withDtrFrontendServedBy(topology),
+    withDtrFrontendServedBy(topology, takeoverServers),
+  ]
   const isManaged = switchesBalancer(topology, handover)
   const dtrAnswers = dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } }))
   const balancer: CutoverSteps = !isManaged

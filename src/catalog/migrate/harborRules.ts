@@ -41,7 +41,7 @@ function summarizeRule(rule: Json | undefined): {
 }
 
 /** Returns the repositories of a Harbor rule that no existing rule with the same action covers yet. */
-export function listUncoveredRepositories(rule: Json, existing: readonly Json[]): readonly string[] {
+export function listRepositoriesLackingHarborRule(rule: Json, existing: readonly Json[]): readonly string[] {
   const { action, repositories } = summarizeRule(rule)
   const covered = existing
     .map(summarizeRule)

@@ -16,7 +16,7 @@ export function isRepositoryName(name: string): boolean {
 }
 
 /** True for a valid renaming rule 'OLD=NEW': both sides are repository names with the same number of wildcards. */
-export function isMapRule(rule: string): boolean {
+export function isValidRepositoryRenameRule(rule: string): boolean {
   const [from = [], to = [], ...rest] = rule.split('=').map(side => side.split('*'))
   return (
     rest.length === 0 &&
@@ -52,7 +52,7 @@ export function renameRepository(
 const matchesAny = (patterns: readonly string[], name: string): boolean =>
   patterns.some(pattern => matchPattern(pattern, name) !== undefined)
 
-export function isTagExcepted(
+export function isTagExcludedFromCopy(
   { source, target }: RepositoryPair,
   tag: string,
   { except, reverse }: Selection,

@@ -10,13 +10,13 @@ import type { Context, StepPlanner } from '../product.ts'
 import { registryMemberQuery } from '../registry/facts.ts'
 import { refusePushesStep, buildReenablePushesSteps } from '../registry/plays/collect.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
-import { withDtrBackend } from './activeBackend.ts'
+import { withDtrFrontendServedBy } from './activeBackend.ts'
 import type { Selection } from './names.ts'
 import {
   TEST_IMAGE_REPOSITORY,
   buildDtrEndpoint,
   buildRegistryEndpoint,
-  memberEndpoints,
+  mapRegistryHostsToEndpoints,
 } from './registries.ts'
 
 export const SECTIONS = {
@@ -73,8 +73,8 @@ function buildCutoverSteps(
   const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
-      from: withDtrBackend(context.topology),
-      to: withDtrBackend(context.topology, memberEndpoints(registryTopology, spec)),
+      from: withDtrFrontendServedBy(context.topology),
+      to: withDtrFrontendServedBy(context.topology, mapRegistryHostsToEndpoints(registryTopology, spec)),
       requires: spec.hosts.map(host => ({
         ...registryMemberQuery(spec, host),
         is: { serves: true, readOnly: false },
@@ -154,8 +154,8 @@ function buildSwitchBackSteps(
   const { before, then } = planCutover(
     { ...context, after: [first.id] },
     {
-      from: withDtrBackend(context.topology, memberEndpoints(registryTopology, spec)),
-      to: withDtrBackend(context.topology),
+      from: withDtrFrontendServedBy(context.topology, mapRegistryHostsToEndpoints(registryTopology, spec)),
+      to: withDtrFrontendServedBy(context.topology),
       requires: dtrTopology.dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } })),
     },
   )

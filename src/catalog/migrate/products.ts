@@ -36,7 +36,7 @@ export function productsForOpenRegistryCutover(migration: Migration): readonly P
     quietSeconds: 0,
   } as const
   return replaceProductsByDtrMigration({
-    asks: dtrTopology => [
+    listQueries: dtrTopology => [
       ...listDtrQueries(dtrTopology),
       ...listHandoverQueries(dtrTopology, asCopy),
       ...[dtrTopology.topology, registryTopology].flatMap(playbook => listBalancerQueries(playbook)),
@@ -53,7 +53,7 @@ export function productsForOpenRegistryCutover(migration: Migration): readonly P
 export function productsForHandover(handover: Handover): readonly Product[] {
   const { way } = handover
   return replaceProductsByDtrMigration({
-    asks: dtrTopology => [
+    listQueries: dtrTopology => [
       ...listDtrQueries(dtrTopology),
       ...listHandoverQueries(dtrTopology, handover),
       ...(way !== 'copy' && switchesBalancer(dtrTopology.topology, handover)
@@ -70,15 +70,16 @@ export function productsForHandover(handover: Handover): readonly Product[] {
 }
 
 /** Returns product plugins that plan no steps and only query DTR's state or, with `search`, find out who uses DTR. */
-export function productsForQueryingDtr(search?: ClientSearch): readonly Product[] {
+export function buildDtrQueryOnlyProducts(search?: ClientSearch): readonly Product[] {
   return replaceProductsByDtrMigration({
-    asks: dtrTopology => (search ? listClientQueries(dtrTopology, search) : listDtrQueries(dtrTopology)),
+    listQueries: dtrTopology =>
+      search ? listClientQueries(dtrTopology, search) : listDtrQueries(dtrTopology),
   })
 }
 
 /** Disables all product plugins except DTR's, whose steps are replaced by the migration's steps. */
 function replaceProductsByDtrMigration(parts: {
-  readonly asks: (dtrTopology: DtrTopology) => readonly FactRef[]
+  readonly listQueries: (dtrTopology: DtrTopology) => readonly FactRef[]
   readonly play?: StepPlanner
   readonly findings?: (dtrTopology: DtrTopology, facts: Facts) => readonly Finding[]
 }): readonly Product[] {
@@ -87,9 +88,9 @@ function replaceProductsByDtrMigration(parts: {
     return {
       ...disableProduct(product),
       wanted: topology => topology.dtr !== undefined,
-      asks(topology) {
+      listPlanningQueries(topology) {
         const dtrTopology = asDtrTopology(topology)
-        return dtrTopology ? parts.asks(dtrTopology) : []
+        return dtrTopology ? parts.listQueries(dtrTopology) : []
       },
       plays: { converge: parts.play ?? (() => []) },
       findings(topology, facts) {
@@ -121,6 +122,6 @@ function listBalancerQueries(topology: Topology): readonly FactRef[] {
   const balancerProduct = products.find(({ name }) => name === 'loadBalancer')
   return [
     ...spec.hosts.map(host => balancerQuery(spec.kind, host)),
-    ...(balancerProduct?.asks(topology) ?? []),
+    ...(balancerProduct?.listPlanningQueries(topology) ?? []),
   ]
 }

@@ -37,7 +37,7 @@ export function buildRegistryEndpoint(topology: Topology, spec: RegistrySpec): I
 }
 
 /** Maps each member of the open registry to its address and port, for DTR's load balancer. */
-export function memberEndpoints(
+export function mapRegistryHostsToEndpoints(
   topology: Topology,
   { hosts, port }: RegistrySpec,
 ): { readonly [name: string]: string } {

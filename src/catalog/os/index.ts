@@ -14,7 +14,7 @@ export const os: Product = {
   name: 'os',
   wanted: () => true,
   facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact],
-  asks: listOsPreflightQueries,
+  listPlanningQueries: listOsPreflightQueries,
   findings: checkOperatingSystems,
   pages: osFindingPages,
   model: (...call) => listenerModel(...call) ?? osModel(...call),

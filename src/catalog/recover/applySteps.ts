@@ -55,7 +55,8 @@ export function reuseApplySteps(
     return [
       {
         productName: product.name,
-        listQueries: topology => (isWanted(withoutLost(topology)) ? product.asks(withoutLost(topology)) : []),
+        listQueries: topology =>
+          isWanted(withoutLost(topology)) ? product.listPlanningQueries(withoutLost(topology)) : [],
         play: context => {
           const topology = effectiveTopology(context.topology, context.facts)
           const facts = markLostNodesDown(context.facts, lostHosts)

@@ -51,7 +51,7 @@ function buildRecoveryProducts(
     return {
       ...disableProduct(product),
       wanted: () => true,
-      asks: part.listQueries ?? (() => []),
+      listPlanningQueries: part.listQueries ?? (() => []),
       plays: { converge: context => part.play(context).map(removeEngineVersionChecks) },
       quorums: part.quorums ?? (() => []),
       findings: (topology, facts) => [

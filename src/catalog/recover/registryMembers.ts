@@ -1,7 +1,7 @@
 import type { Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { describeVerdict } from '../dtr/verdict.ts'
+import { describeDtrHealthVerdict } from '../dtr/verdict.ts'
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
@@ -60,7 +60,7 @@ export const replicaLoss: Recipe = defineRecipe({
     return [
       ...(verdict === 'degraded' || verdict === 'ghost'
         ? []
-        : refuseRecipe(name, `the registry is ${describeVerdict(verdict)}`, ['dtr'])),
+        : refuseRecipe(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])),
       ...(gone.length > 0 ? refuseRecipe(name, goneReason, ['dtr']) : []),
       ...reportSwarmOutagesOnReplicaHosts(context),
       ...(cutOff.length > 0 ? refuseRecipe(name, cutOffReason, ['storage']) : []),
@@ -94,7 +94,7 @@ export const nodeLoss: Recipe = defineRecipe({
     const hosts = findLostReplicaHosts(context)
     return [
       ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
-        ? refuseRecipe(name, `the registry is ${describeVerdict(verdict)}`, ['dtr'])
+        ? refuseRecipe(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])
         : []),
       ...(hosts.length === 0 ? refuseRecipe(name, 'every host of a replica is a ready node', ['dtr']) : []),
       ...reportSwarmOutagesOnReplicaHosts(context).filter(

@@ -133,7 +133,7 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
     const { membership } = context.changes
     const [isReplacement, wipeLeftovers] = [false, true]
     const steps = dtrTopology.dtr.replicas
-      .filter(replica => replica !== context.donor)
+      .filter(replica => replica !== context.contactReplica)
       .map(replica =>
         membership.members.some(member => member.id === replica.id)
           ? buildStartReplicaStep(context, replica, [])

@@ -144,7 +144,10 @@ function listClientUrls(
   )
 }
 
-export function listClientQueries(topology: Topology, facts: Facts): readonly TypedQuery<ClientResult>[] {
+export function listPushPullTestQueries(
+  topology: Topology,
+  facts: Facts,
+): readonly TypedQuery<ClientResult>[] {
   const { registry: spec } = topology
   const host = spec && chooseClientHost(spec, facts)
   if (!spec || host === undefined) return []
@@ -163,7 +166,7 @@ export function listClientQueries(topology: Topology, facts: Facts): readonly Ty
 }
 
 export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  return listClientQueries(topology, facts).map(query => {
+  return listPushPullTestQueries(topology, facts).map(query => {
     const row = { item: 'push and pull', host: query.host }
     const url = requireStringArg(query.args, 'url')
     const result = lookUpAnswer(query, facts)
@@ -177,7 +180,7 @@ export function buildPushPullStatusRows(topology: Topology, facts: Facts): reado
 }
 
 export function isStorageFull(topology: Topology, facts: Facts): boolean {
-  return listClientQueries(topology, facts).some(query =>
+  return listPushPullTestQueries(topology, facts).some(query =>
     lookUpAnswer(query, facts)?.push?.startsWith(STORAGE_FULL),
   )
 }

@@ -10,7 +10,10 @@ export const collectProducts: readonly Product[] = products.map(product => {
   if (product.name === 'registry')
     return {
       ...product,
-      asks: topology => [...product.asks(topology), ...listStorageMarkerQueries(topology)],
+      listPlanningQueries: topology => [
+        ...product.listPlanningQueries(topology),
+        ...listStorageMarkerQueries(topology),
+      ],
       plays: { converge: planGarbageCollection },
       findings: reportHostsBlockingGarbageCollection,
     }

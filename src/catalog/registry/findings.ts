@@ -6,7 +6,7 @@ import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { listenerQuery, describeListener } from '../os/listener.ts'
 import { buildHostSeesMarkerFilesCheck } from '../storage/facts.ts'
-import { findDirectStorage } from '../storage/target.ts'
+import { findDirectStorageAccess } from '../storage/target.ts'
 import { accountQuery } from './account.ts'
 import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from './facts.ts'
 import { planNfsMount } from './mount.ts'
@@ -138,7 +138,7 @@ function findImagesLeftBehind(
   const moving = order.find(({ oldStorage }) => oldStorage !== undefined)
   if (moving?.oldStorage === undefined) return []
   const { host, oldStorage } = moving
-  const target = findDirectStorage(topology.storage)
+  const target = findDirectStorageAccess(topology.storage)
   const isCopied =
     target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
   if (isCopied) return []

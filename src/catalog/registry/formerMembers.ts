@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { objectOrEmpty, requireStringArg, getProperty } from '../os/text.ts'
 import { storageMarkersQuery } from '../storage/facts.ts'
-import { findDirectStorage } from '../storage/target.ts'
+import { findDirectStorageAccess } from '../storage/target.ts'
 import { lockableHosts } from '../usedHosts.ts'
 import { belongsScript } from './scripts.ts'
 
@@ -30,7 +30,7 @@ export const formerMemberPages: readonly RulePage[] = [
 
 /** Returns the query that lists the marker files which registry hosts leave in the shared storage. Empty if hosts cannot read the storage. */
 export function listStorageMarkerQueries(topology: Topology) {
-  const target = findDirectStorage(topology.storage)
+  const target = findDirectStorageAccess(topology.storage)
   const [host] = topology.registry?.hosts ?? []
   return target === undefined || host === undefined ? [] : [storageMarkersQuery(topology, target, host)]
 }

@@ -1,7 +1,7 @@
 import { listenerQuery } from '../os/listener.ts'
 import type { Product } from '../product.ts'
 import { accountFact, accountQuery } from './account.ts'
-import { clientFact, listClientQueries } from './client.ts'
+import { clientFact, listPushPullTestQueries } from './client.ts'
 import { listUnmanagedEngineQueries, enginePages, reportHostsWithoutEngine } from './containerRules.ts'
 import { registryMemberQuery, registryFacts } from './facts.ts'
 import { listRegistryFindings, registryFindingPages } from './findings.ts'
@@ -31,7 +31,7 @@ export const registry: Product = {
   name: 'registry',
   wanted: topology => topology.registry !== undefined,
   facts: [...registryFacts, runningFact, accountFact, belongsFact, clientFact, upstreamFact],
-  asks: topology => {
+  listPlanningQueries: topology => {
     const { registry: spec } = topology
     if (!spec) return []
     return [
@@ -48,7 +48,7 @@ export const registry: Product = {
   },
   plays: { converge: convergeRegistry },
   quorums: () => [],
-  alike({ registry: spec }) {
+  listRedundantGroups({ registry: spec }) {
     const voters = spec?.hosts.map(host => ({
       name: host,
       member: { ...registryMemberQuery(spec, host), is: {} },
@@ -63,7 +63,7 @@ export const registry: Product = {
     })) ?? [],
   status: buildRegistryStatusRows,
   health: registryHealth,
-  reports: listClientQueries,
+  listStatusQueries: listPushPullTestQueries,
   rules: checkRegistrySpec,
   findings: (topology, facts) => [
     ...listRegistryFindings(topology, facts),

@@ -6,7 +6,7 @@ import { isEngineUp, getEngineVersion } from '../docker/simulatedState.ts'
 import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { setStore, getStore } from '../storage/state.ts'
+import { setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
 import { digestOf } from './image.ts'
 import { simulateClient } from './modelClient.ts'
 import { hasAccount, simulateHostScript } from './modelHost.ts'
@@ -15,10 +15,10 @@ import {
   simulateHttpStatus,
   readRegistryFilesOnDisk,
   isStoreFull,
-  loadUnitFiles,
+  simulateRegistryLoadingFiles,
   NO_SPACE,
   type LoadedFiles,
-  getLoadedFiles,
+  getFilesLoadedByRegistry,
   resolveStoreName,
 } from './state.ts'
 
@@ -62,7 +62,7 @@ function simulateRegistryPackageInstall(simulation: Simulation, host: string, ve
   os.packages['curl'] ??= '7.88.1-10'
   os.curl = true
   os.services[REGISTRY_UNIT] ??= { active: false, enabled: true }
-  if (isVersionChange && os.services[REGISTRY_UNIT].active) loadUnitFiles(simulation, host)
+  if (isVersionChange && os.services[REGISTRY_UNIT].active) simulateRegistryLoadingFiles(simulation, host)
   return exit(0, `Setting up ${REGISTRY_UNIT} (${availableVersion}) ...\n`)
 }
 
@@ -90,7 +90,7 @@ function padVersion(version: string): string {
 
 /** The simulator has no unreferenced image layers, so its garbage collector never finds anything to delete. */
 function simulateGarbageCollection(simulation: Simulation, host: string): Exit {
-  const config = getLoadedFiles(simulation, host)?.[registryPaths.config]
+  const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
   if (config === undefined) {
     const stderr = 'configuration error: open /run/docker-registry/config.yml: no such file or directory\n'
     return exit(1, '', stderr)
@@ -111,7 +111,7 @@ function simulateRegistryServiceStart(simulation: Simulation, host: string): Exi
   }
   unit.active = true
   unit.enabled = true
-  loadUnitFiles(simulation, host)
+  simulateRegistryLoadingFiles(simulation, host)
   return exit(0)
 }
 
@@ -129,7 +129,7 @@ function simulateRegistryRemoval(simulation: Simulation, host: string, clusterNa
 }
 
 function simulateRegistryStatusScript(simulation: Simulation, host: string, port: number): Exit {
-  const loadedFiles = getLoadedFiles(simulation, host)
+  const loadedFiles = getFilesLoadedByRegistry(simulation, host)
   const currentFiles = readRegistryFilesOnDisk(simulation, host)
   const packageVersion = getOsState(simulation, host).packages[REGISTRY_UNIT]
   const version = readImageVersion(loadedFiles) ?? packageVersion ?? readImageVersion(currentFiles)
@@ -144,7 +144,7 @@ function simulateRegistryStatusScript(simulation: Simulation, host: string, port
 
 function simulateLoadedSettingsScript(simulation: Simulation, host: string, secretLines: string): Exit {
   const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
-    getLoadedFiles(simulation, host) ?? {}
+    getFilesLoadedByRegistry(simulation, host) ?? {}
   if (config === undefined) return exit(NOT_FOUND)
   const expectedSecretLines = secretLines.split('\n').filter(line => line !== '')
   const hasExpectedSecret = `${config}${secrets}`.split('\n').some(line => expectedSecretLines.includes(line))
@@ -196,14 +196,14 @@ function simulateUsersScript(
 
 function getConfigIfServing(simulation: Simulation, host: string, port: number): string | undefined {
   const isServing = [200, 401].includes(simulateHttpStatus(simulation, host, port))
-  return isServing ? getLoadedFiles(simulation, host)?.[registryPaths.config] : undefined
+  return isServing ? getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] : undefined
 }
 
 function simulateTestImagePull(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const [port, _scheme, manifestDigest = ''] = args
   const config = getConfigIfServing(simulation, host, Number(port))
   if (config === undefined) return exit(0, 'down\n')
-  const store = getStore(simulation, resolveStoreName(simulation, host, config))
+  const store = getSimulatedStore(simulation, resolveStoreName(simulation, host, config))
   return exit(0, store.files[manifestDigest] === undefined ? 'absent\n' : 'whole\n')
 }
 
@@ -212,9 +212,12 @@ function simulateTestImagePush(simulation: Simulation, host: string, args: reado
   const config = getConfigIfServing(simulation, host, Number(port))
   if (config === undefined) return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
   const storeName = resolveStoreName(simulation, host, config)
-  const store = getStore(simulation, storeName)
+  const store = getSimulatedStore(simulation, storeName)
   if (config.includes('readonly: { enabled: true }')) return exit(22, '', 'Method not allowed\n405\n')
   if (isStoreFull(simulation, storeName)) return exit(22, '', `${NO_SPACE}\n500\n`)
-  setStore(simulation, storeName, { ...store, files: { ...store.files, [digestOf(manifest)]: 'image' } })
+  setSimulatedStore(simulation, storeName, {
+    ...store,
+    files: { ...store.files, [digestOf(manifest)]: 'image' },
+  })
   return exit(0)
 }

@@ -4,9 +4,9 @@ import { listReachableBalancers } from '../loadBalancer/address/state.ts'
 import { listUpServers } from '../loadBalancer/model.ts'
 import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state.ts'
 import { exit } from '../os/model.ts'
-import { getStore } from '../storage/state.ts'
+import { getSimulatedStore } from '../storage/state.ts'
 import { registryPaths } from './paths.ts'
-import { isStoreFull, NO_SPACE, getLoadedFiles, resolveStoreName } from './state.ts'
+import { isStoreFull, NO_SPACE, getFilesLoadedByRegistry, resolveStoreName } from './state.ts'
 
 /** Simulates the test push and pull of `runbook status`, against the registry hosts that the load balancer would pick. */
 export function simulateClient(
@@ -18,7 +18,7 @@ export function simulateClient(
     url.includes('//127.0.0.1:') ? [from] : listRegistryHostsReachableByClients(simulation)
   ).flatMap(host => {
     const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
-      getLoadedFiles(simulation, host) ?? {}
+      getFilesLoadedByRegistry(simulation, host) ?? {}
     if (config === undefined) return []
     const secret = /^( {2}secret: |REGISTRY_HTTP_SECRET=).*/m.exec(config + secrets)?.[0]
     return [{ config, secret, store: resolveStoreName(simulation, host, config) }]
@@ -26,7 +26,7 @@ export function simulateClient(
   const [first] = members
   if (first === undefined) return exit(0, 'pull=000 curl: (52) Empty reply from server\n')
   if (manifest === '') return exit(0, 'pull=ok\n')
-  const store = getStore(simulation, first.store)
+  const store = getSimulatedStore(simulation, first.store)
   if (store.down === true) return exit(0, 'pull=503 UNAVAILABLE\n')
   if (store.files[manifest] === undefined) return exit(0, 'pull=404 MANIFEST_UNKNOWN\n')
   if (push === 'no') return exit(0, 'pull=ok\n')

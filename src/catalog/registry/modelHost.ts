@@ -2,8 +2,8 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Simulation } from '../../twin/simulation.ts'
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/model.ts'
-import { editStepState, readStepState } from '../../steps/kinds/simulatedState.ts'
-import { setStore, getStore } from '../storage/state.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
+import { setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
 import { registryPaths, REGISTRY_UNIT } from './paths.ts'
 import { isStoreFull, resolveFolderStore } from './state.ts'
 
@@ -19,7 +19,7 @@ export function simulateHostScript(
     case 'account':
       if (!hasAccount(simulation, host, arg)) {
         const name = `registry-${arg}`
-        editStepState(simulation, host).users[name] = {
+        getMutableSimulatedHostState(simulation, host).users[name] = {
           uid: Number(arg),
           group: name,
           groups: [],
@@ -47,7 +47,7 @@ export function simulateHostScript(
     case 'unmount': {
       const unit = getOsState(simulation, host).services[REGISTRY_UNIT]
       if (unit) unit.active = false
-      Reflect.deleteProperty(editStepState(simulation, host).mounts, registryPaths.shared)
+      Reflect.deleteProperty(getMutableSimulatedHostState(simulation, host).mounts, registryPaths.shared)
       return exit(0)
     }
     case 'belongs':
@@ -58,8 +58,8 @@ export function simulateHostScript(
     case 'unmark': {
       const slash = arg.lastIndexOf('/')
       const name = resolveFolderStore(simulation, host, arg.slice(0, slash))
-      const { [arg.slice(slash + 1)]: _marker, ...others } = getStore(simulation, name).files
-      setStore(simulation, name, { ...getStore(simulation, name), files: others })
+      const { [arg.slice(slash + 1)]: _marker, ...others } = getSimulatedStore(simulation, name).files
+      setSimulatedStore(simulation, name, { ...getSimulatedStore(simulation, name), files: others })
       return exit(0)
     }
     default:
@@ -72,5 +72,7 @@ export function hasAccount(simulation: Simulation, host: string, uid: string): b
 }
 
 function findUser(simulation: Simulation, host: string, uid: string) {
-  return Object.entries(readStepState(simulation, host).users).find(([, user]) => user.uid === Number(uid))
+  return Object.entries(readSimulatedHostState(simulation, host).users).find(
+    ([, user]) => user.uid === Number(uid),
+  )
 }

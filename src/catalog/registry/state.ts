@@ -1,8 +1,8 @@
 import type { Simulation } from '../../twin/simulation.ts'
 import { isEngineUp } from '../docker/simulatedState.ts'
 import { getOsState } from '../os/bareHost.ts'
-import { readStepState } from '../../steps/kinds/simulatedState.ts'
-import { getStorageHost, getStore } from '../storage/state.ts'
+import { readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
+import { getStorageHost, getSimulatedStore } from '../storage/state.ts'
 import { managedFiles, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
 /** File contents by path, as a simulated registry loaded them at its start. Stored in `simulation.hosts[h].state.registry`. */
@@ -16,7 +16,7 @@ export function readRegistryFilesOnDisk(simulation: Simulation, host: string): L
 }
 
 /** Returns the files that a simulated registry has loaded, or undefined if it is not running. */
-export function getLoadedFiles(simulation: Simulation, host: string): LoadedFiles | undefined {
+export function getFilesLoadedByRegistry(simulation: Simulation, host: string): LoadedFiles | undefined {
   const simulatedHost = simulation.hosts[host]
   if (simulatedHost?.up !== true || getOsState(simulation, host).services[REGISTRY_UNIT]?.active !== true)
     return undefined
@@ -26,7 +26,7 @@ export function getLoadedFiles(simulation: Simulation, host: string): LoadedFile
 }
 
 /** Simulates a start of the registry, which loads the files that its unit names. */
-export function loadUnitFiles(simulation: Simulation, host: string): void {
+export function simulateRegistryLoadingFiles(simulation: Simulation, host: string): void {
   const simulatedHost = simulation.hosts[host]
   const unitText = simulatedHost?.files[registryPaths.unit]?.content
   const isNamedInUnit = (path: string): boolean => unitText === undefined || unitText.includes(path)
@@ -41,7 +41,7 @@ export function resolveStoreName(simulation: Simulation, host: string, config: s
   const hostSuffix = getStorageHost(simulation, host).ownDisk ? `@${host}` : ''
   const objectStoreSettings = /^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? ''
   if (rootDirectory === undefined) return objectStoreSettings + hostSuffix
-  const nfsSource = readStepState(simulation, host).mounts[rootDirectory]?.source
+  const nfsSource = readSimulatedHostState(simulation, host).mounts[rootDirectory]?.source
   if (nfsSource !== undefined) return `nfs://${nfsSource.replace(':', '')}${hostSuffix}`
   const isLocalDisk = rootDirectory === registryPaths.data
   return `path:${rootDirectory}${isLocalDisk ? `@${host}` : hostSuffix}`
@@ -53,10 +53,11 @@ export function resolveFolderStore(simulation: Simulation, host: string, folder:
 
 /** Returns the HTTP status of the simulated registry's API root, or 0 if nothing listens on the port. */
 export function simulateHttpStatus(simulation: Simulation, host: string, port: number): number {
-  const config = getLoadedFiles(simulation, host)?.[registryPaths.config]
+  const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
   if (config === undefined || !config.includes(`\n  addr: ':${port}'\n`)) return 0
   const store = resolveStoreName(simulation, host, config)
-  if (getStorageHost(simulation, host).cutOff || getStore(simulation, store).down === true) return 503
+  if (getStorageHost(simulation, host).cutOff || getSimulatedStore(simulation, store).down === true)
+    return 503
   return config.includes('\nauth:\n') ? 401 : 200
 }
 
@@ -68,5 +69,5 @@ export const NO_SPACE =
 export const FILLER = 'filler'
 
 export function isStoreFull(simulation: Simulation, store: string): boolean {
-  return getStore(simulation, store).files[FILLER] !== undefined
+  return getSimulatedStore(simulation, store).files[FILLER] !== undefined
 }

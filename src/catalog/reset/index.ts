@@ -27,8 +27,9 @@ export const resetProducts: readonly Product[] = [
 
 function adaptProductForReset(product: Product, planRemoval: StepPlanner): Product {
   const adapted = { ...disableProduct(product), wanted: canReset, plays: { converge: planRemoval } }
-  if (product.name === 'docker') return { ...adapted, asks: listResetQueries, findings: checkReset }
-  return product.name === 'loadBalancer' ? { ...adapted, asks: listAddressQueries } : adapted
+  if (product.name === 'docker')
+    return { ...adapted, listPlanningQueries: listResetQueries, findings: checkReset }
+  return product.name === 'loadBalancer' ? { ...adapted, listPlanningQueries: listAddressQueries } : adapted
 }
 
 export function canReset(topology: Topology): boolean {

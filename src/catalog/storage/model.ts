@@ -1,7 +1,13 @@
 import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, CommandModel } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
-import { updateStorageHost, setStore, getStorageHost, type SimulatedStore, getStore } from './state.ts'
+import {
+  updateStorageHost,
+  setSimulatedStore,
+  getStorageHost,
+  type SimulatedStore,
+  getSimulatedStore,
+} from './state.ts'
 
 const MOUNT_FAILED = 32
 const NO_NFS_CLIENT =
@@ -36,7 +42,7 @@ function simulatePathMarkerScript(
   const { ownDisk: isUnshared } = getStorageHost(simulation, host)
   const store = `path:${path}${isUnshared ? `@${host}` : ''}`
   if (mode === 'write') return simulateWriteMarker(simulation, store, cluster, writerHost, content)
-  return simulateListMarkers(getStore(simulation, store), cluster)
+  return simulateListMarkers(getSimulatedStore(simulation, store), cluster)
 }
 
 function simulateNfsMarkerScript(
@@ -47,9 +53,9 @@ function simulateNfsMarkerScript(
   const { nfs, cutOff, ownDisk: isUnshared } = getStorageHost(simulation, host)
   const storeName = `nfs://${server}${path}${isUnshared ? `@${host}` : ''}`
   if (!nfs) return failed(MOUNT_FAILED, NO_NFS_CLIENT)
-  if (cutOff || getStore(simulation, storeName).down === true)
+  if (cutOff || getSimulatedStore(simulation, storeName).down === true)
     return failed(MOUNT_FAILED, 'mount.nfs: Connection refused')
-  if (mode !== 'write') return simulateListMarkers(getStore(simulation, storeName), cluster)
+  if (mode !== 'write') return simulateListMarkers(getSimulatedStore(simulation, storeName), cluster)
   const result = simulateWriteMarker(simulation, storeName, cluster, writerHost, content)
   return { ...result, stdout: `Export list for ${server}:\n${path} *\n` }
 }
@@ -60,7 +66,7 @@ function simulateS3Script(
   host: string,
   simulation: Simulation,
 ): Exit {
-  const store = getStore(simulation, url)
+  const store = getSimulatedStore(simulation, url)
   const [key, secret] = stdin.split('\n')
   const { cutOff, ownDisk: isUnshared } = getStorageHost(simulation, host)
   if (cutOff || store.down === true) {
@@ -74,7 +80,7 @@ function simulateS3Script(
   }
   const name = isUnshared ? `${url}@${host}` : url
   if (mode === 'write') return simulateWriteMarker(simulation, name, cluster, rest[0] ?? '', rest[1] ?? '')
-  const requestedFiles = Object.entries(getStore(simulation, name).files).filter(
+  const requestedFiles = Object.entries(getSimulatedStore(simulation, name).files).filter(
     ([file]) =>
       !file.startsWith(`.runbook-${cluster}.`) || rest.some(writerHost => file.endsWith(`.${writerHost}`)),
   )
@@ -88,8 +94,8 @@ function simulateWriteMarker(
   writerHost: string,
   content: string,
 ): Exit {
-  const store = getStore(simulation, storeName)
-  setStore(simulation, storeName, {
+  const store = getSimulatedStore(simulation, storeName)
+  setSimulatedStore(simulation, storeName, {
     ...store,
     files: { ...store.files, [`.runbook-${cluster}.${writerHost}`]: content },
   })

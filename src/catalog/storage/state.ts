@@ -15,13 +15,13 @@ export interface StorageHost {
   ownDisk: boolean
 }
 
-export function getStore(simulation: Simulation, name: string): SimulatedStore {
+export function getSimulatedStore(simulation: Simulation, name: string): SimulatedStore {
   const stores = asObject(simulation.shared.storage)
   const stored = asObject(stores[name])
   return { files: {}, ...(stored as unknown as Partial<SimulatedStore>) }
 }
 
-export function setStore(simulation: Simulation, name: string, store: SimulatedStore): void {
+export function setSimulatedStore(simulation: Simulation, name: string, store: SimulatedStore): void {
   simulation.shared.storage = {
     ...asObject(simulation.shared.storage),
     [name]: store as unknown as MutableJson,

@@ -22,7 +22,7 @@ export type DirectStorage =
  * Returns how a host can access the shared storage without going through the registry. Undefined for local storage and
  * where curl cannot sign the requests: Azure, GCS, Swift, and S3 with an instance role or version 2 signatures.
  */
-export function findDirectStorage(storage: StorageSpec): DirectStorage | undefined {
+export function findDirectStorageAccess(storage: StorageSpec): DirectStorage | undefined {
   if (storage.kind === 'path') return { kind: 'path', path: storage.path.replace(/\/+$/, '') }
   if (storage.kind === 'nfs') {
     const parts = parseNfsUrl(storage.url)

@@ -15,7 +15,7 @@ export const swarm: Product = {
   name: 'swarm',
   wanted: topology => topology.swarm !== undefined,
   facts: [swarmSettingsFact],
-  asks: listSwarmPreflightQueries,
+  listPlanningQueries: listSwarmPreflightQueries,
   plays: { converge: convergeSwarm },
   healthy: ({ swarm: spec }) => {
     if (!spec) return []

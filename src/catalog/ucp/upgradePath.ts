@@ -1,6 +1,6 @@
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
-import { minorVersionOf, findUpgradePath, specAtVersion, type UpgradePath } from '../hops.ts'
+import { minorVersionOf, findUpgradePath, withVersionAndMatchingImage, type UpgradePath } from '../hops.ts'
 
 /** UCP's minor versions in order. An upgrade cannot skip a minor version. */
 const MINOR_VERSIONS = ['3.0', '3.1', '3.2', '3.3', '3.4', '3.5', '3.6', '3.7', '3.8', '3.9']
@@ -27,7 +27,7 @@ export function findUcpUpgradePath(from: string, to: string, newestRunning?: str
 }
 
 export function ucpSpecAtVersion(ucp: UcpSpec, version: string): UcpSpec {
-  return specAtVersion(ucp, 'ucp', version, getUcpImageOrganization)
+  return withVersionAndMatchingImage(ucp, 'ucp', version, getUcpImageOrganization)
 }
 
 export function getUcpImageOrganization(version: string): 'docker' | 'mirantis' {

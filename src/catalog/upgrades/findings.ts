@@ -75,7 +75,7 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
         severity: 'error',
         message: `the upgrade cannot continue past the versions ${versions.join(', ')}, because every next step would break a compatibility rule: ${order.brokenRules.map(formatCompatibilityRule).join('; ')}`,
         path: ['ucp', 'version'],
-        help: order.brokenRules.some(({ from, wants }) => [from[0], wants[0]].includes('engine'))
+        help: order.brokenRules.some(({ since, requires }) => [since[0], requires[0]].includes('engine'))
           ? 'add an intermediate Docker Engine version that is compatible with both the old and the new products: docker.upgrade: {through: [{version: …, packages: […]}]}'
           : 'upgrade in stages: first apply versions between the running ones and the target',
       },

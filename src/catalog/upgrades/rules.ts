@@ -12,8 +12,8 @@ export interface VersionCombination {
 
 /** A compatibility rule: from a given version on, one component requires a minimum version of another. */
 export interface CompatibilityRule {
-  readonly from: readonly [UpgradeComponent, string]
-  readonly wants: readonly [UpgradeComponent, string]
+  readonly since: readonly [UpgradeComponent, string]
+  readonly requires: readonly [UpgradeComponent, string]
   readonly source: string
 }
 
@@ -31,34 +31,36 @@ const MSR_210 = 'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibil
  * previous release is assumed to work, because the vendor's upgrade procedure passes through that combination.
  */
 export const compatibilityRules: readonly CompatibilityRule[] = [
-  { from: ['ucp', '3.0'], wants: ['engine', '17.06.2'], source: DOCKER_LEAST },
-  { from: ['ucp', '3.2'], wants: ['engine', '18.09'], source: DOCKER_LEAST },
-  { from: ['ucp', '3.3'], wants: ['engine', '19.03'], source: DOCKER_ORDER },
-  { from: ['ucp', '3.4'], wants: ['engine', '20.10'], source: MKE_37 },
-  { from: ['ucp', '3.8'], wants: ['engine', '23.0.1'], source: MKE_38 },
-  { from: ['ucp', '3.9'], wants: ['engine', '25.0.12'], source: MKE_39 },
-  { from: ['engine', '29'], wants: ['ucp', '3.8.11'], source: MKE_39 },
-  { from: ['engine', '29'], wants: ['dtr', '2.10'], source: MSR_210 },
-  { from: ['ucp', '3.2'], wants: ['dtr', '2.6'], source: DOCKER_LEAST },
-  { from: ['ucp', '3.3'], wants: ['dtr', '2.7'], source: DOCKER_ORDER },
-  { from: ['ucp', '3.4'], wants: ['dtr', '2.8'], source: MSR_29 },
-  { from: ['ucp', '3.5'], wants: ['dtr', '2.9'], source: MSR_29 },
-  { from: ['ucp', '3.9'], wants: ['dtr', '2.10'], source: MSR_210 },
-  { from: ['dtr', '2.6'], wants: ['ucp', '3.1'], source: DTR_UPGRADE },
-  { from: ['dtr', '2.7'], wants: ['ucp', '3.2'], source: DTR_UPGRADE },
-  { from: ['dtr', '2.8'], wants: ['ucp', '3.3'], source: DTR_UPGRADE },
-  { from: ['dtr', '2.9'], wants: ['ucp', '3.4'], source: MSR_29 },
-  { from: ['dtr', '2.10'], wants: ['ucp', '3.6'], source: MSR_210 },
-  { from: ['dtr', '2.10'], wants: ['engine', '23'], source: MSR_210 },
+  { since: ['ucp', '3.0'], requires: ['engine', '17.06.2'], source: DOCKER_LEAST },
+  { since: ['ucp', '3.2'], requires: ['engine', '18.09'], source: DOCKER_LEAST },
+  { since: ['ucp', '3.3'], requires: ['engine', '19.03'], source: DOCKER_ORDER },
+  { since: ['ucp', '3.4'], requires: ['engine', '20.10'], source: MKE_37 },
+  { since: ['ucp', '3.8'], requires: ['engine', '23.0.1'], source: MKE_38 },
+  { since: ['ucp', '3.9'], requires: ['engine', '25.0.12'], source: MKE_39 },
+  { since: ['engine', '29'], requires: ['ucp', '3.8.11'], source: MKE_39 },
+  { since: ['engine', '29'], requires: ['dtr', '2.10'], source: MSR_210 },
+  { since: ['ucp', '3.2'], requires: ['dtr', '2.6'], source: DOCKER_LEAST },
+  { since: ['ucp', '3.3'], requires: ['dtr', '2.7'], source: DOCKER_ORDER },
+  { since: ['ucp', '3.4'], requires: ['dtr', '2.8'], source: MSR_29 },
+  { since: ['ucp', '3.5'], requires: ['dtr', '2.9'], source: MSR_29 },
+  { since: ['ucp', '3.9'], requires: ['dtr', '2.10'], source: MSR_210 },
+  { since: ['dtr', '2.6'], requires: ['ucp', '3.1'], source: DTR_UPGRADE },
+  { since: ['dtr', '2.7'], requires: ['ucp', '3.2'], source: DTR_UPGRADE },
+  { since: ['dtr', '2.8'], requires: ['ucp', '3.3'], source: DTR_UPGRADE },
+  { since: ['dtr', '2.9'], requires: ['ucp', '3.4'], source: MSR_29 },
+  { since: ['dtr', '2.10'], requires: ['ucp', '3.6'], source: MSR_210 },
+  { since: ['dtr', '2.10'], requires: ['engine', '23'], source: MSR_210 },
 ]
 
 export function findViolatedCompatibilityRules(versions: VersionCombination): readonly CompatibilityRule[] {
-  return compatibilityRules.filter(({ from: [component, sinceVersion], wants: [dependency, minVersion] }) => {
-    const [componentVersion, dependencyVersion] = [versions[component], versions[dependency]]
-    if (componentVersion === undefined || dependencyVersion === undefined) return false
-    const ruleApplies = !isOlderThan(componentVersion, sinceVersion)
-    return ruleApplies && isOlderThan(dependencyVersion, minVersion)
-  })
+  return compatibilityRules.filter(
+    ({ since: [component, sinceVersion], requires: [dependency, minVersion] }) => {
+      const [componentVersion, dependencyVersion] = [versions[component], versions[dependency]]
+      if (componentVersion === undefined || dependencyVersion === undefined) return false
+      const ruleApplies = !isOlderThan(componentVersion, sinceVersion)
+      return ruleApplies && isOlderThan(dependencyVersion, minVersion)
+    },
+  )
 }
 
 /** Compares only the numbers that both versions have: '25.0' is not older than '25.0.12', but '25.0.3' is. */
@@ -83,7 +85,7 @@ const componentNames: { readonly [component in UpgradeComponent]: string } = {
 
 /** Formats a rule, such as 'UCP 3.9 requires Docker Engine 25.0.12 or later'. */
 export function formatCompatibilityRule(rule: CompatibilityRule): string {
-  const [component, sinceVersion] = rule.from
-  const [dependency, minVersion] = rule.wants
+  const [component, sinceVersion] = rule.since
+  const [dependency, minVersion] = rule.requires
   return `${componentNames[component]} ${sinceVersion} requires ${componentNames[dependency]} ${minVersion} or later`
 }

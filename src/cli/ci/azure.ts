@@ -38,7 +38,7 @@ export function createAzureForge(job: CiJob): Forge {
   return {
     name: 'azure',
     commentBudget: 140_000,
-    html: true,
+    rendersHtml: true,
     async find(marker, pullNumber) {
       for (const thread of await readList(callApi, `${pull(pullNumber)}/threads?${VERSION}`)) {
         const firstComment = filterObjects(thread['comments'])[0]
@@ -127,7 +127,7 @@ async function findPullRequest(
       .map(reviewer => {
         const votes = threads.filter(thread => isVoteThreadOfReviewer(thread, getStringField(reviewer, 'id')))
         const atMs = findLatestTime(votes, 'publishedDate')
-        return { by: readIdentity(reviewer), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
+        return { reviewer: readIdentity(reviewer), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
       }),
   }
 }

@@ -39,7 +39,7 @@ export function createBitbucketForge(job: CiJob): Forge {
   return {
     name: 'bitbucket',
     commentBudget: 30_000,
-    html: false,
+    rendersHtml: false,
     async find(marker, pullNumber) {
       for await (const comment of readPaginatedItems(callApi, `${comments(pullNumber)}?pagelen=100`)) {
         const body = getStringField(comment, 'content', 'raw')
@@ -135,7 +135,7 @@ async function findPullRequest(
           ({ approval }) => getField(approval, 'user', 'uuid') === getField(user, 'uuid'),
         )
         const atMs = findLatestTime(entries, 'approval', 'date')
-        return { by: readUser(user), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
+        return { reviewer: readUser(user), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
       }),
   }
 }

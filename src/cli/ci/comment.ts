@@ -17,12 +17,12 @@ export function formatHiddenCommentMarker(
 ): string {
   const encode = (name: string): string => makeUnique(name, name.replace(/[^\w./-]/g, '_'))
   const markerText = `runbook:plan v1 file=${encode(savedPlan.playbook)} env=${encode(savedPlan.plan.name)}`
-  return forge.html ? `<!-- ${markerText} -->` : `[//]: # (${markerText})`
+  return forge.rendersHtml ? `<!-- ${markerText} -->` : `[//]: # (${markerText})`
 }
 
 /** Rewrites Markdown for a code hosting service: removes HTML that it cannot render, and escapes its slash commands. */
 export function adaptMarkdownToForge(forge: Forge, text: string): string {
-  if (forge.html) return forge.escapeCommands?.(text) ?? text
+  if (forge.rendersHtml) return forge.escapeCommands?.(text) ?? text
   return text
     .replace(/^<details><summary>(.*)<\/summary>$/gm, '**$1**')
     .replace(/^<\/details>$/gm, '')

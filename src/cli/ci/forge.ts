@@ -21,7 +21,7 @@ export interface Account {
 
 /** An approval that its reviewer has not withdrawn and that nobody has dismissed. */
 export interface Review {
-  readonly by: Account
+  readonly reviewer: Account
   /** Time of the approval, by the hosting service's clock. NaN if the service does not report it. */
   readonly atMs: number
   /** The pull request's head commit at the time of the approval. Empty if the hosting service does not report it. */
@@ -59,7 +59,7 @@ export interface Forge {
   /** Maximum comment length in characters, somewhat below the service's limit. */
   readonly commentBudget: number
   /** True if the service renders `<details>` and hides HTML comments. */
-  readonly html: boolean
+  readonly rendersHtml: boolean
   /** Escapes lines of a comment that the hosting service would run as slash commands, as GitLab does. */
   escapeCommands?(text: string): string
   /** Finds the comment that runbook posted on a pull request. Defaults to the pull request that triggered the CI job. */

@@ -34,7 +34,7 @@ export function createGithubForge(job: CiJob): Forge {
   return {
     name: 'github',
     commentBudget: 60_000,
-    html: true,
+    rendersHtml: true,
     ...createIssueCommentApi(base, env, callApi, 'per_page=100', `${api}/user`),
     findPullRequest: (commit, branch) => findPullRequest(base, callApi, commit, branch),
     async check({ name, state, title, summary, annotations }) {
@@ -74,7 +74,7 @@ export function createGiteaForge(job: CiJob): Forge {
   return {
     name: 'gitea',
     commentBudget: 60_000,
-    html: true,
+    rendersHtml: true,
     ...createIssueCommentApi(base, env, callApi, 'limit=50', `${server}/api/v1/user`),
     async check({ name, state, title }) {
       const status = {
@@ -150,7 +150,7 @@ async function findPullRequest(
     reviews: [...verdicts.values()]
       .filter(review => review['state'] === 'APPROVED')
       .map(review => ({
-        by: readUser(review['user']),
+        reviewer: readUser(review['user']),
         atMs: getTimeField(review, 'submitted_at'),
         commit: getStringField(review, 'commit_id'),
       })),

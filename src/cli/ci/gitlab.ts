@@ -32,7 +32,7 @@ export function createGitlabForge(job: CiJob): Forge {
   return {
     name: 'gitlab',
     commentBudget: 900_000,
-    html: true,
+    rendersHtml: true,
     // GitLab runs comment lines that start with a slash as commands, in older versions even inside code blocks.
     // https://docs.gitlab.com/user/project/quick_actions/
     escapeCommands: text => text.replace(/^\//gm, ' /'),
@@ -106,7 +106,7 @@ async function findMergeRequest(
     reviews: filterObjects(getField(approvals, 'approved_by')).map(({ user }) => {
       const notes = approvalNotes.filter(note => getField(note, 'author', 'id') === getField(user, 'id'))
       const atMs = findLatestTime(notes, 'created_at')
-      return { by: readUser(user), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
+      return { reviewer: readUser(user), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
     }),
   }
 }

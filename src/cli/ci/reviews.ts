@@ -15,7 +15,7 @@ import {
   type RequiredApprovals,
   requireSignatures,
 } from '../../workflow/review/approvals.ts'
-import { isAncestor, readGit, requireGitOutput, resolveCommit } from '../../workflow/review/git.ts'
+import { isAncestor, tryGitCommand, requireGitOutput, resolveCommit } from '../../workflow/review/git.ts'
 import { getPlanReport } from '../../workflow/review/planFile.ts'
 import { Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -113,7 +113,7 @@ async function readReviewedChange(
     return { noReviews: `runbook does not read the reviews of ${forge.name}` }
   const folder = resolve(io.cwd, dirname(playbook))
   const commit = resolveCommit(folder, 'HEAD') ?? ''
-  const fullName = readGit(folder, ['rev-parse', '--symbolic-full-name', branch]) ?? ''
+  const fullName = tryGitCommand(folder, ['rev-parse', '--symbolic-full-name', branch]) ?? ''
   const [, target] = /^refs\/(?:heads|remotes\/[^/]+)\/(.+)$/m.exec(fullName) ?? []
   if (target === undefined) return { noReviews: `--approvals-from names ${branch}, which is not a branch` }
   const pull = await forge.findPullRequest(commit, target)
@@ -208,7 +208,7 @@ function judgeReviews(
   const reviewers: string[] = []
   const ignored: string[] = []
   for (const review of pull.reviews) {
-    const people = findPeopleByAccount(rules, forgeName, review.by.names)
+    const people = findPeopleByAccount(rules, forgeName, review.reviewer.names)
     const problem =
       people.length === 0
         ? `the rules do not name this ${forgeName} account`
@@ -216,14 +216,14 @@ function judgeReviews(
     if (problem === undefined) reviewers.push(...people)
     else
       ignored.push(
-        `the review of ${people[0] ?? review.by.names[0] ?? 'a deleted account'} does not count: ${problem}`,
+        `the review of ${people[0] ?? review.reviewer.names[0] ?? 'a deleted account'} does not count: ${problem}`,
       )
   }
   return { reviewers, ignored: ignored.length > 0 ? ignored : ['there is no other approving review'] }
 }
 
 function findReasonToIgnoreReview(
-  { by: reviewer, atMs: reviewedMs, commit }: Review,
+  { reviewer, atMs: reviewedMs, commit }: Review,
   { pull, comment }: ReviewedChange,
   { selfApproval }: ApprovalRules,
 ): string | undefined {

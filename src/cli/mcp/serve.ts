@@ -49,7 +49,7 @@ export async function serveMcp(
   await disconnected
 }
 
-function toToolDefinition({ name, does: description, takes: parameters, needs: required = [] }: Tool) {
+function toToolDefinition({ name, description, parameters, requiredParameters: required = [] }: Tool) {
   return {
     name,
     description,
@@ -115,21 +115,25 @@ function createUnknownToolError(name: string): Quit {
 }
 
 function validateToolArguments(
-  { name, takes, needs = [] }: Tool,
+  { name, parameters, requiredParameters: requiredParameters = [] }: Tool,
   args: { readonly [key: string]: unknown },
   served: readonly ServedPlaybook[],
 ): ToolArguments {
   const invalidArgument = Object.entries(args).find(
-    ([key, value]) => !(key in takes) || typeof value !== 'string',
+    ([key, value]) => !(key in parameters) || typeof value !== 'string',
   )
   if (invalidArgument)
-    throw new Quit('usage', `${name} takes no such '${invalidArgument[0]}'`, Object.keys(takes).join(', '))
+    throw new Quit(
+      'usage',
+      `${name} takes no such '${invalidArgument[0]}'`,
+      Object.keys(parameters).join(', '),
+    )
   const given = args as ToolArguments
-  const missing = needs.find(key => given[key] === undefined)
+  const missing = requiredParameters.find(key => given[key] === undefined)
   if (missing !== undefined) throw new Quit('usage', `${name} needs '${missing}'`)
   const { playbook, text } = given
   const names = served.map(({ file }) => file).join(', ')
-  if ('text' in takes && (playbook === undefined) === (text === undefined))
+  if ('text' in parameters && (playbook === undefined) === (text === undefined))
     throw new Quit(
       'usage',
       `the tool ${name} needs exactly one of the arguments 'playbook' and 'text'`,

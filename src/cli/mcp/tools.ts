@@ -20,10 +20,10 @@ export type ToolArguments = { readonly [name: string]: string }
 /** A read-only tool that the MCP server offers. */
 export interface Tool {
   readonly name: string
-  readonly does: string
+  readonly description: string
   /** Descriptions of the tool's string parameters, by name. */
-  readonly takes: { readonly [name: string]: string }
-  readonly needs?: readonly string[]
+  readonly parameters: { readonly [name: string]: string }
+  readonly requiredParameters?: readonly string[]
   readonly answer: (given: ToolArguments, io: Io) => Promise<number> | number
 }
 
@@ -35,8 +35,8 @@ const drillsDir = '.runbook/drills'
 export const mcpTools: readonly Tool[] = [
   {
     name: 'validate',
-    does: 'Lists all problems in a playbook, each with its location, cause and fix',
-    takes: { playbook: PLAYBOOK, text: TEXT },
+    description: 'Lists all problems in a playbook, each with its location, cause and fix',
+    parameters: { playbook: PLAYBOOK, text: TEXT },
     async answer({ playbook, text }, io) {
       if (text === undefined) return validate({ file: playbook ?? '', json: false }, io)
       const { diagnostics } = await checkPlaybookText(text)
@@ -48,8 +48,9 @@ export const mcpTools: readonly Tool[] = [
   },
   {
     name: 'plan',
-    does: 'Shows what `runbook apply` would do now, without changing any host. If the playbook is passed as text, the plan assumes that nothing is installed yet',
-    takes: {
+    description:
+      'Shows what `runbook apply` would do now, without changing any host. If the playbook is passed as text, the plan assumes that nothing is installed yet',
+    parameters: {
       playbook: PLAYBOOK,
       text: TEXT,
       commands:
@@ -81,35 +82,39 @@ export const mcpTools: readonly Tool[] = [
   },
   {
     name: 'status',
-    does: 'Shows the current state of a cluster: health, versions, quorums, certificate expiry, end of support, and drift from the playbook',
-    takes: { playbook: PLAYBOOK },
-    needs: ['playbook'],
+    description:
+      'Shows the current state of a cluster: health, versions, quorums, certificate expiry, end of support, and drift from the playbook',
+    parameters: { playbook: PLAYBOOK },
+    requiredParameters: ['playbook'],
     answer: ({ playbook = '' }, io) => status({ file: playbook, json: false, withoutPush: true }, io),
   },
   {
     name: 'explain',
-    does: 'Shows the documentation of a finding code (RB0312), a step kind (dtr.join) or a fact (docker.node)',
-    takes: { what: 'Code, kind or fact' },
-    needs: ['what'],
+    description:
+      'Shows the documentation of a finding code (RB0312), a step kind (dtr.join) or a fact (docker.node)',
+    parameters: { what: 'Code, kind or fact' },
+    requiredParameters: ['what'],
     answer: ({ what = '' }, io) => explain({ what }, io),
   },
   {
     name: 'runs',
-    does: 'Lists past runs with their outcome and number of changes, from the local folder or from the audit logs on the hosts of a playbook',
-    takes: { playbook: PLAYBOOK },
+    description:
+      'Lists past runs with their outcome and number of changes, from the local folder or from the audit logs on the hosts of a playbook',
+    parameters: { playbook: PLAYBOOK },
     answer: ({ playbook }, io) =>
       history({ ...(playbook !== undefined && { file: playbook }), runsDir: RUNS_DIR, json: false }, io),
   },
   {
     name: 'drills',
-    does: 'Lists the disaster-recovery drills that were run from this folder, with their measured recovery times',
-    takes: {},
+    description:
+      'Lists the disaster-recovery drills that were run from this folder, with their measured recovery times',
+    parameters: {},
     answer: (_, io) => drillHistory({ drillsDir, json: false }, io),
   },
   {
     name: 'drill_report',
-    does: 'Shows the full report of one disaster-recovery drill',
-    takes: { drill: 'Its id, as `drills` names it; the newest without' },
+    description: 'Shows the full report of one disaster-recovery drill',
+    parameters: { drill: 'Its id, as `drills` names it; the newest without' },
     answer: ({ drill }, io) =>
       drillReportVerb({ ...(drill !== undefined && { drill }), format: 'md', sign: false, drillsDir }, io),
   },

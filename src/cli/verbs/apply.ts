@@ -6,7 +6,7 @@ import type { PlanReport } from '../../views/text.ts'
 import { planAndRun, type PlanRequest, requireValidArgs, type RunArgs } from '../../workflow/planAndRun.ts'
 import { getScopeFlags } from '../../workflow/reach/onlyFlag.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { applyMayFail } from '../../workflow/reach/mayFail.ts'
+import { applyMayFailFlag } from '../../workflow/reach/mayFail.ts'
 import { findRequiredApprovals } from '../../workflow/review/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/review/stale.ts'
 import { confirmPlan, requireAnswer } from '../../workflow/terminal/consent.ts'
@@ -43,25 +43,25 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
   const [without, only] = [args.without ?? savedScope?.without, args.only ?? savedScope?.only]
   rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
   const loaded = await loadValidPlaybook(playbook, io, prune, without, only)
-  const validPlaybook = applyMayFail(loaded, args.mayFail ?? saved?.mayFail)
+  const validPlaybook = applyMayFailFlag(loaded, args.mayFail ?? saved?.mayFail)
   // The hosts must present the SSH host keys recorded in the saved plan, unless `--replan` was given.
   const pins = args.replan === true ? undefined : saved?.hostKeys
   const paint = args.output === 'json' ? io.errPaint : io.outPaint
   const isReplanned = (currentPlan: SavedPlan): boolean =>
     saved !== undefined && args.replan === true && saved.digest !== currentPlan.digest
-  const maySilent = [...(validPlaybook.topology.absent?.nodes ?? []), ...validPlaybook.without]
+  const optionalHosts = [...(validPlaybook.topology.absent?.nodes ?? []), ...validPlaybook.without]
   const request: PlanRequest = {
     playbook: validPlaybook,
-    of: products,
+    products,
     ...(pins && { pins }),
-    maySilent,
+    optionalHosts,
     ...(args.brief !== undefined && { brief: args.brief }),
     compare(currentPlan, show) {
       if (saved === undefined) return
       if (isReplanned(currentPlan)) show(describePlanChanges(saved, currentPlan, paint))
       else requireSamePlan(saved, currentPlan)
     },
-    async agree(report, currentPlan) {
+    async requireApproval(report, currentPlan) {
       const required = findRequiredApprovals(args, playbook, io)
       if (required !== undefined)
         await (

@@ -9,11 +9,11 @@ import {
   createBackupProducts,
   pruneBackups,
   requireBackupSpec,
-  findSetProblems,
+  findBackupProblems,
 } from '../../workflow/backups.ts'
 import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { type SetSummary, listSetSummaries } from '../../workflow/reach/store/sets.ts'
+import { type SetSummary, listBackupSummaries } from '../../workflow/reach/store/sets.ts'
 import { confirmPlan } from '../../workflow/terminal/consent.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -47,12 +47,12 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const help = 'the backup is complete anyway, because it needs no data from the skipped hosts'
   const request: PlanRequest = {
     playbook,
-    of: createBackupProducts(playbook, setName),
+    products: createBackupProducts(playbook, setName),
     by: { verb: 'backup', set: setName },
     // Skip unreachable hosts that no backup step needs, so that a dead swarm worker does not block a nightly backup.
-    withoutIdle: true,
-    worded: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
-    agree: report => (args.yes ? undefined : confirmPlan(report, io)),
+    skipsUnneededHosts: true,
+    rewordFinding: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
+    requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
   }
   const { code, steps } = await planAndRun(request, args, io)
   if (code !== exits.ok || args.dryRun) return code
@@ -89,7 +89,7 @@ function createSetNameTakenError(setName: string, conflict: string): Quit {
 async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
-    const backupSets = await quitOnStoreError(listSetSummaries(opened.store))
+    const backupSets = await quitOnStoreError(listBackupSummaries(opened.store))
     if (args.json) {
       const sets = backupSets.map(({ name, keptAt: storedAt, bytes, missing, parts }) => ({
         set: name,
@@ -144,7 +144,9 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const opened = await openBackups(args.file, io)
   try {
     const backupSet = await quitOnStoreError(chooseBackupSet(opened, args.set))
-    const problems = await quitOnStoreError(findSetProblems(opened, backupSet, text => io.err(`${text}\n`)))
+    const problems = await quitOnStoreError(
+      findBackupProblems(opened, backupSet, text => io.err(`${text}\n`)),
+    )
     if (args.json)
       io.out(
         `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems })}\n`,

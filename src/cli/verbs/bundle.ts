@@ -13,7 +13,7 @@ import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load
 import { surveyOffline } from '../../workflow/reach/survey.ts'
 import { createSimulatedHosts, surveySimulated } from '../../workflow/review/rehearsal.ts'
 import { readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
-import { bundleCheckouts, restorePinned } from '../../workflow/sharedSteps/pins.ts'
+import { bundleCheckouts, restorePinnedCheckouts } from '../../workflow/sharedSteps/pins.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
@@ -36,7 +36,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
       'leave one of them out',
     )
   const path = resolve(io.cwd, args.file)
-  const pins = restorePinned(dirname(path), [path], io)
+  const pins = restorePinnedCheckouts(dirname(path), [path], io)
   const loaded = await loadValidPlaybook(args.file, io)
   const playbook = withoutBundle(loaded)
   const { topology } = playbook

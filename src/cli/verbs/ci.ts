@@ -7,7 +7,7 @@ import type { SavedPlan } from '../../plan/saved.ts'
 import type { StepId } from '../../plan/step.ts'
 import { type Annotation, buildAnnotations } from '../../views/annotation.ts'
 import { markInheritedFindings } from '../../views/findings.ts'
-import { describeHeadline } from '../../views/impact.ts'
+import { formatPlanHeadline } from '../../views/impact.ts'
 import { renderMarkdownWithinBudget, type MarkdownOptions } from '../../views/markdown.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import { countForecasts } from '../../views/text.ts'
@@ -185,7 +185,7 @@ async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<num
   }[args.failOn]
   const state =
     hasErrors(saved) || meetsFailThreshold ? 'failure' : pendingSteps.length === 0 ? 'neutral' : 'success'
-  const title = `${report.plan.name}: ${describeHeadline(report)}`
+  const title = `${report.plan.name}: ${formatPlanHeadline(report)}`
   const options = buildMarkdownOptions(args, saved, io)
   const verdict: CheckResult = {
     name: `runbook ${saved.playbook}`,

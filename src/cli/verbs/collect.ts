@@ -31,9 +31,9 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
   // All registry hosts must be reachable, because a skipped host could accept pushes during collection and lose them.
   const request: PlanRequest = {
     playbook,
-    of: collectProducts,
+    products: collectProducts,
     by: { verb: 'collect' },
-    agree: report => (args.yes ? undefined : confirmPlan(report, io)),
+    requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
   }
   return (await planAndRun(request, { ...args, onFailure: 'rollback' }, io)).code
 }

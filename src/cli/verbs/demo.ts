@@ -56,7 +56,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const { io: demoIo, close } = await simulateCluster(
     topology,
     { ...io, ...restartHint, cwd: folder, env },
-    { faster: SPEED_FACTOR, spoil },
+    { speedFactor: SPEED_FACTOR, spoil },
   )
   const printHeading = (text: string): void => io.out(`\n${io.outPaint.bold(`== ${text}`)}\n`)
   const runArgs = { output: args.output, parallel: 10, runsDir: '.runbook/runs' }

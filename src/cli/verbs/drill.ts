@@ -73,7 +73,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
 }
 
 export async function drillResume(args: DrillArgs & { readonly drill?: string }, io: Io): Promise<number> {
-  const { at, record, past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  const { at, record, journal: past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
   if (args.drill === undefined)
     requireUnambiguousDrill({ at, record }, readAllDrills(resolve(io.cwd, args.drillsDir), io.err))
   const state = computeDrillState(past.events)
@@ -126,7 +126,7 @@ function requireUnambiguousDrill(
   drills: readonly SavedDrill[],
 ): void {
   const otherStoppedDrills = drills.filter(other => {
-    const { ended = 'stopped' } = computeDrillState(other.past.events)
+    const { ended = 'stopped' } = computeDrillState(other.journal.events)
     return other.record.playbook !== newest.record.playbook && ended === 'stopped'
   })
   if (otherStoppedDrills.length === 0) return
@@ -176,7 +176,7 @@ async function executeDrill(
   const promptSignal = AbortSignal.any([interrupt.signal, drillAborted.signal])
   const promptIo: Io = { ...io, question: text => io.question(text, promptSignal) }
   const job = {
-    of: loaded,
+    validDrill: loaded,
     id: drillFolder.id,
     answers: readAnswers(args.answers, io),
     past,
@@ -190,13 +190,13 @@ async function executeDrill(
     onHeld: (): void => {
       if (
         resumedJournal !== undefined &&
-        readSavedDrill(dirname(drillFolder.folder), drillFolder.id).past.bytes !== resumedJournal.bytes
+        readSavedDrill(dirname(drillFolder.folder), drillFolder.id).journal.bytes !== resumedJournal.bytes
       )
         throw new DrillContinuedElsewhere(drillFolder.id)
     },
     io: promptIo,
-    kept: (phase: string) => readPhasePlan(drillFolder, phase),
-    keep: (phase: string, { plan }: PhasePlan) => savePhasePlan(drillFolder, phase, plan),
+    readPhasePlan: (phase: string) => readPhasePlan(drillFolder, phase),
+    savePhasePlan: (phase: string, { plan }: PhasePlan) => savePhasePlan(drillFolder, phase, plan),
     ...(args.lockTimeout !== undefined && { lockTimeout: args.lockTimeout }),
   }
   let outcome: DrillOutcome

@@ -19,15 +19,15 @@ export async function drillPlan(
   const events: Event[] = []
   const plans = new Map<string, Plan>()
   await rehearseDrill({
-    of: { ...loaded, drill: simulated },
+    validDrill: { ...loaded, drill: simulated },
     id: 'plan',
     answers: buildPlaceholderAnswers(simulated),
     past: [],
     emit: event => void events.push(event),
     signal: new AbortController().signal,
     io,
-    kept: phase => plans.get(phase),
-    keep: (phase, { plan }) => void plans.set(phase, plan),
+    readPhasePlan: phase => plans.get(phase),
+    savePhasePlan: (phase, { plan }) => void plans.set(phase, plan),
   })
   const report = buildDrillPlanReport(loaded.drill, events, plans)
   io.out(args.json ? `${JSON.stringify(report, null, 1)}\n` : renderDrillPlan(report, io.outPaint))

@@ -26,21 +26,21 @@ interface DrillsDirArgs {
 }
 
 export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, io: Io): number {
-  const { at, record, past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
-  const state = computeDrillState(past.events)
-  if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
+  const { at, record, journal } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  const state = computeDrillState(journal.events)
+  if (journal.note !== undefined) io.err(`${at.journal}: ${journal.note}\n`)
   io.out(`${at.id} (${record.drill.mode}): ${state.ended ?? 'not ended'}\n`)
   for (const { id, title } of record.drill.phases)
     io.out(`  ${state.done.has(id) ? 'done' : 'open'}  ${id}: ${title}\n`)
   for (const { fault, host } of state.faults) io.out(`  fault on: ${fault} on ${host}\n`)
   // A drill that was killed while injecting faults may have left faults active that its journal does not list.
-  const last = past.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
+  const last = journal.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
   const isInFaultPhase =
     last?.kind === 'phase-started' &&
     record.drill.phases.some(({ id, kind }) => id === last.phase && kind === 'fault')
   if (isInFaultPhase) io.out(`  fault on: perhaps, ${last.phase} has not come to its end\n`)
   const isSimulated = record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop'
-  const isAborted = past.events.some(({ kind }) => kind === 'aborted')
+  const isAborted = journal.events.some(({ kind }) => kind === 'aborted')
   const mayHaveActiveFaults =
     state.ended === undefined || state.ended === 'stopped' || state.faults.length > 0
   const next = [
@@ -61,7 +61,7 @@ export interface DrillReportArgs extends DrillsDirArgs {
 
 export function drillReportVerb(args: DrillReportArgs, io: Io): number {
   const savedDrill = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
-  if (savedDrill.past.events.length === 0)
+  if (savedDrill.journal.events.length === 0)
     throw new Quit(
       'usage',
       `there is nothing to report: ${savedDrill.at.journal} has no whole record`,

@@ -5,7 +5,7 @@ import { products } from '../../catalog/index.ts'
 import { quote } from '../../plan/quote.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import { getObservedFaults, listActiveFaults, readHostFaults } from '../../drills/engine/watch.ts'
-import { execute } from '../../run/execute.ts'
+import { executePlan } from '../../run/execute.ts'
 import { openSessions } from '../../run/world.ts'
 import { loadDrill } from '../../drills/file/read.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -39,7 +39,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
     const activeFaults = listActiveFaults(facts, hosts)
     const unansweredHosts = hosts.filter(host => getObservedFaults(facts, host) === undefined)
     const plan = buildUndoFaultsPlan(validPlaybook, activeFaults, 'stop')
-    const run = await execute(plan, world, {
+    const run = await executePlan(plan, world, {
       runId: `stop-${new Date(io.clock.now()).toISOString().replaceAll(/[^0-9]/g, '')}`,
       observed: { facts, refs: listPlanQueries(plan) },
       width: 20,

@@ -8,7 +8,7 @@ import { quote } from '../../plan/quote.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { fenceSessions } from '../../run/lease.ts'
+import { requireLockForChanges } from '../../run/lease.ts'
 import { openSessions, type Sessions, type World } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
@@ -199,7 +199,7 @@ async function withHostsLocked(
   const lock = await lockHosts(scope, plan, sessions, { run: id, lockTimeoutSeconds, io })
   let outcome = 'failed'
   try {
-    const results = await action(fenceSessions(sessions, lock.lease))
+    const results = await action(requireLockForChanges(sessions, lock.lease))
     outcome = getWorstExitCode(results) === exits.ok ? 'ok' : 'failed'
     return results
   } finally {

@@ -74,7 +74,7 @@ async function freezeHosts(
   const taken = await takeLease(hosts, sessions, holder, {
     nonce: newNonce(),
     continues: [],
-    isGone: hasHolderExited,
+    hasProcessExited: hasHolderExited,
     waitSeconds: 0,
     onWait: () => undefined,
     clock: io.clock,
@@ -124,8 +124,8 @@ async function endLocks(
     const taken = await takeLease([host], sessions, newHolder, {
       nonce: newNonce(),
       continues: [run],
-      isGone: () => true,
-      mayPass: () => true,
+      hasProcessExited: () => true,
+      mayBypassFreeze: () => true,
       thaws: true,
       waitSeconds: 0,
       onWait: () => undefined,

@@ -1,14 +1,19 @@
-import { productsForQueryingDtr } from '../../catalog/migrate/products.ts'
+import { buildDtrQueryOnlyProducts } from '../../catalog/migrate/products.ts'
 import { buildRegistryEndpoint, TEST_IMAGE_REPOSITORY } from '../../catalog/migrate/registries.ts'
 import { quote } from '../../plan/quote.ts'
-import { accessDtr, accessRegistry, quitOnRegistryError, requireDtr } from '../../workflow/migrate/access.ts'
+import {
+  loadDtrAccess,
+  loadRegistryAccess,
+  quitOnRegistryError,
+  requireDtr,
+} from '../../workflow/migrate/access.ts'
 import { type ClientsArgs, reportClients } from '../../workflow/migrate/clients.ts'
 import { compareAndCopy } from '../../workflow/migrate/copyPasses.ts'
 import { type Destination, loadDestination, parseQuietTime } from '../../workflow/migrate/destination.ts'
 import { describeUnmigratedData, listUnmigratedData } from '../../workflow/migrate/leftBehind.ts'
 import {
   formatFlagName,
-  formatOptions,
+  formatMigrationFlags,
   type MigrationOptions,
   parseRemoteRegistry,
   parseSelection,
@@ -61,17 +66,17 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
     throw new Quit('usage', '--to is missing: it must name the registry to migrate to', example)
   }
   const destination = await loadDestination(playbook, to, args, io)
-  const command = `runbook migrate ${quote(file)} --to ${quote(to)}${formatOptions(args)}`
+  const command = `runbook migrate ${quote(file)} --to ${quote(to)}${formatMigrationFlags(args)}`
   if (args.clients === true) return reportClients(playbook, destination, args, io)
   if (args.cutover || args.back)
     return switchClients(destination, { ...args, to, way: args.cutover ? 'cutover' : 'back' }, io)
   if (args.importSettings !== undefined) {
     const projects = loadSettingsFile(args.importSettings, io.cwd)
-    return importSettings(await accessRegistry(destination.target, playbook, io), projects, args, io)
+    return importSettings(await loadRegistryAccess(destination.target, playbook, io), projects, args, io)
   }
   if (args.exportSettings !== undefined) {
     requireNewFile(args.exportSettings, args.force === true, io)
-    const { dtr } = await accessDtr(playbook, productsForQueryingDtr(), io)
+    const { dtr } = await loadDtrAccess(playbook, buildDtrQueryOnlyProducts(), io)
     await exportSettings(dtr, destination.selection, args.exportSettings, io)
     io.err(
       `review the exported settings file, then import it\nnext: ${command} --import-settings ${quote(args.exportSettings)}\n`,
@@ -99,8 +104,8 @@ function requireConsistentFlags(args: MigrateArgs): void {
 
 async function copyFromDtr(destination: Destination, args: MigrateArgs, io: Io): Promise<number> {
   const { dtrPlaybook, target, selection, openRegistry } = destination
-  const into = await accessRegistry(target, dtrPlaybook, io)
-  const { dtr, used: imagesInUse } = await accessDtr(dtrPlaybook, destination.products('copy'), io)
+  const into = await loadRegistryAccess(target, dtrPlaybook, io)
+  const { dtr, used: imagesInUse } = await loadDtrAccess(dtrPlaybook, destination.products('copy'), io)
   const data = await quitOnRegistryError(listUnmigratedData(dtr, io.clock))
   const text = describeUnmigratedData(data, imagesInUse, openRegistry?.spec)
   return compareAndCopy({ copy: dtr, into, also: imagesInUse ?? [], ...selection }, { data, text }, args, io)
@@ -116,8 +121,8 @@ async function takeOverFrom(
   const spec = requireOpenRegistry(playbook)
   const { registry, prefix } = parseRemoteRegistry('--from', from, args, io.cwd)
   const selection = parseSelection(args, prefix === '' ? undefined : `${prefix}/*=*`)
-  const other = await accessRegistry(registry, playbook, io)
-  const own = await accessRegistry(buildRegistryEndpoint(playbook.topology, spec), playbook, io)
+  const other = await loadRegistryAccess(registry, playbook, io)
+  const own = await loadRegistryAccess(buildRegistryEndpoint(playbook.topology, spec), playbook, io)
   const isSwitch = args.cutover || args.back
   const request = {
     ...selection,
@@ -131,7 +136,7 @@ async function takeOverFrom(
   const code = await compareAndCopy(request, { data: { left: [], untold: [] }, text }, args, io)
   if (!args.dryRun && !isSwitch)
     io.err(
-      `repeat this command as often as you like before the cutover\nnext: runbook migrate ${quote(args.file)} --from ${quote(from)}${formatOptions(args)} --cutover\n`,
+      `repeat this command as often as you like before the cutover\nnext: runbook migrate ${quote(args.file)} --from ${quote(from)}${formatMigrationFlags(args)} --cutover\n`,
     )
   return code
 }

@@ -8,7 +8,7 @@ import { countForecasts } from '../../views/text.ts'
 import { addPlaybookFindings } from '../../workflow/reach/playbookFindings.ts'
 import { excludeHosts } from '../../workflow/reach/excludeHosts.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/reach/load.ts'
-import { applyMayFail } from '../../workflow/reach/mayFail.ts'
+import { applyMayFailFlag } from '../../workflow/reach/mayFail.ts'
 import { addSafetyFindings } from '../../workflow/reach/quorumGuard.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/reach/readHosts.ts'
 import { surveyOffline, type Survey } from '../../workflow/reach/survey.ts'
@@ -18,11 +18,15 @@ import {
   type PlanDetailFlags,
   renderPlan,
   getPlanReport,
-  saveDocument,
+  savePlanOrSnapshot,
   buildSavedPlan,
 } from '../../workflow/review/planFile.ts'
 import { readCurrentFiles } from '../../workflow/review/currentFiles.ts'
-import { rehearsePlan, createSimulatedHosts, createProgressPrinter } from '../../workflow/review/rehearsal.ts'
+import {
+  rehearsePlan,
+  createSimulatedHosts,
+  createRehearsalProgressPrinter,
+} from '../../workflow/review/rehearsal.ts'
 import { formatAge, readSnapshot, surveyFromSnapshot } from '../../workflow/review/snapshot.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -51,14 +55,14 @@ export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
 
 export async function plan(args: PlanArgs, io: Io): Promise<number> {
   const loaded = await loadValidPlaybook(args.file, io, args.prune, args.without, args.only)
-  const playbook = applyMayFail(loaded, args.mayFail)
+  const playbook = applyMayFailFlag(loaded, args.mayFail)
   validatePlanFlags(args)
   const after = args.after === undefined ? undefined : await loadValidPlaybook(args.after, io)
   const planned = await buildPlan(playbook, after, args, io)
   const { seen } = planned
   const saved =
     args.rehearse === true ? await addRehearsalResults(playbook, after, planned, args, io) : planned.saved
-  if (args.out !== undefined) saveDocument(args.out, serializeSavedPlan(saved), io)
+  if (args.out !== undefined) savePlanOrSnapshot(args.out, serializeSavedPlan(saved), io)
   const report = getPlanReport(saved)
   const show = io.page ?? io.out
   const renderOptions = { ...args, ...(args.out !== undefined && { savedFileName: args.out }) }
@@ -147,7 +151,7 @@ async function addRehearsalResults(
     most: args.faults ?? DEFAULT_MAX_FAULTS,
     ...(args.pairs !== undefined && { pairs: args.pairs }),
     seed: args.seed ?? DEFAULT_SEED,
-    tell: createProgressPrinter(io),
+    tell: createRehearsalProgressPrinter(io),
   }
   return {
     ...saved,

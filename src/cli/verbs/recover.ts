@@ -123,16 +123,16 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
   const request: PlanRequest = {
     playbook,
-    of: recipe.products(playbook.without),
+    products: recipe.products(playbook.without),
     by: { verb: 'recover', recipe: recipe.name },
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
-    maySilent: playbook.without,
-    worded: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
+    optionalHosts: playbook.without,
+    rewordFinding: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
     ...(args.out !== undefined && { out: args.out }),
     compare(now) {
       if (saved !== undefined) requireSamePlan(saved, now)
     },
-    agree(report, now) {
+    requireApproval(report, now) {
       requireApprovals({ ...args, file }, file, now, io)
       // `--yes` is enough for a saved plan or a resumed run, because the user has already reviewed that plan.
       const isReviewed = saved !== undefined || args.continues !== undefined

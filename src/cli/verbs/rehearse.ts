@@ -12,7 +12,7 @@ import { loadValidDrill } from '../../drills/load.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
-import { createProgressPrinter } from '../../workflow/review/rehearsal.ts'
+import { createRehearsalProgressPrinter } from '../../workflow/review/rehearsal.ts'
 import { plan } from './plan.ts'
 
 export interface RehearseArgs {
@@ -52,7 +52,7 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
     most: args.faults ?? DRILL_FAULTS,
     pairs: args.pairs ?? DEFAULT_PAIRS.drill,
     seed: args.seed,
-    tell: createProgressPrinter(io),
+    tell: createRehearsalProgressPrinter(io),
   }
   const { events, rehearsed } = await rehearseDrillFaults(loaded, sampling, io)
   const journal = createHash('sha256').update(JSON.stringify(events)).digest('hex')

@@ -24,9 +24,10 @@ export async function reset(args: ResetArgs, io: Io): Promise<number> {
   // All hosts must be reachable, because a skipped host would stay a member of the deleted swarm.
   const request: PlanRequest = {
     playbook,
-    of: resetProducts,
+    products: resetProducts,
     by: { verb: 'reset' },
-    agree: report => requireClusterName(report, `This removes all of ${name} and cannot be undone`, args, io),
+    requireApproval: report =>
+      requireClusterName(report, `This removes all of ${name} and cannot be undone`, args, io),
   }
   return (await planAndRun(request, args, io)).code
 }

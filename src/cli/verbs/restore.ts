@@ -5,7 +5,7 @@ import { exits } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { ValidPlaybook } from '../../workflow/reach/load.ts'
 import { planAndRun, requireValidArgs, type RunArgs, type PlanRequest } from '../../workflow/planAndRun.ts'
-import { openBackups, verifySetForRestore } from '../../workflow/backups.ts'
+import { openBackups, verifyBackupForRestore } from '../../workflow/backups.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
@@ -21,9 +21,9 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   const { set } = restoreSource.set
   const request: PlanRequest = {
     playbook,
-    of: productsForRestore(restoreSource),
+    products: productsForRestore(restoreSource),
     by: { verb: 'restore', set },
-    agree: report =>
+    requireApproval: report =>
       requireClusterName(report, `${playbook.topology.name} becomes what it was in set ${set}`, args, io),
   }
   const { code, steps } = await planAndRun(request, args, io)
@@ -42,7 +42,7 @@ async function openVerifiedBackupSet(
 ): Promise<{ readonly playbook: ValidPlaybook; readonly restoreSource: RestoreSource }> {
   const backups = await openBackups(args.file, io)
   try {
-    const restoreSource = await verifySetForRestore(backups, args.set, line => io.err(`${line}\n`))
+    const restoreSource = await verifyBackupForRestore(backups, args.set, line => io.err(`${line}\n`))
     return { playbook: backups.playbook, restoreSource }
   } finally {
     await backups.sessions.closeAll()

@@ -114,7 +114,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
         failed: createFailureAdvisor(storedRun, io.cwd, changes.length > 0),
       },
       io,
-      scope: listHostsToLock(plan),
+      lockedHosts: listHostsToLock(plan),
       ...(origin.winds && { continues: origin.winds }),
       lockTimeout: args.lockTimeout,
       despiteFreeze: args.despiteFreeze,

@@ -7,7 +7,7 @@ import { requirePathInside } from '../../team/stages.ts'
 import { describeStage, listSigners } from '../../team/statusTexts.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { type PlanDetailFlags, renderPlan, saveDocument } from '../../workflow/review/planFile.ts'
+import { type PlanDetailFlags, renderPlan, savePlanOrSnapshot } from '../../workflow/review/planFile.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import type { PlanScopeFlags } from '../nextFlags.ts'
@@ -121,7 +121,7 @@ export async function show(
     const { plan, plans: _plans, said, ...change } = await client.find(args.change)
     if (args.out !== undefined) {
       if (plan === undefined) throw new Quit('usage', `${args.change} has no plan: ${describeStage(change)}`)
-      saveDocument(args.out, plan, io)
+      savePlanOrSnapshot(args.out, plan, io)
     }
     if (args.json) {
       io.out(`${JSON.stringify({ format: 'runbook.change/1', ...change, said })}\n`)

@@ -5,14 +5,18 @@ import { readText } from '../../playbook/read.ts'
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { type GitSource, isSameSource, LOCK_FILE, type Pin } from '../../playbook/stepLock.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
-import { loadWithPins, planOnSimulatedHosts, renderPlanChange } from '../../workflow/sharedSteps/compare.ts'
+import {
+  loadPlaybookWithPinnedCommits,
+  planOnSimulatedHosts,
+  renderPlanChange,
+} from '../../workflow/sharedSteps/compare.ts'
 import { fetchCheckout, restoreCheckout } from '../../workflow/sharedSteps/fetch.ts'
 import {
   listGitSources,
   loadPins,
-  pinSources,
-  removeOtherCheckouts,
-  restorePinned,
+  pinGitSources,
+  removeUnpinnedCheckouts,
+  restorePinnedCheckouts,
   savePins,
 } from '../../workflow/sharedSteps/pins.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
@@ -39,11 +43,11 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   for (const path of playbooks)
     if (listGitSources(path, []) === undefined) await loadValidPlaybook(relative(io.cwd, path), io)
   if (locked) {
-    for (const pin of restorePinned(folder, playbooks, io)) io.out(`${describePin(pin)}\n`)
+    for (const pin of restorePinnedCheckouts(folder, playbooks, io)) io.out(`${describePin(pin)}\n`)
     return exits.ok
   }
   const oldPins = loadPins(folder)
-  const fetched = pinSources(playbooks, source => fetchCheckout(folder, source, source.version, io))
+  const fetched = pinGitSources(playbooks, source => fetchCheckout(folder, source, source.version, io))
   const allPlaybooks = [...new Set([...playbooks, ...listPlaybooks(folder)])]
   const pins = [...fetched, ...listLockEntriesToKeep(oldPins, fetched, allPlaybooks)]
   if (fetched.length === 0) io.out('no steps come from git\n')
@@ -63,7 +67,7 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   for (const path of affected)
     if (!(await showPlanChange(path, [...previous, ...oldPins], pins, io))) code = exits.invalid
   if (!dryRun && pins.length + oldPins.length > 0) savePins(folder, pins)
-  removeOtherCheckouts(folder, dryRun ? oldPins : pins)
+  removeUnpinnedCheckouts(folder, dryRun ? oldPins : pins)
   const [first] = affected
   if (first !== undefined)
     io.err(
@@ -138,7 +142,7 @@ async function showPlanChange(
   io: Io,
 ): Promise<boolean> {
   io.out(`\n${io.outPaint.bold(relative(io.cwd, path))}\n`)
-  const loaded = await loadWithPins(path, pins, io.set ?? [])
+  const loaded = await loadPlaybookWithPinnedCommits(path, pins, io.set ?? [])
   const after = await planOnSimulatedHosts(loaded)
   if (after === undefined) {
     const diagnostics = loaded.diagnostics.map(diagnostic => ({
@@ -148,7 +152,7 @@ async function showPlanChange(
     io.err(`${renderDiagnostics(diagnostics, io.coloured.err)}\n`)
     return false
   }
-  const before = await planOnSimulatedHosts(await loadWithPins(path, oldPins, io.set ?? []))
+  const before = await planOnSimulatedHosts(await loadPlaybookWithPinnedCommits(path, oldPins, io.set ?? []))
   io.out(
     before === undefined
       ? 'there is no earlier plan to compare with\n'

@@ -1,7 +1,7 @@
 import type { Canaries, CanaryRequest, CanaryResult, Drill, Service } from '../../plan/drill.ts'
 import { Fenced } from '../../hosts/agent/lease.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import { bindCommand } from '../../run/bind.ts'
+import { resolveCommandPlaceholders } from '../../run/bind.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
 import type { DrillState } from './state.ts'
 import type { Sessions, World } from '../../run/world.ts'
@@ -35,7 +35,7 @@ export async function runCanaryOnce(
 ): Promise<CanaryResult | undefined> {
   try {
     const session = await sessions.to(line.host)
-    const bound = await bindCommand(line.command, world, () => Promise.resolve(undefined))
+    const bound = await resolveCommandPlaceholders(line.command, world, () => Promise.resolve(undefined))
     const timeoutMs = line.timeoutSeconds * 1000
     const exit =
       job === undefined

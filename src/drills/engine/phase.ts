@@ -13,7 +13,7 @@ import {
   pollUntil,
 } from './context.ts'
 import { getObservedFaults, readHostFaults } from './watch.ts'
-import { execute } from '../../run/execute.ts'
+import { executePlan } from '../../run/execute.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { monotonicMs } from '../../run/world.ts'
 import { isObject } from '../../plan/check.ts'
@@ -55,11 +55,11 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
     case 'verify': {
       const isHealthy = (): boolean =>
         monitor.servicesAreGood() &&
-        (phase.groups === 'full' ? monitor.groupsAreFull() : monitor.groupsHaveMajority())
+        (phase.groups === 'full' ? monitor.areAllMembersUp() : monitor.groupsHaveMajority())
       await monitor.refresh()
       const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, world, signal)
       const unhealthyError = (problem: string) =>
-        new PhaseEnd('failed', `${problem}: ${formatQuorumMemberCounts(monitor.groups())}`)
+        new PhaseEnd('failed', `${problem}: ${formatQuorumMemberCounts(monitor.memberCounts())}`)
       if (!becameHealthy) throw unhealthyError(`not well after ${phase.withinSeconds} s`)
       const endMs = monotonicMs(world.clock) + phase.soakSeconds * 1000
       while (monotonicMs(world.clock) < endMs) {
@@ -108,7 +108,7 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
     if (injected && !events.some(other => other.kind === 'fault' && other.fault === injected.fault))
       record({ kind: 'fault', fault: injected.fault, host: injected.host, state: 'on', by: 'drill' })
   }
-  const runState = await execute(plan, world, {
+  const runState = await executePlan(plan, world, {
     runId: run,
     past,
     observed: planned.observed,
@@ -179,7 +179,7 @@ export async function undoActiveFaults(
   const refs = listPlanQueries(plan)
   const { facts } = await readFactsFromHosts(refs, world, sessions)
   const run = `${setup.id}.undo-${name}.${world.clock.now()}`
-  await execute(plan, world, {
+  await executePlan(plan, world, {
     runId: run,
     observed: { facts, refs },
     width: setup.width,

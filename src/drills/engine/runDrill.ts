@@ -185,8 +185,8 @@ async function checkPreconditions({ setup, record, monitor, signal }: PhaseConte
           ? [true, 'every service could be used']
           : [false, 'a service fails before anything is broken']
       case 'quorums-full': {
-        const areAllUp = Object.values(monitor.groups()).every(group => group.up === group.members)
-        return [monitor.groupsAreFull() && areAllUp, formatQuorumMemberCounts(monitor.groups())]
+        const areAllUp = Object.values(monitor.memberCounts()).every(group => group.up === group.members)
+        return [monitor.areAllMembersUp() && areAllUp, formatQuorumMemberCounts(monitor.memberCounts())]
       }
       case 'business-hours':
         return [setup.isBusinessHours(), 'Monday to Friday, 9 to 17 here']

@@ -1,6 +1,6 @@
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { AbortRule, Drill, Service } from '../../plan/drill.ts'
-import { computeMargins } from '../../plan/quorum.ts'
+import { computeQuorumMargins } from '../../plan/quorum.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
 import type { HostName, Quorum } from '../../plan/step.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
@@ -16,11 +16,11 @@ export interface GroupCounts {
 export interface DrillMonitor {
   /** Queries the hosts for quorum members and faults. Keeps the previous counts if no host answers. */
   readonly refresh: () => Promise<GroupCounts>
-  readonly groups: () => GroupCounts
+  readonly memberCounts: () => GroupCounts
   readonly trackEvent: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
   readonly servicesAreGood: () => boolean
-  readonly groupsAreFull: () => boolean
+  readonly areAllMembersUp: () => boolean
   readonly groupsHaveMajority: () => boolean
   /** Returns an abort rule whose condition has held for its full duration, if any. */
   readonly findTriggeredAbortRule: (nowMs: number) => AbortRule | undefined
@@ -95,7 +95,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       for (const active of activeFaults) recordFaultIfUndone(active, facts, record)
       return currentCounts
     },
-    groups: () => currentCounts,
+    memberCounts: () => currentCounts,
     trackEvent(event, nowMs) {
       if (event.kind === 'fault' && event.state === 'on') {
         isFaultInjected = true
@@ -118,7 +118,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       }
     },
     servicesAreGood: services.areGood,
-    groupsAreFull: () => {
+    areAllMembersUp: () => {
       // True only if every quorum has as many members up as it had before the drill.
       const groups = Object.entries(baseline ?? {})
       return (
@@ -140,7 +140,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
 }
 
 function countGroups(quorums: readonly Quorum[], facts: Facts): GroupCounts {
-  const margins = Object.entries(computeMargins(quorums, facts))
+  const margins = Object.entries(computeQuorumMargins(quorums, facts))
   return Object.fromEntries(margins.map(([name, { up, members }]) => [name, { up, members }]))
 }
 

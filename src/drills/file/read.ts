@@ -26,7 +26,7 @@ export interface ParsedDrill {
   /** Hash of the parsed values. Comments and key order do not affect it. */
   readonly digest?: Digest
   /** Adds file positions to findings from later checks, such as unknown host names. */
-  readonly place: (findings: readonly Finding[]) => readonly Diagnostic[]
+  readonly locateFindings: (findings: readonly Finding[]) => readonly Diagnostic[]
 }
 
 const drillSchema = { schema: schema as unknown as Schema, name: 'drill' }
@@ -39,7 +39,7 @@ export function loadDrill(path: string): ParsedDrill {
   return {
     path,
     diagnostics: [createFileDiagnostic(path, { severity: 'error', ...text })],
-    place: findings => findings.map(finding => createFileDiagnostic(path, finding)),
+    locateFindings: findings => findings.map(finding => createFileDiagnostic(path, finding)),
   }
 }
 
@@ -56,13 +56,13 @@ export function readDrill(source: string, path: string): ParsedDrill {
       createDiagnostic(sourceFile, problem.range, { ...problem, severity: getSeverityOfCode(problem.code) }),
     ),
   )
-  const place = (findings: readonly Finding[]) =>
+  const locateFindings = (findings: readonly Finding[]) =>
     sortDiagnostics(
       findings.map(finding =>
         createDiagnostic(sourceFile, findSourceRange(root ?? emptyDocument, finding.path), finding),
       ),
     )
-  if (root === undefined || !shape.hasValidTypes) return { path, diagnostics, place }
+  if (root === undefined || !shape.hasValidTypes) return { path, diagnostics, locateFindings }
   const file = root.value as DrillFile
-  return { path, diagnostics, place, file, digest: digest(file) }
+  return { path, diagnostics, locateFindings, file, digest: digest(file) }
 }

@@ -36,7 +36,7 @@ const MODERN_ALGORITHMS = {
  * Returns the SSH algorithms to offer. Prefers the host key type saved in the plan, then the types in known_hosts.
  * The order of lines in known_hosts is ignored, so that a host presents the same key to every client machine.
  */
-export function selectAlgorithms(
+export function selectSshAlgorithms(
   knownAlgorithms: readonly string[],
   pinnedKeyType?: string,
 ): ssh2.Algorithms {

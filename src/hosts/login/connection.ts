@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import { randomBytes } from 'node:crypto'
 import type ssh2 from 'ssh2'
 import type { Host } from '../../plan/step.ts'
-import { selectAlgorithms } from './algorithms.ts'
+import { selectSshAlgorithms } from './algorithms.ts'
 import { type AuthAttempt, type AuthAttempts, listAuthAttempts, createAuthSequence } from './auth.ts'
 import type { SshOptions } from './options.ts'
 import { fingerprint, keyType } from './knownHosts.ts'
@@ -147,7 +147,7 @@ async function logIn(
       readyTimeout: 0,
       keepaliveInterval: 10_000,
       keepaliveCountMax: 3,
-      algorithms: selectAlgorithms(knownAlgorithms, options.pins?.[host.name]?.split(' ')[0]),
+      algorithms: selectSshAlgorithms(knownAlgorithms, options.pins?.[host.name]?.split(' ')[0]),
       hostVerifier: (key: Buffer) => {
         hostKey = `${keyType(key)} ${fingerprint(key)}`
         distrust = trust.check(route, key)

@@ -10,14 +10,14 @@ export const SHORTCUT_SECONDS = 5
 const END_MARK = '\n\u0002'
 
 /** Several host queries whose HTTP requests are combined into one curl call. */
-export interface JointRequest {
+export interface CombinedCurlRequest {
   readonly line: CommandLine
   readonly urls: readonly string[]
   readonly members: readonly CommandLine[]
 }
 
 /** Combines HTTP queries to the same server, with the same credentials, into one curl call. */
-export function joinShortcuts(lines: readonly CommandLine[]): readonly JointRequest[] {
+export function combineHttpQueries(lines: readonly CommandLine[]): readonly CombinedCurlRequest[] {
   const groups = new Map<string, CommandLine[]>()
   for (const line of lines) {
     if (line.shortcut === undefined) continue
@@ -40,7 +40,10 @@ export function joinShortcuts(lines: readonly CommandLine[]): readonly JointRequ
 }
 
 /** Splits the output of a combined curl call into one result per query, or undefined if the query must be rerun. */
-export function splitJointResult({ urls, members }: JointRequest, exit: Exit): readonly (Exit | undefined)[] {
+export function splitCombinedCurlResult(
+  { urls, members }: CombinedCurlRequest,
+  exit: Exit,
+): readonly (Exit | undefined)[] {
   // curl's exit code is that of the last URL. A failure of an earlier URL shows only on stderr.
   const responses = exit.code === 0 && exit.stderr === '' ? parseResponses(urls, exit.stdout) : undefined
   return members.map(({ shortcut }) => {

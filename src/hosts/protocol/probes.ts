@@ -3,7 +3,12 @@ import { parseLease } from '../agent/lease.ts'
 import { type CommandLine, type ProbeOptions, TIMED_OUT } from '../session.ts'
 import type { AgentCall } from './calls.ts'
 import { createOutputBuffer } from './collect.ts'
-import { type JointRequest, joinShortcuts, SHORTCUT_SECONDS, splitJointResult } from './httpAnswers.ts'
+import {
+  type CombinedCurlRequest,
+  combineHttpQueries,
+  SHORTCUT_SECONDS,
+  splitCombinedCurlResult,
+} from './httpAnswers.ts'
 import type { HostLink } from './link.ts'
 import { MAX_PATHS_PER_CALL, splitPathResults, toCombinablePathQuery } from './pathAnswers.ts'
 import { MAX_SHELLS } from './pool.ts'
@@ -34,7 +39,9 @@ export async function runProbes(
   options: ProbeOptions,
 ): Promise<readonly Exit[]> {
   const { timeoutMs } = options
-  const joints = joinShortcuts(lines).map(request => buildCombinedCurlCallWithFallbacks(request, timeoutMs))
+  const joints = combineHttpQueries(lines).map(request =>
+    buildCombinedCurlCallWithFallbacks(request, timeoutMs),
+  )
   const paths = groupPathQueries(lines, timeoutMs)
   const jointOf = new Map(joints.flatMap(group => group.lines.map(line => [line, group] as const)))
   const pathLines = new Set(paths.flatMap(group => group.lines))
@@ -74,7 +81,7 @@ function groupAlone(line: CommandLine, timeoutMs: number): CallGroup {
   return { lines: [line], calls: [buildCall('probe', line, timeoutMs)], split: exits => exits }
 }
 
-function buildCombinedCurlCallWithFallbacks(request: JointRequest, timeoutMs: number): CallGroup {
+function buildCombinedCurlCallWithFallbacks(request: CombinedCurlRequest, timeoutMs: number): CallGroup {
   return {
     lines: request.members,
     calls: [
@@ -82,7 +89,7 @@ function buildCombinedCurlCallWithFallbacks(request: JointRequest, timeoutMs: nu
       ...request.members.map(line => buildCall('fallback', line, timeoutMs)),
     ],
     split: ([combinedExit, ...fallbackExits]) =>
-      combinedExit?.code === 0 ? splitJointResult(request, combinedExit) : fallbackExits,
+      combinedExit?.code === 0 ? splitCombinedCurlResult(request, combinedExit) : fallbackExits,
   }
 }
 

@@ -3,11 +3,11 @@ import type { Check, Op } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { requireStringArg } from '../../catalog/os/text.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
-import { readStepState } from './simulatedState.ts'
+import { readSimulatedHostState } from './simulatedState.ts'
 import {
   scriptCommand,
   scriptOp,
-  parseComparison,
+  parseSameOrOtherOutput,
   parseScriptCall,
   type CommandSimulator,
 } from './scripts.ts'
@@ -62,7 +62,7 @@ export const keysFact: Fact<'same' | 'other'> = {
       requireStringArg(args, 'name'),
       requireStringArg(args, 'keys'),
     ]),
-  parse: parseComparison,
+  parse: parseSameOrOtherOutput,
 }
 
 export function draftAuthorizedKeys(
@@ -90,7 +90,7 @@ export const simulateAuthorizedKeys: CommandSimulator = (line, host, simulation)
   const script = parseScriptCall(line)
   if (script?.name !== KEYS_SCRIPT_NAME) return undefined
   const [operation, name = '', keys = ''] = script.args
-  const user = readStepState(simulation, host).users[name]
+  const user = readSimulatedHostState(simulation, host).users[name]
   if (user === undefined) return exit(0, 'none\n')
   const files = simulation.hosts[host]?.files ?? {}
   const path = `${user.home}/.ssh/authorized_keys`

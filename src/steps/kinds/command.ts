@@ -1,7 +1,7 @@
 import { mapValues } from '../../plan/collections.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { deleteMarkerFilesOp, markerAbsentCheck, deleteMarkersOnSuccess } from '../../plan/markers.ts'
+import { buildDeleteMarkerFilesOp, markerAbsentCheck, deleteMarkersOnSuccess } from '../../plan/markers.ts'
 import { findAccessedPaths, runsUnknownCode } from '../../plan/commandPaths.ts'
 import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
 import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts'
@@ -11,7 +11,7 @@ import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
-import { commandShellCheck } from './shellChecks.ts'
+import { buildGlobsForCommandResult } from './shellChecks.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 
 /** Longer output is truncated, because it is shown in plans and reports. */
@@ -41,7 +41,7 @@ export const commandFact: Fact = {
     const output = actual === wanted ? actual : masked(actual).slice(0, MAX_OUTPUT_CHARS)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
-  shellCheck: commandShellCheck,
+  shellCheck: buildGlobsForCommandResult,
 }
 
 /** A command step without `goal`, `creates`, `unless` or `onChange` runs on every apply. */
@@ -77,12 +77,14 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
   const undo = spec.undo && buildCommand(spec.undo, env, context, [...keyPath, 'undo'], user)
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
   if (trigger !== undefined) {
-    const noTriggerPending = trigger.on.map(markerHost => markerAbsentCheck(markerHost, trigger.step))
+    const noTriggerPending = trigger.markerHosts.map(markerHost =>
+      markerAbsentCheck(markerHost, trigger.markerName),
+    )
     const runAndClearMarkers = (command: Command): readonly Op[] => [
-      { exec: deleteMarkersOnSuccess(command, trigger.step), timeoutSeconds },
-      ...trigger.on
+      { exec: deleteMarkersOnSuccess(command, trigger.markerName), timeoutSeconds },
+      ...trigger.markerHosts
         .filter(markerHost => markerHost !== host)
-        .map(markerHost => deleteMarkerFilesOp(markerHost, trigger.step)),
+        .map(markerHost => buildDeleteMarkerFilesOp(markerHost, trigger.markerName)),
     ]
     return {
       goal: [...goal, ...noTriggerPending],

@@ -10,10 +10,10 @@ import { EDIT_LINES_SCRIPT, EDIT_OPTIONS, REPLACE_TEXT_SCRIPT, RESTORE_FILE_SCRI
 import { compileLinePattern } from './pattern.ts'
 import { permissionsFact, readPermissions, setSimulatedPermissions } from './permissions.ts'
 import { replaceText } from './replaceText.ts'
-import { buildUndo, nameUndoRecord } from './undoRecord.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 import type { KeyPath } from '../errors.ts'
-import { scriptOp, parseComparison, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { scriptOp, parseSameOrOtherOutput, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** The arguments of a file edit. With the key `with`, it is a search and replace; without it, whole lines are edited. */
 export type Edit = { readonly [name: string]: string | true }
@@ -28,7 +28,7 @@ export const lineFact: Fact<'same' | 'other'> = {
     "Whether an edit would leave a file as it is, args {path, text or with, state?, create?, name?, section?, match?, after?, before?, at?, occurrence?, begin?, end?}: 'same' or 'other'; null if there is no file.",
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', ...selectEditScript(args), 'look', ...buildEditArguments(args)] }),
-  parse: parseComparison,
+  parse: parseSameOrOtherOutput,
   shellCheck: (_, is) =>
     is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
 }
@@ -93,7 +93,7 @@ export function draftEditStep(spec: EditSpec, edit: Edit, context: HostContext, 
         : []),
       scriptOp(script, name, ['set', ...scriptArgs], 30),
     ],
-    undo: buildUndo(host, undoRecord, RESTORE_FILE_SCRIPT, [path, tempPathFor(path)]),
+    undo: buildRollbackFromUndoRecord(host, undoRecord, RESTORE_FILE_SCRIPT, [path, tempPathFor(path)]),
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: 2 },
   }

@@ -8,8 +8,8 @@ import { invalidKeys, invalidValue, StepError, type KeyPath } from '../errors.ts
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
 import { CHECK_SCRIPT, RESTORE_SCRIPT, SET_SCRIPT } from './firewallScript.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
-import { buildUndo, nameUndoRecord } from './undoRecord.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-firewall'
@@ -73,7 +73,10 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
       is: isOpening ? { open: true, ...(enable && { active: true }) } : { rule: false },
     })),
     run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...scriptArgs, undoRecord, ...ports], 300)],
-    undo: buildUndo(host, undoRecord, RESTORE_SCRIPT, [from ?? '', isOpening ? 'remove' : 'add']),
+    undo: buildRollbackFromUndoRecord(host, undoRecord, RESTORE_SCRIPT, [
+      from ?? '',
+      isOpening ? 'remove' : 'add',
+    ]),
     withinSeconds: 30,
     takes: { p50Seconds: 2, p90Seconds: 15 },
     ...((enable || !isOpening) && { risk: 'interrupts' }),
@@ -161,7 +164,7 @@ const simulateFirewall: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const [backend = '', from = '', ...rest] = script.args
-  const { firewall = {} } = readStepState(simulation, host)
+  const { firewall = {} } = readSimulatedHostState(simulation, host)
   if (script.name === CHECK_SCRIPT_NAME) {
     const answers = ['active', `${rest[0] ?? ''} ${from}`].map(key => (firewall[key] ? 'yes' : 'no'))
     return exit(0, `${backend || 'ufw'} ${answers.join(' ')}\n`)
@@ -171,7 +174,7 @@ const simulateFirewall: CommandSimulator = (line, host, simulation) => {
     ...Object.fromEntries(ports.map(port => [`${port} ${from}`, change === 'add'])),
     ...(enable === 'yes' && { active: true }),
   }
-  const state = editStepState(simulation, host)
+  const state = getMutableSimulatedHostState(simulation, host)
   const before = Object.fromEntries(Object.keys(changes).map(key => [key, firewall[key] ?? false]))
   state.undo = { [note]: { firewall: before }, ...state.undo }
   state.firewall = { ...firewall, ...changes }

@@ -12,7 +12,7 @@ import { readAccountName, readPath } from './paths.ts'
 import {
   scriptOp,
   scriptProbe,
-  parseComparison,
+  parseSameOrOtherOutput,
   parseScriptCall,
   simulateComparison,
   type CommandSimulator,
@@ -100,7 +100,7 @@ export const gitFact: Fact<'same' | 'other'> = {
     "Whether the git checkout at args {path} comes from args {url} and is at args {version}, without changes: 'same' or 'other'; null if nothing is there.",
   scope: 'host',
   probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'url', 'version']),
-  parse: parseComparison,
+  parse: parseSameOrOtherOutput,
 }
 
 function draftGitStep(

@@ -5,9 +5,9 @@ import { requireStringArg } from '../../catalog/os/text.ts'
 import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName } from './paths.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
-import { buildUndo, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
 /** Shell script that creates a Unix group or changes its gid. A newly created group is recorded, so a rollback can delete it. */
 const SET_GROUP_SCRIPT = `name=$1 gid=$2 record=$3
@@ -53,13 +53,15 @@ function draftGroupStep(spec: GroupSpec, { host, slug, read }: HostContext, keyP
     run: [scriptOp(SET_GROUP_SCRIPT, 'runbook-step-group', words, 30)],
     withinSeconds: 5,
     takes,
-    ...(undoRecord !== '' && { undo: buildUndo(host, undoRecord, REMOVE_GROUP_SCRIPT, [name]) }),
+    ...(undoRecord !== '' && {
+      undo: buildRollbackFromUndoRecord(host, undoRecord, REMOVE_GROUP_SCRIPT, [name]),
+    }),
   }
 }
 
 /** Simulates groups. Every simulated user also has a group of the same name. */
 const simulateGroups: CommandSimulator = (line, host, simulation) => {
-  const { groups = {}, users } = readStepState(simulation, host)
+  const { groups = {}, users } = readSimulatedHostState(simulation, host)
   const script = parseScriptCall(line)
   const [program, ...words] = line.argv
   if (program === 'getent' && words[0] === 'group') {
@@ -70,12 +72,12 @@ const simulateGroups: CommandSimulator = (line, host, simulation) => {
   if (program === 'groupdel') {
     const name = words.at(-1) ?? ''
     if (groups[name] === undefined) return exit(6, '', `groupdel: group '${name}' does not exist\n`)
-    Reflect.deleteProperty(editStepState(simulation, host).groups ?? {}, name)
+    Reflect.deleteProperty(getMutableSimulatedHostState(simulation, host).groups ?? {}, name)
     return exit(0)
   }
   if (script?.name !== 'runbook-step-group') return undefined
   const [name = '', gid = '', undoRecord = ''] = script.args
-  const simulated = editStepState(simulation, host)
+  const simulated = getMutableSimulatedHostState(simulation, host)
   if (undoRecord !== '' && (groups[name] ?? users[name]) === undefined)
     simulated.undo = { ...simulated.undo, [undoRecord]: { createdGroup: name } }
   const nextGid = 1000 + Object.keys(groups).length

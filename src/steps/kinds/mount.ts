@@ -9,7 +9,7 @@ import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseMountFlags, parseNfsSettings } from './mountOptions.ts'
 import { MOUNT_SCRIPT } from './mountScript.ts'
 import { readPath } from './paths.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const LIST_MOUNTS_SCRIPT =
@@ -139,7 +139,7 @@ const simulateMounts: CommandSimulator = (line, host, simulation) => {
   const files = simulation.hosts[host]?.files ?? {}
   const table = files['/etc/fstab']?.content ?? ''
   if (script?.name === 'runbook-step-mounts') {
-    const mounted = Object.entries(readStepState(simulation, host).mounts).map(
+    const mounted = Object.entries(readSimulatedHostState(simulation, host).mounts).map(
       ([path, entry]) => `${entry.source} ${path} ${entry.type} ${entry.options ?? 'rw'},relatime 0 0\n`,
     )
     return exit(0, `/dev/sda1 / ext4 rw,relatime 0 0\n${mounted.join('')}# fstab\n${table}# end\n`)
@@ -148,7 +148,7 @@ const simulateMounts: CommandSimulator = (line, host, simulation) => {
   const [path = '', source = '', type = '', options = ''] = script.args
   const others = table.split('\n').filter(entry => entry !== '' && entry.split(/\s+/)[1] !== path)
   const lines = source === '' ? others : [...others, `${source} ${path} ${type} ${options} 0 0`]
-  const { mounts } = editStepState(simulation, host)
+  const { mounts } = getMutableSimulatedHostState(simulation, host)
   const now = mounts[path]
   if (source === '') Reflect.deleteProperty(mounts, path)
   else if (now !== undefined && now.source !== source)

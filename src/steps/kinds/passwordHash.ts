@@ -4,8 +4,13 @@ import type { Check, Json, Op, Value } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { StepError, type KeyPath } from '../errors.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
-import { parseComparison, parseScriptCall, simulateComparison, type CommandSimulator } from './scripts.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
+import {
+  parseSameOrOtherOutput,
+  parseScriptCall,
+  simulateComparison,
+  type CommandSimulator,
+} from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-password'
 const SET_SCRIPT_NAME = 'runbook-step-password-set'
@@ -45,7 +50,7 @@ export const passwordFact: Fact<'same' | 'other'> = {
     argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, requireStringArg(args, 'name')],
     stdin: (getProperty(args, 'hash') ?? '') as unknown as Value,
   }),
-  parse: parseComparison,
+  parse: parseSameOrOtherOutput,
 }
 
 export function draftPasswordHash(
@@ -74,13 +79,13 @@ export const simulatePasswords: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== CHECK_SCRIPT_NAME && script?.name !== SET_SCRIPT_NAME) return undefined
   const [name = ''] = script.args
-  const user = readStepState(simulation, host).users[name]
+  const user = readSimulatedHostState(simulation, host).users[name]
   const digest = createHash('sha256')
     .update(line.stdin ?? '')
     .digest('hex')
   if (script.name === CHECK_SCRIPT_NAME) return simulateComparison(user && (user.password ?? ''), digest)
   if (user === undefined) return exit(1, '', `chpasswd: (user ${name}) pam_chauthtok() failed\n`)
-  const users = editStepState(simulation, host).users
+  const users = getMutableSimulatedHostState(simulation, host).users
   users[name] = { ...user, password: digest }
   return exit(0)
 }

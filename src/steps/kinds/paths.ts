@@ -7,7 +7,7 @@ import { exit } from '../../catalog/os/model.ts'
 import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import type { HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
-import { hasUser, editStepState, readStepState } from './simulatedState.ts'
+import { hasUser, getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { pathShellCheck, existsShellCheck } from './shellChecks.ts'
 import type { ValueReader } from '../language/reader.ts'
 import { parseScriptCall, type CommandSimulator } from './scripts.ts'
@@ -203,7 +203,8 @@ export function buildFileContentCheck(target: FileTarget, content: Value, host: 
 
 export const simulateFileCommands: CommandSimulator = (line, host, simulation) => {
   const files = simulation.hosts[host]?.files ?? {}
-  const ownerOf = (path: string) => (readStepState(simulation, host).owners[path] ?? 'root:root').split(':')
+  const ownerOf = (path: string) =>
+    (readSimulatedHostState(simulation, host).owners[path] ?? 'root:root').split(':')
   const statLine = (asked: string): string | undefined => {
     const path = asked.replace(/\/$/, '')
     const [user = 'root', group = 'root'] = ownerOf(path)
@@ -263,7 +264,7 @@ export const simulateFileCommands: CommandSimulator = (line, host, simulation) =
       name.startsWith(newUser),
     )
     if (newUser !== '' && !isOfPackage && !hasUser(simulation, host, newUser)) return undefined
-    const { owners } = editStepState(simulation, host)
+    const { owners } = getMutableSimulatedHostState(simulation, host)
     owners[path] = `${newUser === '' ? user : newUser}:${newGroup === '' ? group : newGroup}`
     return exit(0)
   }

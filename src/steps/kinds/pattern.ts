@@ -1,7 +1,7 @@
 import type { RE2JS as Pattern } from 're2js'
 import { abbreviateSource } from '../language/data.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
-import { getStepTool } from '../language/interpreters.ts'
+import { getLoadedInterpreter } from '../language/interpreters.ts'
 
 export function compileLinePattern(pattern: string, keyPath: KeyPath): (line: string) => boolean {
   if (/[\r\n]/.test(pattern))
@@ -15,7 +15,7 @@ export function compileLinePattern(pattern: string, keyPath: KeyPath): (line: st
 }
 
 export function compilePattern(pattern: string, keyPath: KeyPath, flags = ''): Pattern {
-  const { RE2JS, RE2JSException } = getStepTool('re2js')
+  const { RE2JS, RE2JSException } = getLoadedInterpreter('re2js')
   try {
     return RE2JS.compile(flags + pattern)
   } catch (error) {

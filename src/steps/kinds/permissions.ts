@@ -7,9 +7,9 @@ import type { Simulation } from '../../twin/simulation.ts'
 import { type HostContext, listGoalArguments, type StepDraft, type StepKind } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { holdsSystemFiles } from './systemFolders.ts'
-import { buildUndo, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 import { scriptCommand, scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /** The mode, owner and group that a step sets. A missing member stays as it is on the host. */
@@ -123,7 +123,7 @@ function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, keyPa
         : { fact: permissionsFact.name, host, args: { path }, is: permissions },
     ],
     run: [scriptOp(SET_SCRIPT, SET_SCRIPT_NAME, [...scriptArgs, undoRecord], spec.recursive ? 1_200 : 30)],
-    undo: buildUndo(host, undoRecord, RESTORE_SCRIPT, [path]),
+    undo: buildRollbackFromUndoRecord(host, undoRecord, RESTORE_SCRIPT, [path]),
     withinSeconds: 5,
     takes: { p50Seconds: 1, p90Seconds: spec.recursive ? 30 : 2 },
   }
@@ -137,7 +137,7 @@ export function setSimulatedPermissions(
   { mode = '', owner = '', group = '' }: Permissions,
   undoRecordName: string,
 ): void {
-  const state = editStepState(simulation, host)
+  const state = getMutableSimulatedHostState(simulation, host)
   const files = simulation.hosts[host]?.files ?? {}
   const path = entry.replace(/\/$/, '')
   const before = state.owners[path] ?? 'root:root'
@@ -172,7 +172,7 @@ const simulatePermissions: CommandSimulator = (line, host, simulation) => {
   }
   if (files[top] === undefined)
     return exit(1, '', `stat: cannot statx '${path}': No such file or directory\n`)
-  const { owners } = readStepState(simulation, host)
+  const { owners } = readSimulatedHostState(simulation, host)
   const lines = [top, ...(isRecursive ? [top, ...below] : [])].map(entry => {
     const ownership = (owners[entry.replace(/\/$/, '')] ?? 'root:root').replace(':', '|')
     return `${entry.endsWith('/') ? 'd' : 'f'}|${files[entry]?.mode ?? ''}|${ownership}\n`

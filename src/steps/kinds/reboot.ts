@@ -12,7 +12,7 @@ import { exit } from '../../catalog/os/model.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { mountFact } from './mount.ts'
 import { writeSimulatedMarker } from '../placing/markerFacts.ts'
-import { editStepState } from './simulatedState.ts'
+import { getMutableSimulatedHostState } from './simulatedState.ts'
 import { sysctlFact } from './sysctl.ts'
 import { systemFact } from './system.ts'
 import { scriptOp, parseScriptCall } from './scripts.ts'
@@ -78,7 +78,7 @@ const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
 
 function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostContext): StepDraft {
   if (trigger === undefined) throw new Error('a reboot needs the name of its notes')
-  const { step: marker, causes: hasOnChange } = trigger
+  const { markerName: marker, hasOnChange } = trigger
   const isUp = { fact: systemUpFact.name, host, is: { up: true } }
   const hasRebooted = [markerAbsentCheck(host, marker), isUp]
   const run: readonly Op[] = [
@@ -152,7 +152,7 @@ const simulateReboot: CommandModel = (line, host, simulation, within) => {
       rebooted.up = true
       for (const path of Object.keys(rebooted.files))
         if (/^\/(run|tmp)\//.test(path)) Reflect.deleteProperty(rebooted.files, path)
-      const state = editStepState(now, host)
+      const state = getMutableSimulatedHostState(now, host)
       state.boots = (state.boots ?? 0) + 1
       for (const [name, unit] of Object.entries(getOsState(now, host).services))
         if (unit.enabled) within?.({ ...line, argv: ['systemctl', 'start', name] })

@@ -1,9 +1,9 @@
-import { deleteMarkerFilesOp, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
+import { buildDeleteMarkerFilesOp, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Change, Op } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 import type { StepDraft, HostContext } from '../stepKind.ts'
 import type { ChangeTrigger } from '../placing/onChange.ts'
-import { afterSuccess, deleteSimulatedMarkers } from '../placing/markerFacts.ts'
+import { whenSimulatedCommandSucceeds, deleteSimulatedMarkers } from '../placing/markerFacts.ts'
 import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
@@ -27,13 +27,13 @@ export function draftRestartStep(
   { host, trigger }: Pick<HostContext, 'host'> & { readonly trigger: ChangeTrigger },
   running: Pick<StepDraft, 'goal' | 'run' | 'withinSeconds'>,
 ): StepDraft {
-  const { step: marker, on: markerHosts } = trigger
+  const { markerName: marker, markerHosts } = trigger
   const otherHosts = markerHosts.filter(markerHost => markerHost !== host)
   const noTriggerPending = markerHosts.map(markerHost => markerAbsentCheck(markerHost, marker))
   const markerLocation = otherHosts.length > 0 ? 'elsewhere' : 'here'
   const restart = (verb: string): readonly Op[] => [
     scriptOp(RESTART_SCRIPT, RESTART_SCRIPT_NAME, [verb, name, markerLocation, marker], 180),
-    ...otherHosts.map(markerHost => deleteMarkerFilesOp(markerHost, marker)),
+    ...otherHosts.map(markerHost => buildDeleteMarkerFilesOp(markerHost, marker)),
   ]
   const undo: Change = { goal: noTriggerPending, run: restart(UNDO_VERBS[state]), withinSeconds: 10 }
   return {
@@ -50,7 +50,11 @@ export const simulateRestart: CommandModel = (line, host, simulation, within) =>
   const script = parseScriptCall(line)
   if (script?.name !== RESTART_SCRIPT_NAME) return undefined
   const [verb = '', name = '', , step = ''] = script.args
-  return afterSuccess(within?.({ ...line, argv: ['systemctl', verb, name] }), simulation, now => {
-    deleteSimulatedMarkers(now, host, step)
-  })
+  return whenSimulatedCommandSucceeds(
+    within?.({ ...line, argv: ['systemctl', verb, name] }),
+    simulation,
+    now => {
+      deleteSimulatedMarkers(now, host, step)
+    },
+  )
 }

@@ -23,7 +23,7 @@ export function scriptProbe(script: string, name: string, argNames: readonly str
 }
 
 /** Parses the output of a script that prints `same`, `other`, or `none` if the compared thing does not exist. */
-export function parseComparison({ code, stdout }: Exit): 'same' | 'other' | null | undefined {
+export function parseSameOrOtherOutput({ code, stdout }: Exit): 'same' | 'other' | null | undefined {
   const output = stdout.trim()
   if (code !== 0) return undefined
   if (output === 'none') return null

@@ -66,7 +66,7 @@ function buildShellCheck(holds: string, known: readonly [string, string], isStat
   return { holds, known, ...(isStatOnly && { quick: true as const }) }
 }
 
-export function commandShellCheck(args: Json | undefined, expected: Json): ShellCheck | undefined {
+export function buildGlobsForCommandResult(args: Json | undefined, expected: Json): ShellCheck | undefined {
   if (!isObject(expected)) return undefined
   const { exit: exitCode, output, ...otherMembers } = expected
   if (typeof exitCode !== 'number' || Object.keys(otherMembers).length > 0) return undefined

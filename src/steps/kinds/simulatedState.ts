@@ -53,7 +53,7 @@ const INITIAL_STATE: SimulatedStepState = {
 }
 
 /** Returns a simulated host's state, or a default. The default is not stored, so that reading never changes the host. */
-export function readStepState(simulation: Simulation, host: string): SimulatedStepState {
+export function readSimulatedHostState(simulation: Simulation, host: string): SimulatedStepState {
   return (
     (simulation.hosts[host]?.state['steps'] as unknown as SimulatedStepState | undefined) ?? INITIAL_STATE
   )
@@ -63,10 +63,10 @@ export function readStepState(simulation: Simulation, host: string): SimulatedSt
 const SYSTEM_USERS = ['bin', 'daemon', 'games', 'mail', 'man', 'nobody', 'sync', 'sys', 'www-data']
 
 export function hasUser(simulation: Simulation, host: string, name: string): boolean {
-  return readStepState(simulation, host).users[name] !== undefined || SYSTEM_USERS.includes(name)
+  return readSimulatedHostState(simulation, host).users[name] !== undefined || SYSTEM_USERS.includes(name)
 }
 
-export function editStepState(simulation: Simulation, host: string): SimulatedStepState {
+export function getMutableSimulatedHostState(simulation: Simulation, host: string): SimulatedStepState {
   const simulatedHost = simulation.hosts[host]
   if (simulatedHost === undefined) throw new Error(`the simulation has no host ${host}`)
   simulatedHost.state['steps'] ??= structuredClone(INITIAL_STATE) as unknown as NonNullable<

@@ -6,7 +6,7 @@ import { requireStringArg } from '../../catalog/os/text.ts'
 import { type StepKind, type StepDraft, listGoalArguments, type HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import type { CommandSimulator } from './scripts.ts'
 
 /** The current value of a kernel parameter, with whitespace collapsed. */
@@ -59,7 +59,9 @@ const simulateSysctl: CommandSimulator = ({ argv }, host, simulation) => {
   const [program, ...words] = argv
   const last = words.at(-1) ?? ''
   if (program === 'cat' && last.startsWith('/proc/sys/')) {
-    const value = readStepState(simulation, host).sysctl[last.slice('/proc/sys/'.length).replaceAll('/', '.')]
+    const value = readSimulatedHostState(simulation, host).sysctl[
+      last.slice('/proc/sys/'.length).replaceAll('/', '.')
+    ]
     return value === undefined
       ? exit(1, '', `cat: ${last}: No such file or directory\n`)
       : exit(0, `${value}\n`)
@@ -70,7 +72,7 @@ const simulateSysctl: CommandSimulator = ({ argv }, host, simulation) => {
     return exit(255, '', `sysctl: cannot open "${last}": No such file or directory\n`)
   for (const line of content.split('\n').filter(text => text !== '')) {
     const [name = '', value = ''] = line.split('=').map(text => text.trim())
-    const { sysctl } = editStepState(simulation, host)
+    const { sysctl } = getMutableSimulatedHostState(simulation, host)
     const procPath = `/proc/sys/${name.replaceAll('.', '/')}`
     if (sysctl[name] === undefined)
       return exit(255, '', `sysctl: cannot stat ${procPath}: No such file or directory\n`)

@@ -6,7 +6,7 @@ import { exit } from '../../catalog/os/model.ts'
 import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-system'
@@ -115,7 +115,7 @@ function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, keyPath:
 const simulateSystemSettings: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const [name = '', value = ''] = script?.args ?? []
-  const { system = {} } = readStepState(simulation, host)
+  const { system = {} } = readSimulatedHostState(simulation, host)
   const key = name === 'module' ? `module ${value}` : name
   if (script?.name === CHECK_SCRIPT_NAME) {
     const now = name === 'hostname' ? getOsState(simulation, host).hostname : system[key]
@@ -125,7 +125,7 @@ const simulateSystemSettings: CommandSimulator = (line, host, simulation) => {
   if (!isModule && script?.name !== SET_SCRIPT_NAME) return undefined
   if (name === 'hostname') getOsState(simulation, host).hostname = value
   const module = line.argv[1] ?? ''
-  editStepState(simulation, host).system = {
+  getMutableSimulatedHostState(simulation, host).system = {
     ...system,
     ...(isModule ? { [`module ${module}`]: module } : { [key]: value }),
   }

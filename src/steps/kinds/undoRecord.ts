@@ -2,7 +2,7 @@ import { digest } from '../../plan/canonical.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Change, HostName, Json } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /**
@@ -38,7 +38,7 @@ export function nameUndoRecord(slug: string, subject: string, wanted: Json): str
 }
 
 /** Builds a step's rollback. `restoreScript` reads the saved state from the folder `$note`, and must exit on failure. */
-export function buildUndo(
+export function buildRollbackFromUndoRecord(
   host: HostName,
   undoRecord: string,
   restoreScript: string,
@@ -55,10 +55,10 @@ export function buildUndo(
 export const simulateUndo: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   const [name = ''] = script?.args ?? []
-  const undoRecord = readStepState(simulation, host).undo?.[name]
+  const undoRecord = readSimulatedHostState(simulation, host).undo?.[name]
   if (script?.name === CHECK_SCRIPT_NAME) return exit(0, undoRecord === undefined ? 'no\n' : 'yes\n')
   if (script?.name !== UNDO_SCRIPT_NAME) return undefined
-  const state = editStepState(simulation, host)
+  const state = getMutableSimulatedHostState(simulation, host)
   const files = simulation.hosts[host]?.files ?? {}
   for (const [path, file] of Object.entries(undoRecord?.files ?? {}))
     if (file === null) Reflect.deleteProperty(files, path)

@@ -7,7 +7,7 @@ import type { FileTarget } from './paths.ts'
 import {
   scriptOp,
   scriptProbe,
-  parseComparison,
+  parseSameOrOtherOutput,
   parseScriptCall,
   simulateComparison,
   type CommandSimulator,
@@ -79,7 +79,7 @@ export const unpackedFact: Fact<'same' | 'other'> = {
     "Whether what is at args {path} is member args {member} of the archive with the digest args {sha256}, unchanged: 'same' or 'other'; null if nothing is there.",
   scope: 'host',
   probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'sha256', 'member']),
-  parse: parseComparison,
+  parse: parseSameOrOtherOutput,
 }
 
 export function validateArchiveMember(name: string, keyPath: KeyPath): string {

@@ -8,7 +8,7 @@ import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authori
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { validateAccountName, readAccountName, readPath } from './paths.ts'
 import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
-import { editStepState, readStepState } from './simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const READ_USER_SCRIPT =
@@ -143,20 +143,20 @@ const simulateUsers: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (line.argv[0] === 'userdel') {
     const name = line.argv[1] ?? ''
-    if (readStepState(simulation, host).users[name] === undefined)
+    if (readSimulatedHostState(simulation, host).users[name] === undefined)
       return exit(6, '', `userdel: user '${name}' does not exist\n`)
-    Reflect.deleteProperty(editStepState(simulation, host).users, name)
+    Reflect.deleteProperty(getMutableSimulatedHostState(simulation, host).users, name)
     return exit(0)
   }
   if (script?.name === 'runbook-step-user') {
     const [name = ''] = script.args
-    const user = readStepState(simulation, host).users[name]
+    const user = readSimulatedHostState(simulation, host).users[name]
     if (user === undefined) return exit(0, 'none\n')
     const passwdLine = `${name}:x:${user.uid}:${user.uid}::${user.home}:${user.shell}`
     return exit(0, `${passwdLine}\n${user.groups.join(' ')}\n`)
   }
   if (script?.name === 'runbook-step-account') {
-    const user = readStepState(simulation, host).users[script.args[0] ?? '']
+    const user = readSimulatedHostState(simulation, host).users[script.args[0] ?? '']
     const fields = `x:${user?.uid}:${user?.uid}:${user?.comment ?? ''}:${user?.home}:${user?.shell}`
     return exit(0, user === undefined ? 'none\n' : `${script.args[0]}:${fields}\n${user.group}\n`)
   }
@@ -169,11 +169,11 @@ const simulateUsers: CommandSimulator = (line, host, simulation) => {
   if (!isAdd && program !== 'usermod') return undefined
   const words = isScript ? script.args : rest
   const name = (isScript ? words[0] : words.at(-1)) ?? ''
-  const before = readStepState(simulation, host).users[name]
+  const before = readSimulatedHostState(simulation, host).users[name]
   if (isUserCommand && before !== undefined) return exit(9, '', `${program}: user '${name}' already exists\n`)
   if (isAdd && before !== undefined) return exit(0)
   if (!isAdd && before === undefined) return exit(6, '', `usermod: user '${name}' does not exist\n`)
-  const { users } = editStepState(simulation, host)
+  const { users } = getMutableSimulatedHostState(simulation, host)
   const option = (flag: string): string | undefined =>
     words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined
   const uid = 999 + Object.keys(users).length

@@ -19,18 +19,18 @@ import {
 } from './deferredExpressions.ts'
 import { HOST_TYPES, MACHINE_TYPES, type Scope } from './scope.ts'
 import { registerFunctions } from './functions.ts'
-import { getStepTool } from './interpreters.ts'
+import { getLoadedInterpreter } from './interpreters.ts'
 
 /** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
 export interface ExpressionLanguage {
   typeOf(source: string): string
   /** The evaluator for use inside a `forEach` loop, where the variable `item` is defined too. */
-  readonly looped: ExpressionLanguage
+  readonly withItemVariable: ExpressionLanguage
   listVarNames(source: string): readonly string[]
   /** Evaluates a CEL expression. @throws StepError if it is invalid, UndecidedError if it needs a fact that is not known yet */
   evaluate(source: string, scope: Scope, lookUpLocal?: (name: string) => Data | undefined): unknown
   /** Returns the condition and its inputs if it can be evaluated only during the run, else undefined. */
-  later(source: string, scope: Scope): DeferredCondition | undefined
+  deferConditionToRunTime(source: string, scope: Scope): DeferredCondition | undefined
 }
 
 export const MAX_EXPRESSION_CHARS = 2_000
@@ -103,7 +103,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
       if (problem !== undefined) throw new StepError('RB0904', [], problem, help)
       return type
     },
-    get looped() {
+    get withItemVariable() {
       return (looped ??= hasItem ? this : buildLanguage(declarations, true))
     },
     listVarNames: source => parsed(source).varNames,
@@ -139,7 +139,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
         )
       }
     },
-    later(source, scope) {
+    deferConditionToRunTime(source, scope) {
       const expression = parseAndCheckInputs(source, scope)
       return findRuntimeInputs(expression, scope).size === 0
         ? undefined
@@ -253,7 +253,7 @@ function inferVariableTypes(varSets: readonly DataMap[]): CelTypes {
 type CelTypes = { readonly [name: string]: string }
 
 function createCelEnvironment({ vars, facts, hasLocals }: Declarations, hasItem: boolean): Environment {
-  const { Environment } = getStepTool('cel')
+  const { Environment } = getLoadedInterpreter('cel')
   const environment = new Environment({
     enableOptionalTypes: true,
     homogeneousAggregateLiterals: false,
@@ -285,7 +285,7 @@ function createCelEnvironment({ vars, facts, hasLocals }: Declarations, hasItem:
 }
 
 function matchesPattern(text: string, pattern: string): boolean {
-  const { RE2JS, RE2JSException, RE2JSSyntaxException } = getStepTool('re2js')
+  const { RE2JS, RE2JSException, RE2JSSyntaxException } = getLoadedInterpreter('re2js')
   try {
     return RE2JS.compile(pattern).matcher(text).find()
   } catch (error) {

@@ -14,7 +14,7 @@ import {
   printValue,
   printYaml,
 } from './functionValues.ts'
-import { getStepTool } from './interpreters.ts'
+import { getLoadedInterpreter } from './interpreters.ts'
 import { replaceAllMatches } from '../kinds/replaceText.ts'
 
 const MAX_RANGE = 10_000
@@ -49,7 +49,7 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
   'endLines(string, int): string': (text: string, count: bigint) =>
     text + missingTrailingNewlines(text, Number(count)),
   'findMatch(string, string): dyn': (text: string, pattern: string) => {
-    const matcher = getStepTool('re2js').RE2JS.compile(pattern).matcher(text)
+    const matcher = getLoadedInterpreter('re2js').RE2JS.compile(pattern).matcher(text)
     return matcher.find() ? matcher.group() : null
   },
   'findMatches(string, string): list<string>': findMatches,
@@ -124,12 +124,17 @@ function foldCase(value: unknown): unknown {
 /** Replaces every match of an RE2 pattern. The replacement may name groups as `\1` or `\g<1>`. */
 function replaceMatches(text: string, pattern: string, replacement: string): string {
   const escapeSyntax = /\\(?:g<(\d+)>|(\d)|([nt\\]))/g
-  return replaceAllMatches(text, getStepTool('re2js').RE2JS.compile(pattern), replacement, escapeSyntax)
+  return replaceAllMatches(
+    text,
+    getLoadedInterpreter('re2js').RE2JS.compile(pattern),
+    replacement,
+    escapeSyntax,
+  )
 }
 
 /** Returns every match of an RE2 pattern, or the text of its group if it has one. */
 function findMatches(text: string, pattern: string): string[] {
-  const matcher = getStepTool('re2js').RE2JS.compile(pattern).matcher(text)
+  const matcher = getLoadedInterpreter('re2js').RE2JS.compile(pattern).matcher(text)
   if (matcher.groupCount() > 1) throw new Error(`the pattern '${pattern}' may have one group at most`)
   const matches: string[] = []
   while (matcher.find()) matches.push(matcher.group(matcher.groupCount()) ?? '')

@@ -22,7 +22,7 @@ export async function loadStepTools(): Promise<void> {
 }
 
 /** Loads the interpreters that a playbook needs. Await this before checking or compiling a playbook with `steps`. */
-export async function loadToolsFor({ steps = [], vars, hostVars }: Topology): Promise<void> {
+export async function loadInterpretersForPlaybook({ steps = [], vars, hostVars }: Topology): Promise<void> {
   const specs = [...listGroupEntries(steps), ...listStepEntries(steps)].map(({ spec }) => spec)
   const needsCel = specs.some(hasExpression) || JSON.stringify([vars, hostVars]).includes('${{')
   const needsLiquid = specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template'))
@@ -56,7 +56,7 @@ export function hasStepTools(): boolean {
   return loaded !== undefined
 }
 
-export function getStepTool<Name extends keyof StepTools>(name: Name): StepTools[Name] {
+export function getLoadedInterpreter<Name extends keyof StepTools>(name: Name): StepTools[Name] {
   const tool = loaded?.[name]
   if (tool === undefined) throw new Error(`the interpreter ${name} has not been loaded`)
   return tool

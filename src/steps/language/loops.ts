@@ -77,14 +77,14 @@ function enterIncludedFile(entry: StepEntry, frame: LoopFrame, loopContext: Loop
   const name = buildLoopStepName(entry, frame)
   const scopes = new Map<HostName, Scope>()
   for (const [host, scope] of frame.scopes) {
-    const read = createValueReader(selectLanguage(scope, loopContext.language), scope)
+    const read = createValueReader(selectExpressionLanguage(scope, loopContext.language), scope)
     const open = [...(scope.open ?? [])]
     const later = [...(scope.later ?? [])]
     try {
       const holds = [...groupsInSameFile(groups), spec].every(({ when }) => {
         if (when === undefined) return true
         try {
-          const deferred = read.later(when, ['when'])
+          const deferred = read.deferConditionToRunTime(when, ['when'])
           return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
         } catch (error) {
           if (!(error instanceof UndecidedError)) throw error
@@ -178,16 +178,19 @@ function mayStepApplyBeforeLooping(
   { language }: LoopContext,
 ): boolean {
   if (when === undefined || mentionsItem(when)) return true
-  const read = createValueReader(selectLanguage(scope, language), scope)
-  return read.later(when, ['when']) !== undefined || read.condition(when, ['when'])
+  const read = createValueReader(selectExpressionLanguage(scope, language), scope)
+  return read.deferConditionToRunTime(when, ['when']) !== undefined || read.condition(when, ['when'])
 }
 
 /** Picks the expression evaluator for a step. It defines `item` only in a loop, and skips type checks in an included file. */
-export function selectLanguage(scope: Scope, playbookLanguage: ExpressionLanguage): ExpressionLanguage {
+export function selectExpressionLanguage(
+  scope: Scope,
+  playbookLanguage: ExpressionLanguage,
+): ExpressionLanguage {
   const isInIncludedFile = scope.pathOf !== undefined
   const isInLoop = scope.item !== undefined || scope.itemsOf !== undefined
   const language = isInIncludedFile ? getUntypedLanguage() : playbookLanguage
-  return isInLoop ? language.looped : language
+  return isInLoop ? language.withItemVariable : language
 }
 
 export function mentionsItem(text: string): boolean {
@@ -206,7 +209,7 @@ function evaluateLoopItems(
   scope: Scope,
   { language }: LoopContext,
 ): readonly { readonly item: Data; readonly itemKey: string | number }[] {
-  const read = createValueReader(selectLanguage(scope, language), scope)
+  const read = createValueReader(selectExpressionLanguage(scope, language), scope)
   const list = evaluateExpressionsDeep(forEach, read, ['forEach'])
   if (isList(list)) return list.map((item, itemKey) => ({ item, itemKey }))
   if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, itemKey: key }))
@@ -238,7 +241,7 @@ function findSourcePathOfLoopItem(
 function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
   const { item = null } = scope
   if (mentionsItem(spec.name))
-    return createValueReader(selectLanguage(scope, language), scope).text(spec.name, ['name'])
+    return createValueReader(selectExpressionLanguage(scope, language), scope).text(spec.name, ['name'])
   const label = isMap(item) ? (item['name'] ?? item['key'] ?? item['path']) : item
   if (typeof label === 'string' || typeof label === 'number' || typeof label === 'boolean')
     return String(label)

@@ -135,13 +135,13 @@ function buildFactQuery(
       return new StepError('RB0904', path, message, 'let the command itself find out', path)
     }
     if (!(error instanceof StepError)) throw error
-    const where = error.where ?? [...path, ...error.path]
+    const where = error.variablePath ?? [...path, ...error.path]
     return new StepError(error.code, where, error.message, error.help, where)
   }
 }
 
 /** Returns the fact queries needed for planning. Secret facts and facts with `after` are read at run time instead. */
-export function listPlanTimeQueries(topology: Topology, hosts: readonly HostName[]): readonly FactRef[] {
+export function listPlanTimeFactQueries(topology: Topology, hosts: readonly HostName[]): readonly FactRef[] {
   if (topology.facts === undefined) return []
   return [...listFactQueries(topology).values()].flatMap(queryByHost =>
     hosts.flatMap(host => {

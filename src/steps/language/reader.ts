@@ -75,7 +75,7 @@ export interface ValueReader {
   plain(value: Data, path: KeyPath): Data
   condition(source: string, path: KeyPath): boolean
   /** Prepares a `when` condition for evaluation during the run. Returns undefined if it can be evaluated now. */
-  later(source: string, path: KeyPath): DeferredCondition | undefined
+  deferConditionToRunTime(source: string, path: KeyPath): DeferredCondition | undefined
   /** Stand-ins for the `machine` variables. Set only when a step is displayed without querying its host. */
   readonly unseen?: { readonly [name: string]: DeferredValue }
 }
@@ -159,7 +159,8 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
         `'${abbreviateSource(source)}' is no condition: it gives neither true nor false`,
       )
     },
-    later: (source, path) => withErrorPath(path, () => language.later(source, scope)),
+    deferConditionToRunTime: (source, path) =>
+      withErrorPath(path, () => language.deferConditionToRunTime(source, scope)),
   }
 }
 
@@ -212,7 +213,7 @@ export function withErrorPath<T>(path: KeyPath, compute: () => T): T {
     return compute()
   } catch (error) {
     if (error instanceof StepError && error.path.length === 0)
-      throw new StepError(error.code, path, error.message, error.help, error.where)
+      throw new StepError(error.code, path, error.message, error.help, error.variablePath)
     throw error
   }
 }

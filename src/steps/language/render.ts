@@ -13,7 +13,7 @@ import {
 import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import type { Scope } from './scope.ts'
 import { evaluateInTemplate } from './expression.ts'
-import { getStepTool } from './interpreters.ts'
+import { getLoadedInterpreter } from './interpreters.ts'
 import { EVALUATOR, registerTags, type TagEvaluator } from './templateTags.ts'
 
 const MAX_TEMPLATE_BYTES = 4_000_000
@@ -89,7 +89,7 @@ function containsMap(value: unknown): boolean {
  * Liquid's `lenientIf` option is not used, because it would also allow undefined variables in conditions.
  */
 function allowUndefinedBeforeDefaultFilter(templates: readonly Template[]): void {
-  const { toValueSync, Value } = getStepTool('liquid')
+  const { toValueSync, Value } = getLoadedInterpreter('liquid')
   for (const template of templates) {
     for (const value of template.arguments?.() ?? [])
       if (value instanceof Value && value.filters[0]?.name === 'default')
@@ -104,7 +104,7 @@ let engine: Liquid | undefined
 /** Returns the shared Liquid engine, which is strict, has time and memory limits, and cannot read files. */
 function getLiquidEngine(): Liquid {
   if (engine !== undefined) return engine
-  const { Liquid } = getStepTool('liquid')
+  const { Liquid } = getLoadedInterpreter('liquid')
   const created = new Liquid({
     strictVariables: true,
     strictFilters: true,
@@ -200,11 +200,12 @@ export function renderTemplate(
 }
 
 function toTemplateError(error: unknown, file: string, path: KeyPath): Error {
-  const liquidError = error instanceof getStepTool('liquid').LiquidError ? error : undefined
+  const liquidError = error instanceof getLoadedInterpreter('liquid').LiquidError ? error : undefined
   const cause = liquidError === undefined ? error : liquidError.originalError
   if (cause instanceof UndecidedError) return cause
   const message = `template '${file}': ${firstLine(error)}`
-  if (cause instanceof StepError) return new StepError(cause.code, path, message, cause.help, cause.where)
+  if (cause instanceof StepError)
+    return new StepError(cause.code, path, message, cause.help, cause.variablePath)
   if (liquidError !== undefined && cause instanceof UnprintableError) {
     const tag = abbreviateSource(liquidError.token.getText())
     const help = 'print one field, as in {{ host.name }}, or the whole map as JSON, as in {{ host | json }}'

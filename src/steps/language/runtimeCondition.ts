@@ -41,7 +41,7 @@ export const conditionFact: Fact = {
     const conditions = JSON.parse(stdout) as readonly DeferredCondition[]
     return conditions.every(({ when, seen: inputs }) => {
       const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
-      const holds = getUntypedLanguage().looped.evaluate(when, {
+      const holds = getUntypedLanguage().withItemVariable.evaluate(when, {
         ...emptyScope,
         ...inputs,
       } as unknown as Scope)

@@ -86,13 +86,13 @@ class Placeholders {
     return {
       typeOf: source => language.typeOf(source),
       listVarNames: source => language.listVarNames(source),
-      later: (source, scope) => language.later(source, scope),
-      looped: language,
+      deferConditionToRunTime: (source, scope) => language.deferConditionToRunTime(source, scope),
+      withItemVariable: language,
       evaluate: (source, scope) => {
         try {
           return language.evaluate(source, scope)
         } catch (error) {
-          if (error instanceof UndecidedError) return this.mark(source.trim(), error.ask)
+          if (error instanceof UndecidedError) return this.mark(source.trim(), error.missingQuery)
           throw error
         }
       },

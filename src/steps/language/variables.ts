@@ -96,7 +96,7 @@ class VariableResolver {
       if (value !== null) this.#resolved.set(name, this.#evaluateDeep(value, [], chain))
     } catch (error) {
       if (!(error instanceof StepError || error instanceof UndecidedError)) throw error
-      const needsLocation = error instanceof StepError && error.where === undefined
+      const needsLocation = error instanceof StepError && error.variablePath === undefined
       const where = needsLocation ? [...this.#pathOf(name), ...error.path] : undefined
       this.#failed.set(
         name,

@@ -1,6 +1,6 @@
 import {
-  deleteMarkerFilesOp,
-  writeMarkerFilesOp,
+  buildDeleteMarkerFilesOp,
+  buildWriteMarkerFilesOp,
   markerAbsentCheck,
   type MarkerName,
   markerPresentCheck,
@@ -16,7 +16,7 @@ import {
 } from '../../catalog/loadBalancer/drain.ts'
 import type { HostContext } from '../stepKind.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { serverStateCheck, setServerState } from './haproxyDrain.ts'
+import { serverStateCheck, buildSetServerStateOp } from './haproxyDrain.ts'
 import { buildCommand } from '../kinds/command.ts'
 import type { StepEntry } from '../entries.ts'
 import type { ExpandedEntry } from '../expand.ts'
@@ -191,9 +191,9 @@ function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): St
     ...buildCommonFields(target, 'out', `Take ${host} out of ${describeBalancer(target)}`),
     goal: isOut,
     run: [
-      writeMarkerFilesOp('out', [undrainMarker]),
+      buildWriteMarkerFilesOp('out', [undrainMarker]),
       ...out,
-      ...(mark === undefined ? [] : [writeMarkerFilesOp('out', [mark])]),
+      ...(mark === undefined ? [] : [buildWriteMarkerFilesOp('out', [mark])]),
     ],
     leaves: [markerPresentCheck(host, undrainMarker)],
     // Drain the host only if some step in the group has an unmet goal. If a step has no goal, always drain.
@@ -212,8 +212,8 @@ function buildUndrainStep(target: DrainTarget): Step {
     goal: [markerAbsentCheck(host, undrainMarker)],
     run: [
       ...back,
-      ...(mark === undefined ? [] : [deleteMarkerFilesOp(host, mark)]),
-      deleteMarkerFilesOp(host, undrainMarker),
+      ...(mark === undefined ? [] : [buildDeleteMarkerFilesOp(host, mark)]),
+      buildDeleteMarkerFilesOp(host, undrainMarker),
     ],
     withinSeconds: 10,
   }
@@ -270,9 +270,9 @@ function buildDrainCommands(target: DrainTarget): DrainCommands {
   if (haproxy !== undefined) {
     const member = { backend: haproxy, server: host, address: topology.hosts[host]?.address ?? host }
     return {
-      out: on.map(balancer => setServerState(balancer, 'drain', member)),
+      out: on.map(balancer => buildSetServerStateOp(balancer, 'drain', member)),
       back: [
-        ...on.map(balancer => setServerState(balancer, 'ready', member)),
+        ...on.map(balancer => buildSetServerStateOp(balancer, 'ready', member)),
         { await: on.map(balancer => serverStateCheck(balancer, member, { up: true })), withinSeconds: 300 },
       ],
       isOut: on.map(balancer => serverStateCheck(balancer, member, { out: true })),

@@ -2,7 +2,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { editStepState, readStepState } from '../kinds/simulatedState.ts'
+import { getMutableSimulatedHostState, readSimulatedHostState } from '../kinds/simulatedState.ts'
 import { scriptCommand, scriptProbe, parseScriptCall } from '../kinds/scripts.ts'
 
 /** Identifies a server in a backend of an external HAProxy, by its name or its address. */
@@ -77,7 +77,7 @@ export function serverStateCheck(
   return { fact: balancerFact.name, host: balancerHost, args: { ...member }, is: expectedState }
 }
 
-export function setServerState(
+export function buildSetServerStateOp(
   balancerHost: HostName,
   state: 'drain' | 'ready',
   { backend, server, address }: BackendMember,
@@ -91,12 +91,12 @@ export const simulateExternalHaproxy: CommandModel = (line, host, simulation) =>
   const script = parseScriptCall(line)
   if (script?.name === STATE_SCRIPT_NAME) {
     const [backend = '', server = ''] = script.args
-    const isOut = readStepState(simulation, host).drained?.includes(`${backend}/${server}`) === true
+    const isOut = readSimulatedHostState(simulation, host).drained?.includes(`${backend}/${server}`) === true
     return exit(0, `${server} 2 ${isOut ? '8' : '0'}\nend\n`)
   }
   if (script?.name !== SET_STATE_SCRIPT_NAME) return undefined
   const [state, backend = '', server = ''] = script.args
-  const simulated = editStepState(simulation, host)
+  const simulated = getMutableSimulatedHostState(simulation, host)
   const others = (simulated.drained ?? []).filter(entry => entry !== `${backend}/${server}`)
   simulated.drained = state === 'drain' ? [...others, `${backend}/${server}`].sort() : others
   return exit(0)

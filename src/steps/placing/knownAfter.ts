@@ -5,7 +5,7 @@ import type { FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ProductSteps } from '../../catalog/product.ts'
 import { listFactQueries } from '../language/playbookFacts.ts'
-import { listStepEntries, listGroupEntries, isReferredToAs } from '../entries.ts'
+import { listStepEntries, listGroupEntries, matchesNameVisibleFrom } from '../entries.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { StepError } from '../errors.ts'
 import { stepFinding } from '../pages.ts'
@@ -107,7 +107,7 @@ function findStepsByNameProductOrKind(
   products: readonly ProductSteps[],
 ): readonly Step[] {
   const matching = expanded
-    .filter(entry => isReferredToAs(entry, name, { groups: [] }))
+    .filter(entry => matchesNameVisibleFrom(entry, name, { groups: [] }))
     .flatMap(({ steps }) => steps)
   if (matching.length > 0) return matching
   return (

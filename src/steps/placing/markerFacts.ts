@@ -98,7 +98,7 @@ export function deleteSimulatedMarkers(simulation: Simulation, host: string, mar
 }
 
 /** Calls `onSuccess` when a simulated command exits with 0, either now or when it finishes later. */
-export function afterSuccess(
+export function whenSimulatedCommandSucceeds(
   result: Exit | PendingCommand | undefined,
   simulation: Simulation,
   onSuccess: (simulation: Simulation) => void,
@@ -133,7 +133,7 @@ export const simulateMarkerCommands: CommandModel = (line, host, simulation, wit
       deleteSimulatedMarkers(simulation, host, first)
       return exit(0)
     case RUN_AND_CLEAR_SCRIPT_NAME:
-      return afterSuccess(within?.({ ...line, argv: [second, ...rest] }), simulation, now => {
+      return whenSimulatedCommandSucceeds(within?.({ ...line, argv: [second, ...rest] }), simulation, now => {
         deleteSimulatedMarkers(now, host, first)
       })
     default:

@@ -1,9 +1,9 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { writeMarkerFilesOp, type MarkerName, markerPresentCheck } from '../../plan/markers.ts'
+import { buildWriteMarkerFilesOp, type MarkerName, markerPresentCheck } from '../../plan/markers.ts'
 import type { Change, Check, HostName, Op, Step } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
-import { type StepEntry, isReferredToAs, listActions } from '../entries.ts'
+import { type StepEntry, matchesNameVisibleFrom, listActions } from '../entries.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
@@ -11,16 +11,16 @@ import { VALIDATE_SCRIPT_NAME } from '../kinds/validatedWrite.ts'
 
 /** Where to find the marker files that record an `onChange` handler as pending on one host. */
 export interface ChangeTrigger {
-  readonly step: MarkerName
+  readonly markerName: MarkerName
   /** The hosts that hold the files marking the `onChange` step as pending: its own host, or else those of its triggering steps. */
-  readonly on: readonly HostName[]
+  readonly markerHosts: readonly HostName[]
   /** False for a reboot without `onChange`, which runs only when the operating system asks for it. */
-  readonly causes: boolean
+  readonly hasOnChange: boolean
 }
 
 const PASSIVE_KINDS: readonly string[] = ['waitFor', 'pause']
 
-export function findChangeTrigger(
+export function buildChangeTrigger(
   entry: StepEntry,
   { host, slug }: { readonly host: HostName; readonly slug: string },
   entries: readonly StepEntry[],
@@ -32,9 +32,9 @@ export function findChangeTrigger(
     listHostsThatTriggerHandler(triggeringEntry, entry, host),
   )
   return {
-    step: buildMarkerName(entry, slug, host, playbookName),
-    on: [...new Set(markerHosts)].sort(),
-    causes: hasOnChange,
+    markerName: buildMarkerName(entry, slug, host, playbookName),
+    markerHosts: [...new Set(markerHosts)].sort(),
+    hasOnChange,
   }
 }
 
@@ -64,7 +64,8 @@ function findTriggeringSteps<Entry extends StepEntry>(
   const earlierPaths = [...paths].slice(0, [...paths].indexOf(path.join()))
   return entries.filter(
     other =>
-      earlierPaths.includes(other.path.join()) && onChange.some(name => isReferredToAs(other, name, handler)),
+      earlierPaths.includes(other.path.join()) &&
+      onChange.some(name => matchesNameVisibleFrom(other, name, handler)),
   )
 }
 
@@ -115,7 +116,7 @@ export function addTriggerMarkers(
 
 function markHandlersPendingBeforeStep(step: Step, slug: string, markerNames: readonly MarkerName[]): Step {
   if (markerNames.length === 0) return step
-  const writeMarkersOp = writeMarkerFilesOp(slug, markerNames)
+  const writeMarkersOp = buildWriteMarkerFilesOp(slug, markerNames)
   const pendingChecks: readonly Check[] = markerNames.map(name => markerPresentCheck(step.host, name))
   const { undo } = step
   return {
@@ -167,10 +168,10 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
   for (const [i, name] of spec.onChange.entries()) {
     const report = (message: string, help: string) =>
       findings.push(stepFinding('RB0917', [...path, 'onChange', i], message, help))
-    const causes = earlier.filter(other => isReferredToAs(other, name, entry))
+    const causes = earlier.filter(other => matchesNameVisibleFrom(other, name, entry))
     const [triggeringEntry] = causes
     if (triggeringEntry === undefined) {
-      const isLater = entries.some(other => isReferredToAs(other, name, entry))
+      const isLater = entries.some(other => matchesNameVisibleFrom(other, name, entry))
       const earlierNames = earlier.flatMap(other => [other.spec, ...other.groups]).map(step => step.name)
       const help = isLater
         ? 'what follows a change stands after it in the list'

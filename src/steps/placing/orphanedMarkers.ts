@@ -1,6 +1,6 @@
 import { lookUpAnswer, factQuery, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { deleteMarkerFilesOp, markerAbsentCheck } from '../../plan/markers.ts'
+import { buildDeleteMarkerFilesOp, markerAbsentCheck } from '../../plan/markers.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries } from '../entries.ts'
@@ -9,7 +9,10 @@ import { type PendingMarkers, allMarkersFact, leftoverMarkersFact } from './mark
 import { stepFinding } from '../pages.ts'
 
 /** Returns a query per host for the `onChange` steps that an earlier run triggered but did not run. */
-export function listMarkerQueries({ name, steps = [] }: Topology): readonly TypedQuery<PendingMarkers>[] {
+export function listPendingHandlerQueries({
+  name,
+  steps = [],
+}: Topology): readonly TypedQuery<PendingMarkers>[] {
   const usesOnChange = listStepEntries(steps).some(({ spec }) => spec.onChange !== undefined)
   const hosts = new Set(steps.flatMap(({ hosts }) => hosts))
   return [...hosts]
@@ -21,10 +24,10 @@ function findOrphanedMarkers(
   topology: Topology,
   facts: Facts,
 ): readonly { readonly host: HostName; readonly step: string; readonly run: string }[] {
-  const queries = listMarkerQueries(topology)
+  const queries = listPendingHandlerQueries(topology)
   if (queries.length === 0) return []
   const expectedMarkers = new Set(
-    expandSteps(topology, facts).made.flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
+    expandSteps(topology, facts).selectedEntries.flatMap(({ slug, spec: { hosts, onChange, drain } }) =>
       onChange === undefined && drain === undefined
         ? []
         : hosts.flatMap(host => ['', '+boot'].map(end => `${slug}@${host}${end}`)),
@@ -57,7 +60,7 @@ export function buildMarkerCleanupSteps(topology: Topology, facts: Facts): reado
       requires: [],
       during: [],
       goal: [markerAbsentCheck(host, markerName)],
-      run: [deleteMarkerFilesOp(host, markerName)],
+      run: [buildDeleteMarkerFilesOp(host, markerName)],
       withinSeconds: 5,
       takes: { p50Seconds: 1, p90Seconds: 1 },
       risk: 'none',

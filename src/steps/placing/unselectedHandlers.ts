@@ -1,16 +1,16 @@
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ChangeHandler } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listMarkerQueries } from './orphanedMarkers.ts'
+import { listPendingHandlerQueries } from './orphanedMarkers.ts'
 import { expandSteps } from '../expand.ts'
 import { buildMarkerName } from './onChange.ts'
 
 /** Lists the `onChange` handlers that `--only` excludes, each with the run that triggered it if it is already pending. */
 export function listUnselectedHandlers(topology: Topology, facts: Facts): readonly ChangeHandler[] {
   const runIdByMarker = new Map(
-    listMarkerQueries(topology).flatMap(query => Object.entries(lookUpAnswer(query, facts) ?? {})),
+    listPendingHandlerQueries(topology).flatMap(query => Object.entries(lookUpAnswer(query, facts) ?? {})),
   )
-  return expandSteps(topology, facts).others.flatMap(entry =>
+  return expandSteps(topology, facts).unselectedEntries.flatMap(entry =>
     entry.spec.onChange === undefined
       ? []
       : entry.steps.map(({ host }) => {

@@ -3,7 +3,7 @@ import {
   listExactNames,
   pairRepositories,
   type RepositoryPair,
-  isTagExcepted,
+  isTagExcludedFromCopy,
 } from '../../catalog/migrate/names.ts'
 import {
   type CopyResult,
@@ -147,7 +147,7 @@ async function copyAllImages(
       for await (const tag of target.tags(names.target)) targetTags.add(tag)
       for await (const reference of source.tags(names.source)) {
         const mayExistInTarget = targetTags.delete(reference)
-        if (!isTagExcepted(names, reference, request)) yield { names, reference, mayExistInTarget }
+        if (!isTagExcludedFromCopy(names, reference, request)) yield { names, reference, mayExistInTarget }
       }
       for (const tag of targetTags)
         if (targetOnlyTags.length < MAX_LISTED_EXTRA_TAGS) targetOnlyTags.push(`${names.target}:${tag}`)

@@ -55,7 +55,7 @@ async function detectReadOnlyMode(
 ): Promise<Mode | 'down' | RegistryError> {
   try {
     const takesPushes = await withRegistry(replica, { ...options, maxConnections: 1, waitMs: 0 }, client =>
-      client.takesPushes(repository),
+      client.acceptsPushes(repository),
     )
     return takesPushes ? 'writable' : 'read-only'
   } catch (error) {

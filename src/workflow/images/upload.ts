@@ -13,7 +13,7 @@ const OCTET_STREAM = { 'content-type': 'application/octet-stream' }
 /** @see https://github.com/opencontainers/distribution-spec/blob/main/spec.md#pushing-blobs */
 export interface UploadApi {
   /** Tests whether the registry accepts pushes by starting an upload and cancelling it. */
-  readonly takesPushes: (repository: string) => Promise<boolean>
+  readonly acceptsPushes: (repository: string) => Promise<boolean>
   /** Mounts a blob from another repository. Returns false if the blob must be uploaded instead. */
   readonly mount: (repository: string, digest: string, from: string) => Promise<boolean>
   /** Uploads a blob, which the registry verifies against the digest. */
@@ -58,7 +58,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
     await discardBody(request(session.purpose, call, [201]))
   }
   return {
-    async takesPushes(repository) {
+    async acceptsPushes(repository) {
       try {
         await cancelUpload(await startUpload(repository))
         return true

@@ -30,7 +30,7 @@ export function requireDtr({ file, topology }: ValidPlaybook): DtrTopology {
  * @returns also the images that swarm services reference by digest, if a manager could list them
  * @throws Quit if a safety rule fails, for example because clients already push to the new registry
  */
-export async function accessDtr(
+export async function loadDtrAccess(
   playbook: ValidPlaybook,
   products: readonly Product[],
   io: Io,
@@ -62,7 +62,7 @@ const createFactReader = (facts: Facts) => (ref: Parameters<typeof factKey>[0]) 
   Promise.resolve(facts.get(factKey(ref)))
 
 /** Resolves the credentials and files of a registry without contacting any host. */
-export async function accessRegistry(
+export async function loadRegistryAccess(
   registry: ImageRegistry,
   { topology, folder }: ValidPlaybook,
   io: Io,

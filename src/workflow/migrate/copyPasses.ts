@@ -6,7 +6,7 @@ import { exits, Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { exitNow, handleInterrupts } from '../terminal/signals.ts'
 import { quitOnRegistryError } from './access.ts'
-import { formatComparison, formatCopyResult } from './copyText.ts'
+import { formatRegistryComparison, formatCopyResult } from './copyText.ts'
 import type { UnmigratedData } from './leftBehind.ts'
 import { confirmAction } from './options.ts'
 
@@ -36,7 +36,7 @@ export async function compareAndCopy(
   const print = args.json ? io.err : io.out
   const { quietSeconds, ...singlePass } = request
   let result = await runPassWithProgress(singlePass, { look: true, parallel: args.parallel }, io)
-  print(formatComparison(result, names) + unmigrated.text)
+  print(formatRegistryComparison(result, names) + unmigrated.text)
   if (!args.dryRun && (result.copied > 0 || quietSeconds !== undefined)) {
     if (!args.yes) await confirmAction(`Copy ${pluralize(result.copied, 'image')} to ${names.into}`, io)
     if (quietSeconds !== undefined) {

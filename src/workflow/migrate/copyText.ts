@@ -7,7 +7,7 @@ import { pluralize } from '../../views/layout.ts'
 const MAX_NAMES_SHOWN = 12
 
 /** Summarizes the comparison of two registries before anything is copied. */
-export function formatComparison(
+export function formatRegistryComparison(
   { repositories, images, same: identicalCount, copied, broken, others: onlyInTarget, failed }: CopyResult,
   names: { readonly from: string; readonly into: string },
 ): string {

@@ -1,7 +1,7 @@
 import type { Handover } from '../../catalog/migrate/handover.ts'
 import type { Selection } from '../../catalog/migrate/names.ts'
 import { productsForHandover, productsForOpenRegistryCutover } from '../../catalog/migrate/products.ts'
-import { buildRegistryEndpoint, memberEndpoints } from '../../catalog/migrate/registries.ts'
+import { buildRegistryEndpoint, mapRegistryHostsToEndpoints } from '../../catalog/migrate/registries.ts'
 import type { Product } from '../../catalog/product.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../reach/load.ts'
@@ -105,6 +105,6 @@ async function loadPlaybookDestination(
     target: buildRegistryEndpoint(registryTopology, spec),
     selection,
     openRegistry: { registryTopology, spec },
-    ...(selection.map === undefined && { servers: memberEndpoints(registryTopology, spec) }),
+    ...(selection.map === undefined && { servers: mapRegistryHostsToEndpoints(registryTopology, spec) }),
   }
 }

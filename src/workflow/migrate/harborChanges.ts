@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import {
   buildImmutabilityRule,
   buildRetentionRules,
-  listUncoveredRepositories,
+  listRepositoriesLackingHarborRule,
 } from '../../catalog/migrate/harborRules.ts'
 import {
   HARBOR_ROLES,
@@ -162,7 +162,7 @@ async function planTagImmutabilityRule(harbor: Harbor, project: Project): Promis
   const names =
     immutableRepositories.length === 0
       ? []
-      : listUncoveredRepositories(
+      : listRepositoriesLackingHarborRule(
           buildImmutabilityRule(immutableRepositories),
           await project.list('immutabletagrules'),
         )
@@ -185,7 +185,7 @@ async function planRetention(
   const existing = id === '' ? [] : getProperty(await harbor.get(`/retentions/${id}`), 'rules')
   const names = rules
     .flatMap(rule =>
-      listUncoveredRepositories(rule, Array.isArray(existing) ? (existing as readonly Json[]) : []),
+      listRepositoriesLackingHarborRule(rule, Array.isArray(existing) ? (existing as readonly Json[]) : []),
     )
     .join(', ')
   if (names === '') return []

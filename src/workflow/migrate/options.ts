@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { isMapRule, isRepositoryName, type Selection } from '../../catalog/migrate/names.ts'
+import { isValidRepositoryRenameRule, isRepositoryName, type Selection } from '../../catalog/migrate/names.ts'
 import { quote } from '../../plan/quote.ts'
 import type { ImageRegistry } from '../../plan/step.ts'
 import { readText } from '../../playbook/read.ts'
@@ -28,13 +28,13 @@ const OPTIONS = ['map', 'only', 'except', ...LOGIN_OPTIONS, 'keepName', 'quietTi
 export const formatFlagName = (option: string): string =>
   `--${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
 
-export function pickOptions(args: MigrationOptions): MigrationOptions {
+export function pickMigrationOptions(args: MigrationOptions): MigrationOptions {
   return Object.fromEntries(OPTIONS.flatMap(name => (args[name] ? [[name, args[name]]] : [])))
 }
 
 /** Formats the migration options as command-line flags, each with a leading space. */
-export function formatOptions(args: MigrationOptions): string {
-  return Object.entries(pickOptions(args))
+export function formatMigrationFlags(args: MigrationOptions): string {
+  return Object.entries(pickMigrationOptions(args))
     .map(([name, value]) => ` ${formatFlagName(name)}${value === true ? '' : ` ${quote(String(value))}`}`)
     .join('')
 }
@@ -144,7 +144,7 @@ const splitList = (text = ''): readonly string[] =>
 /** Parses the flags that select and rename repositories. `lastRule` renames those that `--map` does not match. */
 export function parseSelection(options: MigrationOptions, lastRule?: string): Selection {
   const [rules, only] = [splitList(options.map), splitList(options.only)]
-  const wrongRule = rules.find(rule => !isMapRule(rule))
+  const wrongRule = rules.find(rule => !isValidRepositoryRenameRule(rule))
   if (wrongRule !== undefined)
     throw new Quit(
       'usage',

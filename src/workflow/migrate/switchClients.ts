@@ -8,7 +8,7 @@ import { confirmPlan } from '../terminal/consent.ts'
 import { exits, Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import type { Destination } from './destination.ts'
-import { formatOptions, type MigrationOptions, pickOptions } from './options.ts'
+import { formatMigrationFlags, type MigrationOptions, pickMigrationOptions } from './options.ts'
 import type { MigrationPlaybooks } from './playbooks.ts'
 
 /** Arguments for `migrate --cutover` and `migrate --back`. */
@@ -34,10 +34,10 @@ export async function switchClients(
   const { code } = await planAndRun(
     {
       playbook: dtrPlaybook,
-      of: destination.products(way),
-      by: { verb: 'migrate', way, to, options: pickOptions(args) },
-      undoStopped: true,
-      agree: report => (args.yes ? undefined : confirmPlan(report, io)),
+      products: destination.products(way),
+      by: { verb: 'migrate', way, to, options: pickMigrationOptions(args) },
+      rollsBackIfInterrupted: true,
+      requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
     },
     { ...args, onFailure: 'rollback' },
     io,
@@ -66,7 +66,7 @@ function describeRemainingWork(
     return 'if a client still pushes to the other registry, the same command fetches its images\n'
   return servers
     ? `DTR stays read-only. To see who still reaches it: ${report}\n`
-    : `DTR stays read-only; clients have to use the new name now. To find and change them:\n  ${report} --to ${quote(args.to)}${formatOptions(args)} --out clients.yml\n`
+    : `DTR stays read-only; clients have to use the new name now. To find and change them:\n  ${report} --to ${quote(args.to)}${formatMigrationFlags(args)} --out clients.yml\n`
 }
 
 /** Checks that the new registry can serve DTR's host name: it must have a matching certificate and answer requests. */

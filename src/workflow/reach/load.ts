@@ -71,7 +71,7 @@ export async function loadValidPlaybook(
         ...original,
         ...(original.help !== undefined && { help: insertPlaybookPath(original.help, file) }),
       }
-      const [position] = loaded.place([finding])
+      const [position] = loaded.locateFindings([finding])
       return position === undefined || position.line === 0 || finding.path.length === 0
         ? { finding }
         : { finding, place: `${displayName(position.file)}:${position.line}:${position.column}` }
@@ -121,13 +121,13 @@ export async function loadWithAllRules(
     return checkPlaybookRules(topology, checkFiles(topology))
   })
   if (loadedTopology?.steps === undefined || loadedTopology.steps.length === 0) return loaded
-  const [{ loadToolsFor }, { products }] = await Promise.all([
+  const [{ loadInterpretersForPlaybook: loadToolsFor }, { products }] = await Promise.all([
     import('../../steps/language/interpreters.ts'),
     import('../../catalog/index.ts'),
   ])
   await loadToolsFor(loadedTopology)
   const customStepProducts = products.filter(product => product.place)
-  return loaded.under(topology =>
+  return loaded.recheckWithRules(topology =>
     checkPlaybookRules(topology, [
       ...checkFiles(topology),
       ...customStepProducts.flatMap(product => product.rules(topology)),

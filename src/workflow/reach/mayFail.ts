@@ -7,7 +7,7 @@ import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 
 /** Applies `--may-fail`, the number of hosts on which custom steps may fail before the run stops. */
-export function applyMayFail(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
+export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | undefined): ValidPlaybook {
   if (mayFail === undefined) return playbook
   if (!Number.isInteger(mayFail) || mayFail < 0)
     throw new Quit('usage', '--may-fail must be the number of hosts that are allowed to fail: 0 or more')

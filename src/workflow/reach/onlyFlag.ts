@@ -54,7 +54,7 @@ async function findSupportingHosts(
   const { products } = await import('../../catalog/index.ts')
   const { hosts } = topology
   const expansion = expandSteps({ ...topology, only }, new Map())
-  const allSteps = expansion.made.flatMap(({ steps }) => steps)
+  const allSteps = expansion.selectedEntries.flatMap(({ steps }) => steps)
   const steps = isDrainOnly ? allSteps.filter(({ kind }) => kind === 'steps.drain') : allSteps
   // Include the quorums of hosts that reboot, because their other members must be checked before the reboot.
   const rebooting = new Set(allSteps.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))

@@ -1,5 +1,5 @@
 import { applyAcceptances } from '../../catalog/accept.ts'
-import { findLosses, type Loss, listLossQueries } from '../../catalog/backup/loss.ts'
+import { findLostComponents, type Loss, listLossQueries } from '../../catalog/backup/loss.ts'
 import {
   lossPages,
   reportRestorableBackup,
@@ -25,7 +25,7 @@ import type { Io } from '../terminal/io.ts'
 import type { ValidPlaybook } from './load.ts'
 import { fetchSecrets, listSecretReferences } from './secrets.ts'
 import { openStore } from './store/open.ts'
-import { listCompleteBackupsOwnHostsFirst, type SetSummary, listSetSummaries } from './store/sets.ts'
+import { listCompleteBackupsOwnHostsFirst, type SetSummary, listBackupSummaries } from './store/sets.ts'
 import type { Survey } from './survey.ts'
 
 /** Advice for a cluster whose data is missing on the hosts but may be available in a backup. */
@@ -59,7 +59,7 @@ async function findRestorable(
     ({ host }) => !survey.unreachable.has(host) && !without.includes(host),
   )
   const facts = new Map([...survey.facts, ...(await readFactsFromHosts(queries, world, sessions)).facts])
-  const losses = findLosses(topology, { plan: survey.plan, facts }, without)
+  const losses = findLostComponents(topology, { plan: survey.plan, facts }, without)
   if (losses.length === 0) return undefined
 
   const sets = await listSets(topology.backup.store, playbook.folder, { world, sessions }, io)
@@ -106,7 +106,7 @@ async function listSets(
       world.redact.add(secret(reference))
       return secret(reference)
     }
-    return await listSetSummaries(openStore(address, { folder, secret: masked, sessions, env }))
+    return await listBackupSummaries(openStore(address, { folder, secret: masked, sessions, env }))
   } catch (error) {
     if (error instanceof Quit && error.exit !== 'unanswered') throw error
     if (!(error instanceof StoreError || error instanceof Unreachable || error instanceof Quit)) throw error

@@ -13,7 +13,7 @@ function runGit(folder: string, argv: readonly string[]) {
 }
 
 /** Runs git in a folder. Returns its output, or undefined if it fails. @throws Quit if git cannot read the folder */
-export function readGit(folder: string, argv: readonly string[]): string | undefined {
+export function tryGitCommand(folder: string, argv: readonly string[]): string | undefined {
   return runGit(folder, argv).output
 }
 
@@ -35,10 +35,18 @@ export function readCommittedFile(folder: string, commit: string, name: string):
 }
 
 export function resolveCommit(folder: string, name: string): string | undefined {
-  return readGit(folder, ['rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`])?.trim()
+  return tryGitCommand(folder, [
+    'rev-parse',
+    '--verify',
+    '--quiet',
+    '--end-of-options',
+    `${name}^{commit}`,
+  ])?.trim()
 }
 
 /** True if `ancestor` is `commit` or part of its history. Both must be full hashes. */
 export function isAncestor(folder: string, ancestor: string, commit: string): boolean {
-  return readGit(folder, ['merge-base', '--is-ancestor', '--end-of-options', ancestor, commit]) !== undefined
+  return (
+    tryGitCommand(folder, ['merge-base', '--is-ancestor', '--end-of-options', ancestor, commit]) !== undefined
+  )
 }

@@ -5,7 +5,7 @@ import { checkHolds } from '../../plan/check.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { assumeChecksInPlace } from '../../plan/assumeChecks.ts'
+import { updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Check, Plan } from '../../plan/step.ts'
 import { openSessions } from '../../run/world.ts'
@@ -36,7 +36,7 @@ export async function planAfter(
   const queriedKeys = new Set(observed.refs.map(factKey))
   const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
   const facts = new Map(observed.facts)
-  assumeChecksInPlace(facts, corrections)
+  updateFactsAsIfChecksPass(facts, corrections)
   const before = addPlaybookFindings(surveyOffline(earlier.topology, earlier.digest, products), earlier)
   const unverifiable = listNewIrreversibleGoals(observed.plan, before.plan).filter(check =>
     checkHolds(check, facts),

@@ -197,7 +197,7 @@ export function writeOutputFile(file: string, text: string, io: Io): void {
 }
 
 /** Writes a plan or snapshot. Refuses to overwrite a file that is not JSON, such as the playbook itself. */
-export function saveDocument(file: string, text: string, io: Io): void {
+export function savePlanOrSnapshot(file: string, text: string, io: Io): void {
   const firstCharacter = readFirstCharacter(resolve(io.cwd, file))
   if (firstCharacter !== '' && firstCharacter !== '{')
     throw new Quit(

@@ -8,7 +8,7 @@ import type { FactSource } from '../../plan/saved.ts'
 import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
 import { createRedact } from '../../run/redact.ts'
 import { openSessions, type World } from '../../run/world.ts'
-import { drawFaultPairs, playFaultCases } from '../../twin/cases.ts'
+import { generateRandomFaultPairs, playFaultCases } from '../../twin/cases.ts'
 import { createVirtualClock } from '../../twin/clock.ts'
 import { connectTwin } from '../../twin/connect.ts'
 import type { Simulation } from '../../twin/simulation.ts'
@@ -49,7 +49,7 @@ export interface FaultSampling {
 
 const PROGRESS_INTERVAL_MS = 10_000
 
-export function createProgressPrinter(io: Pick<Io, 'err'>): NonNullable<FaultSampling['tell']> {
+export function createRehearsalProgressPrinter(io: Pick<Io, 'err'>): NonNullable<FaultSampling['tell']> {
   let lastPrintMs = performance.now()
   return (finished, total) => {
     if (performance.now() - lastPrintMs < PROGRESS_INTERVAL_MS) return
@@ -181,7 +181,7 @@ export async function rehearsePlan(
     const result = await rehearse(plan, stage, wanted, reportProgress)
     const { calls } = result
     const drawPairs: Parameters<typeof playFaultCases>[2] = all =>
-      drawFaultPairs(all, pairs, createSeededRandom(sampling.seed))
+      generateRandomFaultPairs(all, pairs, createSeededRandom(sampling.seed))
     const twice = pairs === 0 ? undefined : await playFaultCases(plan, stage, drawPairs, reportProgress)
     const at = ({ at: call, kind }: Fault): string => `${kind} at call ${call + 1} of ${calls}`
     return {

@@ -19,7 +19,7 @@ export interface SimulatedCluster {
 
 export interface SimulationOptions {
   /** Number of simulated seconds per real second. */
-  readonly faster: number
+  readonly speedFactor: number
   /** Wraps the connection to the simulated hosts, to inject failures. */
   readonly spoil?: (connect: Connect) => Connect
 }
@@ -30,7 +30,7 @@ export async function simulateCluster(
   io: Io,
   options: SimulationOptions,
 ): Promise<SimulatedCluster> {
-  const clock = createDemoClock(Date.now(), options.faster)
+  const clock = createDemoClock(Date.now(), options.speedFactor)
   const simulation = { ...createBareSimulation(topology), clockMs: clock.now() }
   const models = products.map(product => product.model)
   const connect = connectTwin(simulation, models, clock)

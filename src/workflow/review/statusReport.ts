@@ -2,7 +2,7 @@ import { products } from '../../catalog/index.ts'
 import { findMatchingRecipes } from '../../catalog/recover/index.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
-import { computeMargins } from '../../plan/quorum.ts'
+import { computeQuorumMargins } from '../../plan/quorum.ts'
 import { quote, insertPlaybookPath } from '../../plan/quote.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -32,7 +32,7 @@ export async function buildStatusReport(
   overdue: readonly OverdueDrill[] = [],
 ): Promise<StatusReport> {
   const wanted = products.filter(product => product.wanted(topology))
-  const refs = wanted.flatMap(product => product.reports?.(topology, planned) ?? [])
+  const refs = wanted.flatMap(product => product.listStatusQueries?.(topology, planned) ?? [])
   const more = await readFactsFromHosts(
     refs.filter(ref => !unreachable.has(ref.host)),
     world,
@@ -60,7 +60,7 @@ export async function buildStatusReport(
         .map(row => flagUpcomingExpiry(row, nowMs)),
       ...support.rows,
     ],
-    quorums: computeMargins(plan.quorums, facts),
+    quorums: computeQuorumMargins(plan.quorums, facts),
     drift: forecastPlan(plan, planned).flatMap(({ step: id, will, changedBy, because }) => {
       const step = steps.get(id)
       // Do not report a step as drift if it always runs, or runs only in reaction to another step's change.

@@ -18,7 +18,7 @@ import type { JournaledRun } from './runJournaled.ts'
 /** Progress display of a run. Errors while showing progress are caught, so that a broken view cannot affect the run. */
 export interface Display {
   show(event: Event): void
-  say(text: string): void
+  showNotice(text: string): void
   /** Hands the terminal back, for example for a prompt. */
   suspend(): void
   resume(): void
@@ -70,9 +70,9 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
   return {
     // Redact secrets again after sanitizing, because removing escape sequences can join the pieces of a secret.
     show: event => safely(() => view.show(world.redact.event(sanitizeEvent(event)))),
-    say: text => safely(() => view.say(text)),
-    suspend: () => view.drop(),
-    resume: () => view.take(),
+    showNotice: text => safely(() => view.showNotice(text)),
+    suspend: () => view.suspend(),
+    resume: () => view.resume(),
     stopTicking: () => clearInterval(timer),
     async close() {
       clearInterval(timer)

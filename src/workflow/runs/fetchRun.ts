@@ -1,7 +1,7 @@
 import { lockableHosts } from '../../catalog/usedHosts.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Plan } from '../../plan/step.ts'
-import { fetchReplica, listReplicas } from '../../run/replicate.ts'
+import { downloadRunFile, listRunsStoredOnHost } from '../../run/replicate.ts'
 import { readLeases } from '../../run/leaseState.ts'
 import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -38,7 +38,7 @@ async function* listJournalCopies(
     return
   }
   // Try the run that last locked this host first. Run ids do not reliably show the newest run, because clocks differ.
-  const ids = [...(await listReplicas(host, sessions))].reverse()
+  const ids = [...(await listRunsStoredOnHost(host, sessions))].reverse()
   for (const id of ids.sort((a, b) => Number(b === run) - Number(a === run))) yield [host, id]
 }
 
@@ -56,7 +56,7 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
       if (damaged && damaged.id !== id) break
       const download = async (part: string): Promise<Buffer | undefined> => {
         try {
-          const content = await fetchReplica(host, `${id}/${part}.kept`, sessions)
+          const content = await downloadRunFile(host, `${id}/${part}.kept`, sessions)
           if (content?.length === 0) throw new Error(`its ${part} is empty, as after a loss of power`)
           return content
         } catch (error) {

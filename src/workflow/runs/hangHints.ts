@@ -48,8 +48,8 @@ export function withHangHints(view: View, plan: Plan, run: string, reattached: r
         const { id, takes } = entry.step
         const took = formatDuration((nowMs - entry.startedMs) / 1000)
         const hint = `${id} has run for ${took}; ${formatDuration(takes.p50Seconds)} is usual. If it hangs, type in another terminal:`
-        view.say(sanitizeOutput(hint))
-        view.say(sanitizeOutput(`  runbook abort ${run} ${quote(id)}`))
+        view.showNotice(sanitizeOutput(hint))
+        view.showNotice(sanitizeOutput(`  runbook abort ${run} ${quote(id)}`))
       }
     },
   }

@@ -101,8 +101,8 @@ export async function lockHosts(
   const taken = await takeLease(hosts, sessions, holder, {
     nonce: newNonce(),
     continues: [run, ...(options.continues ?? [])],
-    isGone: hasHolderExited,
-    mayPass: createFreezeExemption(options),
+    hasProcessExited: hasHolderExited,
+    mayBypassFreeze: createFreezeExemption(options),
     waitSeconds: options.lockTimeoutSeconds,
     onWait(blocked) {
       if (!hasAnnouncedWait) io.err(`waiting for ${formatLease(blocked)}\n`)
@@ -127,7 +127,7 @@ export async function requireUnlocked(
   hosts: readonly HostName[],
   sessions: Sessions,
   replacedRunIds: readonly string[] = [],
-  mayIgnoreFreeze?: TakeLeaseOptions['mayPass'],
+  mayIgnoreFreeze?: TakeLeaseOptions['mayBypassFreeze'],
 ): Promise<void> {
   const { seen: leases } = await readLeases(hosts, sessions)
   requireNoBlockingLease(leases, replacedRunIds, mayIgnoreFreeze)
@@ -137,7 +137,7 @@ export function requireUnlockedInSnapshot(
   hosts: readonly HostName[],
   { leases }: LeaseSnapshot,
   replacedRunIds: readonly string[] = [],
-  mayIgnoreFreeze?: TakeLeaseOptions['mayPass'],
+  mayIgnoreFreeze?: TakeLeaseOptions['mayBypassFreeze'],
 ): void {
   const states = hosts.flatMap(host => {
     const lease = leases.get(host)
@@ -149,7 +149,7 @@ export function requireUnlockedInSnapshot(
 function requireNoBlockingLease(
   states: readonly HostLease[],
   replacedRunIds: readonly string[],
-  mayIgnoreFreeze: TakeLeaseOptions['mayPass'],
+  mayIgnoreFreeze: TakeLeaseOptions['mayBypassFreeze'],
 ): void {
   const blocked = states.find(
     ({ state, holder }) =>
@@ -176,10 +176,10 @@ export async function unlockHosts(
     { how, at, who: holder.who },
     { at, ...pickAuditFields(holder), did: 'ended', result },
   )
-  const { untold } = ended
-  if (untold.length > 0)
+  const { unreleasedHosts } = ended
+  if (unreleasedHosts.length > 0)
     io.err(
-      `${untold.join(', ')} could not be told that this run is over; the lock there expires after ${STALE_SECONDS} s\n`,
+      `${unreleasedHosts.join(', ')} could not be told that this run is over; the lock there expires after ${STALE_SECONDS} s\n`,
     )
   return ended
 }

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { errorMessage } from '../../hosts/errors.ts'
 import { ReadOnlyViolation } from '../../hosts/readonly.ts'
 import type { HostName, StepId } from '../../plan/step.ts'
-import { fetchReplica, chooseReplicaHosts } from '../../run/replicate.ts'
+import { downloadRunFile, chooseJournalCopyHosts } from '../../run/replicate.ts'
 import { readLeases } from '../../run/leaseState.ts'
 import type { Sessions } from '../../run/world.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -136,9 +136,9 @@ export async function requireNewestCopy(
   const hosts = listHostsToLock(plan).flatMap(name => plan.hosts[name] ?? [])
   const localJournal = readFileSync(at.journal).subarray(0, past.bytes)
   await Promise.all(
-    chooseReplicaHosts(hosts).map(async host => {
+    chooseJournalCopyHosts(hosts).map(async host => {
       const download = (file: string): Promise<Buffer | undefined> =>
-        fetchReplica(host, `${at.id}/${file}`, sessions).catch(() => undefined)
+        downloadRunFile(host, `${at.id}/${file}`, sessions).catch(() => undefined)
       const [successor, remoteJournal] = await Promise.all([
         download(REPLACED_MARKER),
         download('journal.kept'),
@@ -166,7 +166,7 @@ export async function requireNewestCopy(
 }
 
 /** Throws if the step's outcome is already known. `--assume` is only for steps that may or may not have completed. */
-export function requireInDoubt(run: Pick<StoredRun, 'at' | 'plan' | 'past'>, step: StepId): void {
+export function requireUnknownStepOutcome(run: Pick<StoredRun, 'at' | 'plan' | 'past'>, step: StepId): void {
   const { state, sent: wasSentToHost } = replayJournal(run).steps.get(step) ?? {}
   if (state === 'in-doubt' || state === 'running' || wasSentToHost === true) return
   const unfinishedStatus = state === 'failed' ? 'failed, and a resume runs it again' : 'never started'

@@ -130,7 +130,7 @@ export async function undoRun(
       },
       io,
       // Lock all hosts of the original run, including those with nothing to undo.
-      scope: listHostsToLock(originalPlan),
+      lockedHosts: listHostsToLock(originalPlan),
       continues: [old.id],
       lockTimeout: args.lockTimeout,
       despiteFreeze: args.despiteFreeze,

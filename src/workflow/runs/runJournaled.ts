@@ -4,21 +4,25 @@ import { findHintForErrorOutput } from '../../catalog/errorHints.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/preview.ts'
-import { computeMargins } from '../../plan/quorum.ts'
+import { computeQuorumMargins } from '../../plan/quorum.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
 import type { FactRef, Plan, Step } from '../../plan/step.ts'
 import { listUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { Event } from '../../run/event.ts'
-import { execute } from '../../run/execute.ts'
+import { executePlan } from '../../run/execute.ts'
 import { compareRunWithPlan } from '../../run/fidelity.ts'
 import type { Run } from '../../run/fold.ts'
 import { type Journal, openJournal, type JournalContents, JournalWriteError } from '../../run/journal.ts'
 import type { LeaseSnapshot } from '../../run/lease.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { syncBeforeEffects, syncBeforeImageCopies, syncBeforeUploads } from '../../run/intentFirst.ts'
+import {
+  syncJournalBeforeHostChanges,
+  syncJournalBeforeImageCopies,
+  syncJournalBeforeUploads,
+} from '../../run/intentFirst.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { getFailureOutputTail } from '../../views/failure.ts'
-import { annotateFailures, renderRunSummary, type RunReport } from '../../views/summary.ts'
+import { buildFailureAnnotations, renderRunSummary, type RunReport } from '../../views/summary.ts'
 import type { PlanReport } from '../../views/text.ts'
 import { listSecretReferences } from '../reach/secrets.ts'
 import { exitCodeOfRun, exits, Quit } from '../terminal/exit.ts'
@@ -67,9 +71,9 @@ export interface JournaledRun {
 /** Callbacks that renew a run's host locks and copy its journal to the hosts. */
 export interface LeaseHooks {
   /** Renews the host locks. If the lock on a host was lost, returns that host's name. */
-  readonly beat: () => Promise<string | undefined>
+  readonly renewLocks: () => Promise<string | undefined>
   /** Copies a journal record to the hosts. `isIntent` is true if the record announces a command that is about to be sent. */
-  readonly keep: (record: Uint8Array, isIntent: boolean) => void
+  readonly replicateRecord: (record: Uint8Array, isIntent: boolean) => void
 }
 
 /** Host locks are renewed this often, which is frequent enough for a lock to survive one lost renewal. */
@@ -100,12 +104,12 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const emit = (event: Event): void => {
     const record = journal.append(event)
     if (event.kind === 'op-started') startedOps.push(event)
-    job.guard?.keep(record, event.kind === 'op-started' || event.kind === 'sent-ahead')
+    job.guard?.replicateRecord(record, event.kind === 'op-started' || event.kind === 'sent-ahead')
     display.show(event)
   }
   let run: Run
   try {
-    run = await execute(plan, wrapWorld(world, journal, display, interrupt), {
+    run = await executePlan(plan, wrapWorld(world, journal, display, interrupt), {
       runId: at.id,
       past: past?.events ?? [],
       observed: job.observed,
@@ -114,7 +118,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
       ...(job.continued && { continued: job.continued }),
       emit,
       signal: AbortSignal.any([interrupt.signal, heartbeat.leaseLost]),
-      sessions: syncBeforeEffects(job.sessions, () => journal.settled()),
+      sessions: syncJournalBeforeHostChanges(job.sessions, () => journal.settled()),
       ...(job.assume && { assume: { ...job.assume, by: localUserName() } }),
     })
   } catch (error) {
@@ -138,7 +142,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
 function handleSignals({ io, next }: JournaledRun, journal: Journal, display: Display): Interrupt {
   return handleInterrupts(
     signal =>
-      display.say(
+      display.showNotice(
         `${signal === 'SIGINT' ? 'Ctrl-C' : signal}: stops once the running steps end; repeat it to stop immediately`,
       ),
     signal => {
@@ -157,10 +161,10 @@ function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display)
   const onResult = (lostHost: string | undefined): void => {
     if (lostHost === undefined || leaseLost.signal.aborted) return
     leaseLost.abort()
-    display.say(`someone else has taken the lock on ${lostHost}, so no further step will start`)
+    display.showNotice(`someone else has taken the lock on ${lostHost}, so no further step will start`)
   }
   const timer = setInterval(
-    () => void leaseHooks?.beat().then(onResult, () => undefined),
+    () => void leaseHooks?.renewLocks().then(onResult, () => undefined),
     HEARTBEAT_MS,
   ).unref()
   return { leaseLost: leaseLost.signal, stop: () => clearInterval(timer) }
@@ -173,9 +177,9 @@ function wrapWorld(world: World, journal: Journal, display: Display, interrupt: 
   return {
     ...world,
     ...(openStore && {
-      openStore: (store, sessions) => syncBeforeUploads(openStore(store, sessions), syncJournal),
+      openStore: (store, sessions) => syncJournalBeforeUploads(openStore(store, sessions), syncJournal),
     }),
-    ...(copyImages && { copyImages: syncBeforeImageCopies(copyImages, syncJournal) }),
+    ...(copyImages && { copyImages: syncJournalBeforeImageCopies(copyImages, syncJournal) }),
     async ask(question, answer) {
       display.suspend()
       try {
@@ -215,7 +219,7 @@ async function printSummary(
     next: suggestNextCommand(run, job),
   }
   if (io.env['GITHUB_ACTIONS'] === 'true')
-    for (const command of annotateFailures(report)) io.annotate?.(command, 'err')
+    for (const command of buildFailureAnnotations(report)) io.annotate?.(command, 'err')
   const text = renderRunSummary(report, job.output === 'json' ? io.errPaint : io.outPaint)
   if (job.output === 'json') io.err(text)
   else io.out(text)
@@ -278,7 +282,7 @@ async function readQuorumMargins({
   )
   try {
     const { facts } = await readFactsFromHosts(refs, world, sessions)
-    return facts.size === 0 && refs.length > 0 ? {} : { quorums: computeMargins(plan.quorums, facts) }
+    return facts.size === 0 && refs.length > 0 ? {} : { quorums: computeQuorumMargins(plan.quorums, facts) }
   } catch {
     return {}
   }

@@ -11,8 +11,8 @@ import type { FactRef, HostName, Plan, Step } from '../../plan/step.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import type { JournalContents } from '../../run/journal.ts'
-import { createReplica, type JournalReplica, chooseReplicaHosts } from '../../run/replicate.ts'
-import { type LeaseEndResult, fenceSessions } from '../../run/lease.ts'
+import { createJournalReplicator, type JournalReplica, chooseJournalCopyHosts } from '../../run/replicate.ts'
+import { type LeaseEndResult, requireLockForChanges } from '../../run/lease.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { PlanReport } from '../../views/text.ts'
 import type { ValidPlaybook } from '../reach/load.ts'
@@ -23,7 +23,7 @@ import type { Io } from '../terminal/io.ts'
 import type { OnFailure } from '../terminal/options.ts'
 import { parseDurationFlag } from '../terminal/seconds.ts'
 import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
-import { requireNoRunningCommands, requireInDoubt } from './mayResume.ts'
+import { requireNoRunningCommands, requireUnknownStepOutcome } from './mayResume.ts'
 import { formatChangedFacts } from './changedFacts.ts'
 import { hasUnresolvedSteps } from './openCommands.ts'
 import { areFactsStable } from './stableFacts.ts'
@@ -41,7 +41,7 @@ import { type JournaledRun, runJournaled } from './runJournaled.ts'
 import { countPendingSteps } from '../terminal/consent.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
-  readonly scope: readonly HostName[]
+  readonly lockedHosts: readonly HostName[]
   readonly continues?: readonly string[]
   /** How long to wait for hosts that another run holds, such as '10m'. */
   readonly lockTimeout: string | undefined
@@ -90,11 +90,11 @@ export async function runLocked(job: LockedRun): Promise<number> {
       ...job,
       ...(past && { past }),
       observed: { facts, refs },
-      sessions: fenceSessions(sessions, held.lease),
+      sessions: requireLockForChanges(sessions, held.lease),
       continued: held.lease.continued,
       guard: {
-        beat: () => held.lease.beat(),
-        keep: (record, isIntent) => replica.append('journal.kept', record, isIntent),
+        renewLocks: () => held.lease.beat(),
+        replicateRecord: (record, isIntent) => replica.append('journal.kept', record, isIntent),
       },
     })
     replicated = Promise.all([replica, ...markReplacedRuns(job)].map(copy => copy.settle(SETTLE_MS)))
@@ -103,7 +103,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
     throw error
   } finally {
     ;[ended] = await Promise.all([releaseHosts(held, code, job), replicated])
-    discardUnstartedRun(at, ended.untold, io)
+    discardUnstartedRun(at, ended.unreleasedHosts, io)
   }
   const [lostHost] = ended.lost
   if (lostHost === undefined) return code
@@ -118,7 +118,7 @@ async function requireEarlierCommandsEnded(job: LockedRun, journal: JournalConte
   const { at: runFolder, plan, assume, sessions } = job
   if (assume && journal) {
     const resumedRun = { at: runFolder, plan, past: journal }
-    requireInDoubt(resumedRun, assume.step)
+    requireUnknownStepOutcome(resumedRun, assume.step)
     await requireNoRunningCommands(resumedRun, sessions, assume.step)
   }
   const [replacedId] = journal === undefined ? (job.continues ?? []) : []
@@ -127,9 +127,9 @@ async function requireEarlierCommandsEnded(job: LockedRun, journal: JournalConte
 }
 
 function startJournalReplication(job: LockedRun, pastJournal: JournalContents | undefined): JournalReplica {
-  const { at: runFolder, plan, scope: lockedHosts, sessions } = job
-  const hosts = chooseReplicaHosts(lockedHosts.flatMap(name => plan.hosts[name] ?? []))
-  const replica = createReplica(runFolder.id, hosts, sessions, sleep, pastJournal === undefined)
+  const { at: runFolder, plan, lockedHosts, sessions } = job
+  const hosts = chooseJournalCopyHosts(lockedHosts.flatMap(name => plan.hosts[name] ?? []))
+  const replica = createJournalReplicator(runFolder.id, hosts, sessions, sleep, pastJournal === undefined)
   const files = readRunFiles(runFolder)
   replica.append('plan.kept', files.plan)
   replica.append('run.kept', files.run)
@@ -140,9 +140,9 @@ function startJournalReplication(job: LockedRun, pastJournal: JournalContents | 
 
 /** Records on the hosts which earlier runs this run replaces, so that no other machine can resume them. */
 function markReplacedRuns(job: LockedRun): readonly JournalReplica[] {
-  const { at: runFolder, continues: replacedIds = [], scope: lockedHosts, sessions } = job
+  const { at: runFolder, continues: replacedIds = [], lockedHosts, sessions } = job
   return replacedIds.map(replacedId => {
-    const replica = createReplica(replacedId, lockedHosts, sessions, sleep)
+    const replica = createJournalReplicator(replacedId, lockedHosts, sessions, sleep)
     replica.append(REPLACED_MARKER, `${runFolder.id}\n`)
     return replica
   })
@@ -155,7 +155,7 @@ function markReplacedRuns(job: LockedRun): readonly JournalReplica[] {
 async function readFactsUnderLock(
   refs: readonly FactRef[],
   { untouched }: LockedHosts,
-  { observed, world, sessions, scope, requireStillFits }: LockedRun,
+  { observed, world, sessions, lockedHosts, requireStillFits }: LockedRun,
 ): Promise<Facts> {
   const { before } = observed
   const isTooOld = before === undefined || world.clock.now() - before.atMs >= REUSE_FACTS_MS
@@ -167,7 +167,7 @@ async function readFactsUnderLock(
     sessions,
   )
   requireReachable({
-    unreachable: new Map([...current.unreachable].filter(([host]) => scope.includes(host))),
+    unreachable: new Map([...current.unreachable].filter(([host]) => lockedHosts.includes(host))),
   })
   const facts = canReuse ? new Map([...observed.facts, ...current.facts]) : current.facts
   if (!canReuse) requireStillFits?.(facts)
@@ -185,12 +185,12 @@ function discardUnstartedRun(run: RunFolder, stillLockedHosts: readonly HostName
 }
 
 async function lockScope(job: LockedRun): Promise<LockedHosts> {
-  const { scope, plan, sessions, at, continues, lockTimeout, despiteFreeze, observed, io } = job
+  const { lockedHosts, plan, sessions, at, continues, lockTimeout, despiteFreeze, observed, io } = job
   let unsure: readonly HostName[] = []
   try {
     const lockTimeoutSeconds = parseDurationFlag(lockTimeout ?? '0s', '--lock-timeout')
     const { by } = JSON.parse(readRunFiles(at).run) as RunOrigin
-    return await lockHosts(scope, plan, sessions, {
+    return await lockHosts(lockedHosts, plan, sessions, {
       run: at.id,
       backup: by?.verb === 'backup',
       lockTimeoutSeconds,
@@ -231,7 +231,7 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   // Return the locks to the interrupted run. Handle each host separately, so that an unreachable host cannot block the
   // others.
   await Promise.allSettled(
-    job.scope.map(async host =>
+    job.lockedHosts.map(async host =>
       unlockHosts(await lockHosts([host], runToReplace.plan, job.sessions, lockOptions), 'left', result, io),
     ),
   )
@@ -271,21 +271,21 @@ interface LockAndRunOptions extends Partial<
   Pick<LockedRun, 'lockTimeout' | 'despiteFreeze' | 'continues' | 'onFailure'>
 > {
   /** The software modules (such as Docker, UCP and DTR) that contributed steps to the plan. */
-  readonly of: readonly Product[]
+  readonly products: readonly Product[]
 }
 
 /** Locks the hosts, verifies that they still match the new plan, and runs it. A plan without changes needs no locks. */
 export async function lockAndRun(
   { topology, digest: playbook }: Pick<ValidPlaybook, 'topology' | 'digest'>,
   { plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>,
-  { lockTimeout, despiteFreeze, continues, onFailure, of: planProducts }: LockAndRunOptions,
+  { lockTimeout, despiteFreeze, continues, onFailure, products: planProducts }: LockAndRunOptions,
   job: JournaledRun,
 ): Promise<number> {
   // Run an empty plan without locks, unless it replaces an interrupted run whose leftover locks must be released.
   if (countPendingSteps({ outlooks }) === 0 && continues === undefined) return runJournaled(job)
   return runLocked({
     ...job,
-    scope: listHostsToLock(plan),
+    lockedHosts: listHostsToLock(plan),
     ...(continues && { continues }),
     ...(onFailure && { onFailure }),
     lockTimeout,

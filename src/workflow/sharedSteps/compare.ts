@@ -9,7 +9,7 @@ import { diffEditedFile } from '../../views/fileChange.ts'
 import type { Paint } from '../../views/layout.ts'
 import { loadWithAllRules } from '../reach/load.ts'
 import { createSimulatedHosts, surveySimulated } from '../review/rehearsal.ts'
-import { readWithPins } from './pins.ts'
+import { createReaderWithLockOverride } from './pins.ts'
 
 const UNDECLARED_VARIABLE = 'RB0223'
 
@@ -20,13 +20,13 @@ export interface PinnedPlan {
 }
 
 /** Loads a playbook, taking its imported steps from the given git commits instead of those in the lock file. */
-export async function loadWithPins(
+export async function loadPlaybookWithPinnedCommits(
   path: string,
   pins: readonly Pin[],
   assignments: readonly string[],
 ): Promise<LoadedPlaybook> {
   const text = readText(path)
-  const read = readWithPins(dirname(path), pins)
+  const read = createReaderWithLockOverride(dirname(path), pins)
   const source = typeof text === 'string' ? text : ''
   const isDeclared = (assignment: string): boolean => {
     const { diagnostics } = readPlaybook(source, path, read, undefined, [assignment])
@@ -42,7 +42,7 @@ export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<Pinn
   const file = basename(path)
   const playbook = { file, path, folder, topology, digest, set: [], without: [], place: () => [] }
   const { plan } = await surveySimulated(playbook, (await createSimulatedHosts(playbook)).simulation)
-  const read = readWithPins(folder, [])
+  const read = createReaderWithLockOverride(folder, [])
   const listFiles = ({ host, run }: Step): readonly (readonly [string, string])[] =>
     run.flatMap(op => {
       if (!('write' in op)) return []

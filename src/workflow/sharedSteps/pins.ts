@@ -5,19 +5,19 @@ import { createLocalReader, readPlaybook, readText } from '../../playbook/read.t
 import {
   BUNDLED_CHECKOUTS_FOLDER,
   CHECKOUTS_FOLDER,
-  formatLock,
+  formatLockFile,
   type GitSource,
   isSameSource,
   LOCK_FILE,
   type Pin,
-  readPins,
+  readLockFileEntries,
 } from '../../playbook/stepLock.ts'
 import { Quit } from '../terminal/exit.ts'
 import type { Io } from '../terminal/io.ts'
 import { restoreCheckout } from './fetch.ts'
 
 export function loadPins(folder: string): readonly Pin[] {
-  const pins = readPins(createLocalReader(folder))
+  const pins = readLockFileEntries(createLocalReader(folder))
   if (pins !== undefined) return pins
   throw new Quit(
     'invalid',
@@ -28,12 +28,12 @@ export function loadPins(folder: string): readonly Pin[] {
 
 export function savePins(folder: string, pins: readonly Pin[]): void {
   const path = join(folder, LOCK_FILE)
-  writeFileSync(`${path}.new`, formatLock(pins))
+  writeFileSync(`${path}.new`, formatLockFile(pins))
   renameSync(`${path}.new`, path)
 }
 
 /** Deletes the local git checkouts that the lock file no longer refers to. */
-export function removeOtherCheckouts(folder: string, pins: readonly Pin[]): void {
+export function removeUnpinnedCheckouts(folder: string, pins: readonly Pin[]): void {
   const parent = join(folder, CHECKOUTS_FOLDER)
   for (const name of existsSync(parent) ? readdirSync(parent) : [])
     if (/^[0-9a-f]{40}$/.test(name) && !pins.some(({ commit }) => commit === name))
@@ -41,10 +41,10 @@ export function removeOtherCheckouts(folder: string, pins: readonly Pin[]): void
 }
 
 /** Returns a file reader that reads from the folder, but substitutes a lock file generated from the given commits. */
-export function readWithPins(folder: string, pins: readonly Pin[]): ReadLocal {
+export function createReaderWithLockOverride(folder: string, pins: readonly Pin[]): ReadLocal {
   const read = createLocalReader(folder)
   return Object.assign(
-    (name: string) => (name === LOCK_FILE ? Buffer.from(formatLock(pins)) : read(name)),
+    (name: string) => (name === LOCK_FILE ? Buffer.from(formatLockFile(pins)) : read(name)),
     read,
   )
 }
@@ -53,7 +53,7 @@ export function readWithPins(folder: string, pins: readonly Pin[]): ReadLocal {
 export function listGitSources(path: string, pins: readonly Pin[]): readonly GitSource[] | undefined {
   const text = readText(path)
   return typeof text === 'string'
-    ? readPlaybook(text, path, readWithPins(dirname(path), pins)).gitSources
+    ? readPlaybook(text, path, createReaderWithLockOverride(dirname(path), pins)).gitSources
     : undefined
 }
 
@@ -61,7 +61,7 @@ export function listGitSources(path: string, pins: readonly Pin[]): readonly Git
  * Records a commit for every git repository that the playbooks use.
  * Repeats until no new repository appears, since fetched files may use further ones.
  */
-export function pinSources(
+export function pinGitSources(
   playbooks: readonly string[],
   createPin: (source: GitSource) => Pin,
 ): readonly Pin[] {
@@ -76,8 +76,8 @@ export function pinSources(
 }
 
 /** Fetches each pinned commit of the playbooks' shared steps whose local files are missing or modified. */
-export function restorePinned(folder: string, playbooks: readonly string[], io: Io): readonly Pin[] {
-  return pinSources(playbooks, source => {
+export function restorePinnedCheckouts(folder: string, playbooks: readonly string[], io: Io): readonly Pin[] {
+  return pinGitSources(playbooks, source => {
     const pin = loadPins(folder).find(candidate => isSameSource(candidate, source))
     if (pin === undefined)
       throw new Quit(

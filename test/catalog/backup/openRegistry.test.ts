@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { productsForBackup } from '../../../src/catalog/backup/creating.ts'
 import { listBackupRecordQueries, rateNewestBackup } from '../../../src/catalog/backup/freshness.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -28,8 +28,8 @@ const SWIFT = {
 const errors = ({ findings }: { readonly findings: readonly { severity: string; code: string }[] }) =>
   findings.flatMap(({ severity, code }) => (severity === 'error' ? [code] : []))
 const push = (simulation: Simulation, images: { readonly [tag: string]: string }): void => {
-  const store = getStore(simulation, EXPORT)
-  setStore(simulation, EXPORT, { ...store, files: { ...store.files, ...images } })
+  const store = getSimulatedStore(simulation, EXPORT)
+  setSimulatedStore(simulation, EXPORT, { ...store, files: { ...store.files, ...images } })
 }
 
 describe('the open registry on pretended hosts', () => {
@@ -66,14 +66,16 @@ describe('the open registry on pretended hosts', () => {
     expect(ids.indexOf('restore.images@r1')).toBeLessThan(ids.indexOf('registry.member@r1'))
     const back = await simulateRun(restore.plan, gone, {})
     expect(back.run.outcome).toBe('done')
-    expect(getStore(back.simulation, EXPORT).files).toMatchObject(IMAGES)
+    expect(getSimulatedStore(back.simulation, EXPORT).files).toMatchObject(IMAGES)
     const after: SimulationSetup = { ...whole, simulation: back.simulation }
     const { plan, facts } = await planned(topology, after, products)
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
   })
 
   it('remembers the set on every member, and tells how old it is', async () => {
-    const of = products.map(one => (one.name === 'backup' ? { ...one, asks: listBackupRecordQueries } : one))
+    const of = products.map(one =>
+      one.name === 'backup' ? { ...one, listPlanningQueries: listBackupRecordQueries } : one,
+    )
     const { facts } = await planned(topology, { ...whole, simulation: made }, of)
     expect(rateNewestBackup(topology, facts)).toMatchObject({ is: 'fresh', set: SET })
   })
@@ -167,7 +169,7 @@ it('is in the set of the swarm beside it where the playbook says what becomes of
   expect(errors(restore)).toEqual([])
   const back = await simulateRun(restore.plan, gone, {})
   expect(back.run.outcome).toBe('done')
-  expect(getStore(back.simulation, EXPORT).files).toMatchObject(IMAGES)
+  expect(getSimulatedStore(back.simulation, EXPORT).files).toMatchObject(IMAGES)
 })
 
 it.each(['backup registry-ha', 'restore registry-ha'])(

@@ -3,7 +3,7 @@ import { rateNewestBackup } from '../../../src/catalog/backup/freshness.ts'
 import { parseBackupSet } from '../../../src/catalog/backup/set.ts'
 import { ensureEngineState, type SimulatedSwarm } from '../../../src/catalog/docker/simulatedState.ts'
 import { withDtrVersion } from '../../../src/catalog/dtr/upgradePath.ts'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { Product } from '../../../src/catalog/product.ts'
@@ -163,7 +163,7 @@ describe('a backup of a registry that is not as it should be', () => {
     const ended = await backup(simulation => {
       const [id] =
         Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === 'd1') ?? []
-      stopReplica(simulation, id ?? '')
+      simulateReplicaCrash(simulation, id ?? '')
     })
     expect(ended).toMatchObject({ outcome: 'done', host: 'd2' })
   })

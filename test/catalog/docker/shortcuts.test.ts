@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { products } from '../../../src/catalog/index.ts'
 import { formatPorts } from '../../../src/catalog/docker/containerListing.ts'
 import { findPublishedPort } from '../../../src/catalog/dtr/containers.ts'
-import { joinShortcuts, splitJointResult } from '../../../src/hosts/protocol/httpAnswers.ts'
+import { combineHttpQueries, splitCombinedCurlResult } from '../../../src/hosts/protocol/httpAnswers.ts'
 import type { Exit } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { indexFactDefinitions } from '../../../src/workflow/reach/connect.ts'
@@ -18,10 +18,10 @@ function parse(fact: string, args: Json | undefined, exit: Exit): Json | undefin
 /** Returns the answer that a fact gets from the output of curl for each URL. */
 function answerByShortcut(fact: string, args: Json | undefined, responses: Scene['responses']) {
   const { shortcut } = facts.get(fact)?.probe(args) ?? {}
-  const [request] = joinShortcuts([{ argv: [], env: {}, ...(shortcut && { shortcut }) }])
+  const [request] = combineHttpQueries([{ argv: [], env: {}, ...(shortcut && { shortcut }) }])
   if (!request) throw new Error(`${fact} has no shortcut`)
   const stdout = request.urls.map(url => `${responses[url] ?? ''}\n\u0002${url}\n`).join('')
-  const [exit] = splitJointResult(request, { code: 0, stdout, stderr: '' })
+  const [exit] = splitCombinedCurlResult(request, { code: 0, stdout, stderr: '' })
   return exit === undefined ? LEFT_TO_THE_CLIENT : parse(fact, args, exit)
 }
 

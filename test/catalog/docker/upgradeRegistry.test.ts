@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { showOp } from '../../../src/plan/show.ts'
@@ -57,7 +57,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const { plan, simulation } = await behind(['d2'])
     const leaves: CommandModel = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
-        stopReplica(now, memberOn(now, 'd2'))
+        simulateReplicaCrash(now, memberOn(now, 'd2'))
       return undefined
     }
     const stage = stageOf(simulation)
@@ -88,7 +88,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     // Somebody stops d4 while d2 is upgraded. Five could spare it, so only the step of d3 asks, right before it begins.
     const stops: CommandModel = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
-        stopReplica(now, memberOn(now, 'd4'))
+        simulateReplicaCrash(now, memberOn(now, 'd4'))
       return undefined
     }
     const stage = stageOf(simulation)
@@ -104,7 +104,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
 
   it('is held back where a group would lose its majority', async () => {
     const { plan, simulation } = await behind(['d2'])
-    stopReplica(simulation, memberOn(simulation, 'd3'))
+    simulateReplicaCrash(simulation, memberOn(simulation, 'd3'))
     const done = await simulateRun(plan, stageOf(simulation), { guardProbes: true })
     expect(done.events.at(-1)).toMatchObject({
       kind: 'run-ended',
@@ -116,7 +116,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
   it('is refused by name where a member is down already, and not where the group can spare it', async () => {
     const codes = async (hosts: readonly string[], down: string, wanted = topology, from = whole) => {
       const { simulation } = await behind(hosts, wanted, from)
-      stopReplica(simulation, memberOn(simulation, down))
+      simulateReplicaCrash(simulation, memberOn(simulation, down))
       const { findings } = await look(wanted, simulation)
       return findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
     }
@@ -138,7 +138,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const lost = 'cannot be upgraded safely: runbook could not list the members of the'
     expect(
       await codes(now => {
-        for (const host of ['d2', 'd3']) stopReplica(now, memberOn(now, host))
+        for (const host of ['d2', 'd3']) simulateReplicaCrash(now, memberOn(now, host))
       }),
     ).toEqual([`Docker Engine on host d1 ${lost} registry`])
     expect(

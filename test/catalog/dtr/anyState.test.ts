@@ -6,8 +6,8 @@ import { needsStorageSwitch, canMigrateStorage } from '../../../src/catalog/dtr/
 import { publicStorageSettings } from '../../../src/catalog/dtr/plays/objectStorage.ts'
 import { dtrClusterQuery, asDtrTopology } from '../../../src/catalog/dtr/queries.ts'
 import {
-  copyImages,
-  stopReplica,
+  simulateReadOnlyImageCopy,
+  simulateReplicaCrash,
   type SimulatedDtr,
   getSimulatedDtr,
 } from '../../../src/catalog/dtr/simulatedState.ts'
@@ -128,7 +128,7 @@ describe('a failed replica', () => {
       }),
     }
     const found = changed(three, simulation => {
-      stopReplica(simulation, id('d3'))
+      simulateReplicaCrash(simulation, id('d3'))
       const host = simulation.hosts['d3']
       if (host) host.up = false
     })
@@ -294,7 +294,7 @@ describe('an upgrade that broke off half way', () => {
 
   it('is ended after all have stopped, and the name that nobody could tell is put right in the same run', async () => {
     const found = half(simulation => {
-      for (const host of ['d1', 'd2', 'd3']) stopReplica(simulation, id(host))
+      for (const host of ['d1', 'd2', 'd3']) simulateReplicaCrash(simulation, id(host))
       renamed(simulation)
     })
     expect(await pair({ name: 'stopped', simulation: found }, 'three', wanted)).toMatchObject({
@@ -377,7 +377,7 @@ describe('settings that differ', () => {
     })
   const says = playbook(['d1', 'd2', 'd3'], { accepts: [{ code: 'RB0858', reason: 'copied on Sunday' }] })
   const copy = (simulation: Simulation): void => {
-    copyImages(simulation, publicStorageSettings(says.storage) as SimulatedDtr['storage'])
+    simulateReadOnlyImageCopy(simulation, publicStorageSettings(says.storage) as SimulatedDtr['storage'])
   }
 
   it.each([

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { trustsUcp } from '../../../src/catalog/dtr/modelTrust.ts'
+import { dtrTrustsUcpCertificate } from '../../../src/catalog/dtr/modelTrust.ts'
 import { loginManagerFact } from '../../../src/catalog/dtr/facts.ts'
 import { planCaRotation } from '../../../src/catalog/dtr/caRotation.ts'
 import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
@@ -28,13 +28,13 @@ describe('a UCP certificate of another authority beside a registry', () => {
     let calls = 0
     const watch: CommandModel = (_line, _host, simulation) => {
       calls++
-      expect(trustsUcp(simulation)).toBe(true)
+      expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
       return undefined
     }
     const { run, simulation } = await simulateRun(plan, { ...stage, models: [watch, ...stage.models] }, {})
     expect(run.outcome).toBe('done')
     expect(calls).toBeGreaterThan(50)
-    expect(trustsUcp(simulation)).toBe(true)
+    expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
     expect(getSimulatedDtr(simulation)?.asks?.url).not.toBe(getSimulatedDtr(stage.simulation)?.asks?.url)
   })
 
@@ -43,7 +43,7 @@ describe('a UCP certificate of another authority beside a registry', () => {
     const [last] = plan.steps.filter(({ id }) => id === 'ucp.recertify@m1')
     const steps = [{ ...(last ?? expect.fail()), needs: [], requires: [] }]
     const { simulation } = await simulateRun({ ...plan, steps }, stage, {})
-    expect(trustsUcp(simulation)).toBe(false)
+    expect(dtrTrustsUcpCertificate(simulation)).toBe(false)
   })
 
   it('goes back the same way, and the registry is never left alone there either', async () => {
@@ -55,7 +55,7 @@ describe('a UCP certificate of another authority beside a registry', () => {
       .reverse()
     const steps = back.map((step, i) => ({ ...step, needs: back.slice(i - 1, i).map(({ id }) => id) }))
     const watch: CommandModel = (_line, _host, simulation) => {
-      expect(trustsUcp(simulation)).toBe(true)
+      expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
       return undefined
     }
     const models = [watch, ...stage.models]

@@ -3,7 +3,7 @@ import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts
 import { dtr } from '../../../src/catalog/dtr/index.ts'
 import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import { computeMargins } from '../../../src/plan/quorum.ts'
+import { computeQuorumMargins } from '../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../src/twin/play.ts'
 import { example, look, planOf, stageOf } from './onTwin.ts'
@@ -56,7 +56,7 @@ describe.each([
     const facts = await look(topology, stage)
     const next = planOf(topology, facts)
     if (trouble === 'half' || trouble === 'bare') {
-      expect(computeMargins(next.quorums, facts)['DTR database']).toMatchObject({
+      expect(computeQuorumMargins(next.quorums, facts)['DTR database']).toMatchObject({
         members: 3,
         up: 2,
         spare: 0,

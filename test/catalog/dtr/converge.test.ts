@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { checkPlaybookRules } from '../../../src/catalog/rules.ts'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { findContainerOnHost, ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
 import { updateStorageHost } from '../../../src/catalog/storage/state.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
@@ -173,7 +173,7 @@ describe('a registry on the twin', () => {
   it('starts a replica that has stopped, and joins nothing', async () => {
     const { done, plan, facts } = await apply(
       changed(simulation => {
-        stopReplica(simulation, r2.id)
+        simulateReplicaCrash(simulation, r2.id)
       }),
     )
     expect(plan.steps.map(step => step.kind)).toContain('dtr.start')
@@ -188,7 +188,7 @@ describe('a registry on the twin', () => {
   it('starts the first one too, and never installs a second registry', async () => {
     const { done, plan } = await apply(
       changed(simulation => {
-        stopReplica(simulation, r1.id)
+        simulateReplicaCrash(simulation, r1.id)
       }),
     )
     expect(plan.steps.filter(step => step.kind === 'dtr.install')).toEqual([])

@@ -4,10 +4,10 @@ import { assessDtrHealth } from '../../../src/catalog/dtr/health.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
-import { setStore, getStorageHost, getStore } from '../../../src/catalog/storage/state.ts'
+import { setSimulatedStore, getStorageHost, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
 import { sha256 } from '../../../src/catalog/ucp/modelBootstrapper.ts'
 import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
-import { type Margin, computeMargins } from '../../../src/plan/quorum.ts'
+import { type Margin, computeQuorumMargins } from '../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { type Built, built } from '../recover/onTwin.ts'
 
@@ -31,7 +31,7 @@ async function after(change: (simulation: Simulation) => void): Promise<{
   change(simulation)
   const { topology } = cluster
   const { facts, findings, plan } = await cluster.look(simulation, products)
-  const database = computeMargins(plan.quorums, facts)['DTR database']
+  const database = computeQuorumMargins(plan.quorums, facts)['DTR database']
   const { state, verdict, recipe = '' } = assessDtrHealth(topology, facts)
   const fits = findMatchingRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { state, verdict, recipe, fits, codes: findings.map(({ code }) => code), database }
@@ -46,7 +46,7 @@ it.each<[string, string, (simulation: Simulation) => void]>([
   [
     'every replica',
     'unwell',
-    simulation => setStore(simulation, URL, { ...getStore(simulation, URL), down: true }),
+    simulation => setSimulatedStore(simulation, URL, { ...getSimulatedStore(simulation, URL), down: true }),
   ],
   [
     'two of three',

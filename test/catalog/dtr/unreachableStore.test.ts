@@ -5,7 +5,7 @@ import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { awaitStableHealthScript } from '../../../src/catalog/dtr/scripts.ts'
 import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
-import { computeMargins } from '../../../src/plan/quorum.ts'
+import { computeQuorumMargins } from '../../../src/plan/quorum.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { type SimulatedRun, simulateRun } from '../../../src/twin/play.ts'
@@ -47,7 +47,7 @@ describe('an object store that the registry cannot reach', () => {
     expect(codes).toEqual([])
     const next = planOf(right, facts)
     // Its database is well, and is not told as lost.
-    expect(computeMargins(next.quorums, facts)['DTR database']).toMatchObject({ members: 1, up: 1 })
+    expect(computeQuorumMargins(next.quorums, facts)['DTR database']).toMatchObject({ members: 1, up: 1 })
     const done = await simulateRun(next, stage, { guardProbes: true })
     expect(failures(done)).toEqual([])
     expect(Object.keys(getSimulatedDtr(done.simulation)?.members ?? {})).toHaveLength(5)

@@ -6,7 +6,7 @@ import { nginxPaths } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
 import { simulateServerStatus } from '../../../src/catalog/loadBalancer/haproxyModel.ts'
 import { getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
 import { createBareSimulation, type BareHostOptions } from '../../../src/catalog/os/bareHost.ts'
-import { stopReplica } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash } from '../../../src/catalog/dtr/simulatedState.ts'
 import { collectFindings } from '../../../src/catalog/compile.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { stepDefaults } from '../../../src/catalog/os/steps.ts'
@@ -98,7 +98,7 @@ describe('a balancer of ours', () => {
   it('follows the replicas: one that has stopped is down', () => {
     const simulation = structuredClone(whole)
     simulation.clockMs += 60_000
-    stopReplica(simulation, first?.id ?? '')
+    simulateReplicaCrash(simulation, first?.id ?? '')
     expect(stateOf(simulation, 'd1')).toBe('DOWN')
     expect(stateOf(simulation, 'd2')).toBe('UP')
   })

@@ -6,7 +6,7 @@ import { nginxProgram } from '../../../src/catalog/loadBalancer/nginx.ts'
 import { nginxPaths, renderNginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
 import { listPools } from '../../../src/catalog/loadBalancer/pools.ts'
 import { checkBalancerSpec } from '../../../src/catalog/loadBalancer/rules.ts'
-import { withDtrBackend } from '../../../src/catalog/migrate/activeBackend.ts'
+import { withDtrFrontendServedBy } from '../../../src/catalog/migrate/activeBackend.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { resolveVirtualAddress } from '../../../src/playbook/virtualAddress.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
@@ -34,7 +34,7 @@ describe.each(kinds)('a running %s', kind => {
   }
 
   it('keeps migrated clients on the open registry, also if the other program replaces it', async () => {
-    const migrated = withDtrBackend(withKind(kind), members)
+    const migrated = withDtrFrontendServedBy(withKind(kind), members)
     const check = await install(migrated)
     expect(await check(migrated)).not.toContain('RB1061')
     for (const next of kinds) expect(await check(withKind(next))).toContain('RB1061')
@@ -49,7 +49,9 @@ describe.each(kinds)('a running %s', kind => {
 })
 
 it("reads NGINX's upstream servers from its configuration file", async () => {
-  const pools = listPools(withDtrBackend(topology, members)).filter(({ product }) => product === 'dtr')
+  const pools = listPools(withDtrFrontendServedBy(topology, members)).filter(
+    ({ product }) => product === 'dtr',
+  )
   const { text, description } = renderNginxConfig('dtr-ha', pools)
   const host = bench({ curl: `echo ${description}` })
   const path = join(host.dir, 'nginx.conf')

@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { haproxyFact, parseHaproxyState } from '../../../src/catalog/loadBalancer/haproxy.ts'
 import { renderHaproxyConfig } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
-import { findRejectedLine } from '../../../src/catalog/loadBalancer/haproxyReleases.ts'
+import { findLineRejectedByHaproxy } from '../../../src/catalog/loadBalancer/haproxyReleases.ts'
 import { renderNginxConfig } from '../../../src/catalog/loadBalancer/nginxConfig.ts'
 import { type ManagedSpec, listPools } from '../../../src/catalog/loadBalancer/pools.ts'
 import { renderBalancerConfig } from '../../../src/catalog/loadBalancer/renderConfig.ts'
@@ -104,18 +104,18 @@ describe('the configuration', () => {
   it('is the same text for every release from 1.8 on, so that it survives the upgrade of a distribution', () => {
     const { text } = renderHaproxyConfig('dtr-ha', dtrHa)
     for (const release of ['1.8.8-1ubuntu0.13', '2.0.13', '2.2.9', '2.6.12', '2.8.5', '3.0.11', '3.2.1'])
-      expect(findRejectedLine(text, release)).toBeUndefined()
-    expect(findRejectedLine(text, '1.5.18-9.el7')).toMatchObject({ why: /expose-fd/ })
+      expect(findLineRejectedByHaproxy(text, release)).toBeUndefined()
+    expect(findLineRejectedByHaproxy(text, '1.5.18-9.el7')).toMatchObject({ why: /expose-fd/ })
     // The two forms that each are refused by some.
     const hidden = '    option httpchk GET /_ping HTTP/1.1\\r\\nHost:\\ dtr.example.com'
     const sent =
       '    option httpchk\n    http-check send meth GET uri /_ping ver HTTP/1.1 hdr Host dtr.example.com'
-    expect(['2.0.13', '2.6.12', '2.8.5'].map(one => findRejectedLine(hidden, one)?.number)).toEqual([
+    expect(['2.0.13', '2.6.12', '2.8.5'].map(one => findLineRejectedByHaproxy(hidden, one)?.number)).toEqual([
       undefined,
       undefined,
       1,
     ])
-    expect(['2.0.13', '2.6.12', '2.8.5'].map(one => findRejectedLine(sent, one)?.number)).toEqual([
+    expect(['2.0.13', '2.6.12', '2.8.5'].map(one => findLineRejectedByHaproxy(sent, one)?.number)).toEqual([
       2,
       undefined,
       undefined,

@@ -7,7 +7,7 @@ import { findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
 import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes, findRecipeByName, recipes } from '../../../src/catalog/recover/index.ts'
 import type { Recipe } from '../../../src/catalog/recover/recipe.ts'
-import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { losses } from './losses.ts'
@@ -25,9 +25,9 @@ beforeAll(async () => {
   plain = await built('swarm-ha')
   open = await built('registry-ha')
   // Somebody has pushed to it: without any image it looks like one that lost them all.
-  const store = getStore(open.stage.simulation, EXPORT)
+  const store = getSimulatedStore(open.stage.simulation, EXPORT)
   const files = { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` }
-  setStore(open.stage.simulation, EXPORT, { ...store, files })
+  setSimulatedStore(open.stage.simulation, EXPORT, { ...store, files })
 })
 
 const named = (name: string): Recipe => {

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findRecipeByName } from '../../../src/catalog/recover/index.ts'
 import type { RecipeName } from '../../../src/catalog/recover/recipe.ts'
@@ -124,7 +124,7 @@ describe('a recovery of a registry of two versions', () => {
     const half = (simulation: Simulation): void => {
       registryAt(simulation, '2.7.3', 'd2', 'd3')
       for (const host of ['d2', 'd3']) {
-        stopReplica(simulation, idOn(simulation, host))
+        simulateReplicaCrash(simulation, idOn(simulation, host))
         Reflect.deleteProperty(
           ensureEngineState(simulation, host).volumes,
           `dtr-rethink-${idOn(simulation, host)}`,

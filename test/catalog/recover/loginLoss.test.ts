@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { assessDtrHealth } from '../../../src/catalog/dtr/health.ts'
-import { reachesUcp } from '../../../src/catalog/dtr/modelTrust.ts'
+import { dtrCanReachUcp } from '../../../src/catalog/dtr/modelTrust.ts'
 import { dtrPingQuery, dtrReplicaQuery } from '../../../src/catalog/dtr/queries.ts'
 import { getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
@@ -59,7 +59,7 @@ describe('the manager that checks the logins of DTR is away', () => {
     const { run, simulation, seen } = await recovered(cluster, powerOff('m1'), recipe, ['m1'])
     expect(errors(seen)).toEqual([])
     expect(run.outcome).toBe('done')
-    expect(reachesUcp(simulation)).toBe(true)
+    expect(dtrCanReachUcp(simulation)).toBe(true)
     expect(memberHosts(simulation)).toEqual(['d1', 'd2', 'd3'])
   })
 
@@ -69,7 +69,7 @@ describe('the manager that checks the logins of DTR is away', () => {
     expect(errors(seen)).toEqual([])
     expect(seen.plan.steps.map(({ kind }) => kind)).not.toContain('dtr.repair')
     expect(run.outcome).toBe('done')
-    expect(reachesUcp(simulation)).toBe(true)
+    expect(dtrCanReachUcp(simulation)).toBe(true)
     expect(memberHosts(simulation)).toEqual(['d2', 'd3'])
   })
 

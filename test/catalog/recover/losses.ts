@@ -1,5 +1,5 @@
 import { ensureEngineState, findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import type { RecipeName } from '../../../src/catalog/recover/recipe.ts'
@@ -114,7 +114,7 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'dtr-replica-loss',
     change: simulation => {
-      stopReplica(simulation, memberOn(simulation, 'd2'))
+      simulateReplicaCrash(simulation, memberOn(simulation, 'd2'))
     },
     does: ['dtr.start@d2', 'dtr.whole@d1'],
   },

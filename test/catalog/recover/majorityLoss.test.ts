@@ -1,6 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr, type SimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import {
+  simulateReplicaCrash,
+  getSimulatedDtr,
+  type SimulatedDtr,
+} from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
@@ -26,7 +30,7 @@ const idOn = (simulation: Simulation, host: string): string =>
 const destroy = (simulation: Simulation, host: string, volumesToo: boolean): void => {
   const id = idOn(simulation, host)
   const engine = ensureEngineState(simulation, host)
-  stopReplica(simulation, id)
+  simulateReplicaCrash(simulation, id)
   for (const kind of volumesToo ? [engine.containers, engine.volumes] : [engine.containers])
     for (const name of Object.keys(kind)) if (name.endsWith(`-${id}`)) Reflect.deleteProperty(kind, name)
 }
@@ -128,7 +132,7 @@ describe('the registry has lost its majority', () => {
       errors(await cluster.look(damaged(change), majorityLoss.products(lost), lost))
     expect(
       await refusal(e => {
-        for (const host of ['d1', 'd2']) stopReplica(e, idOn(e, host))
+        for (const host of ['d1', 'd2']) simulateReplicaCrash(e, idOn(e, host))
       }),
     ).toEqual([expect.stringMatching(/^RB0863 replicas on d1, d2 could be started/)])
     expect(
@@ -141,7 +145,7 @@ describe('the registry has lost its majority', () => {
     ).toEqual([expect.stringMatching(/^RB0863 replicas on d1, d2 could be started/)])
     expect(
       await refusal(e => {
-        stopReplica(e, idOn(e, 'd1'))
+        simulateReplicaCrash(e, idOn(e, 'd1'))
       }),
     ).toEqual([expect.stringMatching(/^RB0862 .*has its majority and is degraded/)])
     expect(
@@ -161,7 +165,7 @@ describe('the registry has lost its majority', () => {
 
   it('goes on where somebody says, with a reason, that starting was tried and failed', async () => {
     const simulation = damaged(e => {
-      for (const host of ['d1', 'd2']) stopReplica(e, idOn(e, host))
+      for (const host of ['d1', 'd2']) simulateReplicaCrash(e, idOn(e, host))
     })
     const topology = { ...cluster.topology, accepts: [{ code: 'RB0863', reason: 'their disks are broken' }] }
     const seen = await cluster.look(simulation, majorityLoss.products([]), [], topology)

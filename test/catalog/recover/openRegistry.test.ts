@@ -4,7 +4,7 @@ import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHo
 import { findMatchingRecipes, listRecipesForTopology } from '../../../src/catalog/recover/index.ts'
 import { memberLoss, openRegistryStorageLoss } from '../../../src/catalog/recover/openRegistry.ts'
 import { openRegistryTotalLoss } from '../../../src/catalog/recover/totalLoss.ts'
-import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import { rehearse } from '../../../src/twin/rehearse.ts'
 import { createFaultSampler } from '../../../src/workflow/review/rehearsal.ts'
@@ -32,7 +32,7 @@ it('offers a playbook its own recipes', async () => {
 
 it('stops at the storage with what hosts were told while it is away, and takes no member for lost', async () => {
   const simulation = structuredClone(open.stage.simulation)
-  setStore(simulation, EXPORT, { ...getStore(simulation, EXPORT), down: true })
+  setSimulatedStore(simulation, EXPORT, { ...getSimulatedStore(simulation, EXPORT), down: true })
   const { seen, run } = await recovered(open, simulation, openRegistryStorageLoss)
   expect(errors(seen)).toEqual([])
   expect(findMatchingRecipes({ topology: open.topology, facts: seen.facts, lost: [] })).toEqual([
@@ -52,8 +52,8 @@ it('restores a backup where no image is left, and only there', async () => {
     'RB0866 registry-total-loss restores a backup',
   ])
   const simulation = structuredClone(open.stage.simulation)
-  const store = getStore(simulation, EXPORT)
-  setStore(simulation, EXPORT, {
+  const store = getSimulatedStore(simulation, EXPORT)
+  setSimulatedStore(simulation, EXPORT, {
     ...store,
     files: { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` },
   })

@@ -4,7 +4,7 @@ import {
   findNodeOfHost,
   findSwarmOfHost,
 } from '../../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { products } from '../../../src/catalog/index.ts'
 import { createBareSimulation } from '../../../src/catalog/os/bareHost.ts'
 import { findMatchingRecipes, findRecipeByName } from '../../../src/catalog/recover/index.ts'
@@ -122,7 +122,7 @@ it('brings a registry replica back while a manager is locked', async () => {
   const member = Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(
     ([, one]) => one.host === 'd2',
   )?.[0]
-  stopReplica(simulation, member ?? '')
+  simulateReplicaCrash(simulation, member ?? '')
   simulation.clockMs += 60_000
   const { facts } = await cluster.look(simulation, products)
   const fits = findMatchingRecipes({ topology: cluster.topology, facts, lost: [] })

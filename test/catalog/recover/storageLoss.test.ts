@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { findRecipeByName } from '../../../src/catalog/recover/index.ts'
 import { storageLoss } from '../../../src/catalog/recover/storageLoss.ts'
-import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
 import { built, errors, recovered } from './onTwin.ts'
 
 it('has the registry let go of a server before it gets one of another address, as the manual does', () => {
@@ -17,7 +17,7 @@ const URL = 'nfs://198.51.100.40/export/dtr'
 it('stops at the storage with what hosts were told while it is away, and removes nobody for it', async () => {
   const cluster = await built('dtr-ha')
   const simulation = structuredClone(cluster.stage.simulation)
-  setStore(simulation, URL, { ...getStore(simulation, URL), down: true })
+  setSimulatedStore(simulation, URL, { ...getSimulatedStore(simulation, URL), down: true })
   const { seen, run, argv } = await recovered(cluster, simulation, storageLoss)
   expect(errors(seen)).toEqual([])
   expect(run.outcome).toBe('failed')

@@ -1,4 +1,4 @@
-import { listClientQueries } from '../../../src/catalog/registry/client.ts'
+import { listPushPullTestQueries } from '../../../src/catalog/registry/client.ts'
 import { registryHealth, buildRegistryStatusRows } from '../../../src/catalog/registry/status.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
@@ -42,6 +42,8 @@ export async function apply(topology: Topology, before: Simulation, secret = can
 
 /** The rows and the verdict that `status` gives of the registry. */
 export async function statusOf(topology: Topology, simulation: Simulation) {
-  const facts = await look(topology, stageOf(topology, simulation), seen => listClientQueries(topology, seen))
+  const facts = await look(topology, stageOf(topology, simulation), seen =>
+    listPushPullTestQueries(topology, seen),
+  )
   return { rows: buildRegistryStatusRows(topology, facts), health: registryHealth(topology, facts) }
 }

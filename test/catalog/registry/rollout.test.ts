@@ -7,9 +7,12 @@ import { createBareSimulation, getOsState } from '../../../src/catalog/os/bareHo
 import { occupyPort } from '../../../src/catalog/os/listener.ts'
 import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { registryPaths, REGISTRY_UNIT } from '../../../src/catalog/registry/paths.ts'
-import { FILLER, getLoadedFiles, resolveFolderStore } from '../../../src/catalog/registry/state.ts'
-import { editStepState, readStepState } from '../../../src/steps/kinds/simulatedState.ts'
-import { setStore, getStore } from '../../../src/catalog/storage/state.ts'
+import { FILLER, getFilesLoadedByRegistry, resolveFolderStore } from '../../../src/catalog/registry/state.ts'
+import {
+  getMutableSimulatedHostState,
+  readSimulatedHostState,
+} from '../../../src/steps/kinds/simulatedState.ts'
+import { setSimulatedStore, getSimulatedStore } from '../../../src/catalog/storage/state.ts'
 import type { Step } from '../../../src/plan/step.ts'
 import { planWithoutHosts } from '../../../src/plan/without.ts'
 import type { RegistrySpec, Topology } from '../../../src/playbook/topology.ts'
@@ -54,7 +57,9 @@ async function applyEdited(
 function withFullStorage(): Simulation {
   const simulation = structuredClone(whole)
   const store = resolveFolderStore(simulation, 'r1', registryPaths.shared)
-  setStore(simulation, store, { files: { ...getStore(simulation, store).files, [FILLER]: '' } })
+  setSimulatedStore(simulation, store, {
+    files: { ...getSimulatedStore(simulation, store).files, [FILLER]: '' },
+  })
   return simulation
 }
 
@@ -138,7 +143,7 @@ describe('a rolling change of the registry', () => {
       getOsState(stage.simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
     const { run, simulation } = await simulateRun(plan, stage, {})
     expect(run.steps.get('registry.member@r1')?.failure?.why).toBe('diverged')
-    expect(getLoadedFiles(simulation, 'r1')).toEqual(getLoadedFiles(whole, 'r1'))
+    expect(getFilesLoadedByRegistry(simulation, 'r1')).toEqual(getFilesLoadedByRegistry(whole, 'r1'))
   })
 
   it('sends no clients to a member that was switched off during a change', async () => {
@@ -165,14 +170,14 @@ describe('a rolling change of the registry', () => {
       did: members,
       failures: [],
     })
-    expect(readStepState(simulation, 'r3').mounts[registryPaths.shared]?.options).toBe(options)
+    expect(readSimulatedHostState(simulation, 'r3').mounts[registryPaths.shared]?.options).toBe(options)
   })
 
   it('stops a former member with --prune, and warns of it without', async () => {
     const fewer = changed({ hosts: ['r1', 'r2'] })
     expect(await findingsOf(fewer, whole, 'RB1054')).toHaveLength(1)
     const { simulation, failures } = await apply({ ...fewer, prune: true }, whole)
-    expect([failures, getLoadedFiles(simulation, 'r3'), inService(simulation)]).toEqual([
+    expect([failures, getFilesLoadedByRegistry(simulation, 'r3'), inService(simulation)]).toEqual([
       [],
       undefined,
       ['r1', 'r2'],
@@ -196,7 +201,7 @@ describe('hosts that had a life before', () => {
 
   it("warns where the registry's uid is a person's", async () => {
     const simulation = createBareSimulation(topology)
-    editStepState(simulation, 'r1').users['ann'] = {
+    getMutableSimulatedHostState(simulation, 'r1').users['ann'] = {
       uid: 5000,
       group: 'ann',
       groups: [],

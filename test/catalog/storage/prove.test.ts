@@ -9,7 +9,11 @@ import {
 import { checkSharedStorage, storageFindingPages } from '../../../src/catalog/storage/findings.ts'
 import { markerText, parseMarkerListing } from '../../../src/catalog/storage/markers.ts'
 import { convergeStorage } from '../../../src/catalog/storage/plays/converge.ts'
-import { findDirectStorage, parseNfsUrl, writeMarkerCommand } from '../../../src/catalog/storage/target.ts'
+import {
+  findDirectStorageAccess,
+  parseNfsUrl,
+  writeMarkerCommand,
+} from '../../../src/catalog/storage/target.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { StorageSpec, Topology } from '../../../src/playbook/topology.ts'
@@ -65,7 +69,7 @@ describe('which storage is proved from the hosts', () => {
   })
 
   it('gives no secret to argv', () => {
-    const target = findDirectStorage(s3)
+    const target = findDirectStorageAccess(s3)
     if (!target) throw new Error('S3 with keys can be asked directly')
     const command = writeMarkerCommand(target, 'site', 'd1')
     expect(command.argv.every(word => typeof word === 'string')).toBe(true)
@@ -90,7 +94,7 @@ describe('answers', () => {
 
   it('warn of a host that cannot look, but not of one that only lacks the client', () => {
     const topology = with_({ kind: 'nfs', url: 'nfs://n/x' })
-    const target = findDirectStorage(topology.storage)
+    const target = findDirectStorageAccess(topology.storage)
     if (!target) throw new Error('NFS can be asked directly')
     const refused = [
       factKey(storageMarkersQuery(topology, target, 'd1')),
@@ -110,7 +114,7 @@ describe('answers', () => {
 
   it('refuse the storage that another registry uses, unless that is accepted', () => {
     const topology = with_({ kind: 'nfs', url: 'nfs://n/x' })
-    const target = findDirectStorage(topology.storage)
+    const target = findDirectStorageAccess(topology.storage)
     if (!target) throw new Error('NFS can be asked directly')
     const seen = new Map([
       [factKey(storageMarkersQuery(topology, target, 'd1')), { marks: {}, others: ['prod'] }],
@@ -124,7 +128,7 @@ describe('answers', () => {
 
   it('warn if the bucket could not be searched for other clusters', () => {
     const topology = with_(s3)
-    const target = findDirectStorage(s3)
+    const target = findDirectStorageAccess(s3)
     if (!target) throw new Error('S3 with keys can be asked directly')
     const seen = new Map([
       [factKey(storageMarkersQuery(topology, target, 'd1')), { marks: {}, unlisted: true }],

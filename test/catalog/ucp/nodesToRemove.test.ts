@@ -6,7 +6,7 @@ import { pickPrimaryManager } from '../../../src/catalog/ucp/cluster.ts'
 import { findNodesToRemove } from '../../../src/catalog/ucp/nodesToRemove.ts'
 import { checkJoinKeepsQuorum } from '../../../src/catalog/swarm/joinQuorum.ts'
 import { factKey } from '../../../src/plan/fact.ts'
-import { computeMargins } from '../../../src/plan/quorum.ts'
+import { computeQuorumMargins } from '../../../src/plan/quorum.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { platform } from './topology.ts'
 
@@ -62,7 +62,7 @@ describe('a manager that is down for the others, on a host that answers', () => 
   it.each(['locked', 'error'])('is a member without a vote while it is %s, and no newcomer', state => {
     const facts = seen(state)
     expect(pickPrimaryManager(ucp, facts)).toBe('m1')
-    expect(computeMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({
+    expect(computeQuorumMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({
       up: 2,
       members: 3,
       spare: 0,

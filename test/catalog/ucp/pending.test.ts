@@ -8,7 +8,7 @@ import { findMatchingRecipes } from '../../../src/catalog/recover/index.ts'
 import { checkHolds } from '../../../src/plan/check.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
-import { computeMargins } from '../../../src/plan/quorum.ts'
+import { computeQuorumMargins } from '../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
 import { simulateRun } from '../../../src/twin/play.ts'
 import { CANCEL_JOIN_SCRIPT } from '../../../src/catalog/swarm/plays/join.ts'
@@ -129,7 +129,7 @@ describe('a host whose engine is pending', () => {
     expect(refused).toEqual([['RB0812', 'm2']])
     expect(running).toEqual([])
     expect(recipes).toEqual([])
-    expect(computeMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({
+    expect(computeQuorumMargins(getSwarmQuorums(topology, facts), facts)['swarm raft']).toEqual({
       up: 2,
       members: 3,
       spare: 0,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { findControllerOnHost, getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
 import { findUpgradeBlocker } from '../../../src/catalog/ucp/modelReleases.ts'
@@ -99,7 +99,7 @@ describe('an upgrade of engine, UCP and registry by turns', () => {
 
   it('waits until every member is well', async () => {
     const stopped = (simulation: Simulation): void => {
-      stopReplica(simulation, Object.keys(getSimulatedDtr(simulation)?.members ?? {})[0] ?? '')
+      simulateReplicaCrash(simulation, Object.keys(getSimulatedDtr(simulation)?.members ?? {})[0] ?? '')
     }
     const saved = await planOf(change(now, later, stopped))
     expect(codes(saved)).toContain('RB0814')

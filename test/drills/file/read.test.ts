@@ -58,7 +58,7 @@ describe('the file of a drill', () => {
     ['cluster: x.yml', 'cluster: x.yml\ncanaries: { from: d3 }', 'RB0956', ''],
     ['cluster: x.yml', 'cluster: x.yml\nguards: { abortWhen: [{ for: 5m }] }', 'RB0958', ''],
   ])('%s as %s is told at its place', (right, wrong, code, help) => {
-    const { file, place } = readDrill(whole.replace(right, wrong), 'd.yml')
+    const { file, locateFindings: place } = readDrill(whole.replace(right, wrong), 'd.yml')
     if (file === undefined) throw new Error('not read')
     const { findings } = resolveDrill(file, topology, ['apply'])
     const [first] = place(findings)

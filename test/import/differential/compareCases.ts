@@ -7,7 +7,7 @@ import { importAnsiblePlaybook, writeTemplates } from '../../../src/cli/verbs/im
 import type { Json } from '../../../src/plan/step.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
-import { execute } from '../../../src/run/execute.ts'
+import { executePlan } from '../../../src/run/execute.ts'
 import { openSessions } from '../../../src/run/world.ts'
 import { connectWorld } from '../../../src/workflow/reach/connect.ts'
 import { surveyHosts } from '../../../src/workflow/reach/survey.ts'
@@ -151,7 +151,7 @@ export class Comparison {
       emit: () => undefined,
       sessions,
     }
-    const steps = [...(await execute(plan, world, options)).steps.values()]
+    const steps = [...(await executePlan(plan, world, options)).steps.values()]
     const failure = steps.find(step => step.failure !== undefined)?.failure
     if (failure !== undefined) return JSON.stringify({ ...failure, shown: undefined, check: undefined })
     return steps.some(({ how }) => how === 'changed')

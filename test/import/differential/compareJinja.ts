@@ -88,7 +88,7 @@ function evaluateImported(
     Buffer.from(imported.templates.get(path) ?? sources[Number(path)] ?? '')
   const { topology, diagnostics } = readPlaybook(text, 'cases.yml', read)
   if (topology === undefined) throw new Error(JSON.stringify(diagnostics.map(({ message }) => message)))
-  const { made, findings } = expandSteps(topology, new Map())
+  const { selectedEntries: made, findings } = expandSteps(topology, new Map())
   return sources.map((source, i) => {
     const at = steps.findIndex(({ name }) => name === `case ${i}`)
     const isLeft = imported.said.some(entry => entry.at === `case ${i}` && entry.became === 'left')

@@ -4,7 +4,7 @@ import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { getPlanReport, buildSavedPlan } from '../../../src/workflow/review/planFile.ts'
 import { surveyOffline } from '../../../src/workflow/reach/survey.ts'
 import { products } from '../../../src/catalog/index.ts'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { haproxyPaths } from '../../../src/catalog/loadBalancer/haproxyConfig.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import type { Simulation } from '../../../src/twin/simulation.ts'
@@ -40,7 +40,7 @@ export async function pages(): Promise<readonly Page[]> {
     page(
       'ill',
       await found(simulation => {
-        stopReplica(simulation, replicaOn(simulation, 'd2'))
+        simulateReplicaCrash(simulation, replicaOn(simulation, 'd2'))
       }),
       ['only if still needed after'],
     ),

@@ -140,7 +140,7 @@ describe('an edit of a file', () => {
   })
 
   it('stays a point of no return if its author says so', () => {
-    const { made: entries } = expandSteps(
+    const { selectedEntries: entries } = expandSteps(
       topologyOf([step(replace('a', 'b'), { risk: 'irreversible' })]),
       seen,
     )

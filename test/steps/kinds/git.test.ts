@@ -99,7 +99,7 @@ describe('a checkout', () => {
   /** The question that the plan needs, and what a step becomes with its answer. */
   const asked = (spec: GitSpec) => {
     const topology = topologyOf([step(spec)])
-    const check = expandSteps(topology, new Map()).made[0]?.steps[0]?.goal.find(
+    const check = expandSteps(topology, new Map()).selectedEntries[0]?.steps[0]?.goal.find(
       ({ fact }) => fact === 'step.branch',
     )
     if (check === undefined) throw new Error('nothing is asked')
@@ -112,9 +112,12 @@ describe('a checkout', () => {
     for (const branch of ['master', 'HEAD']) {
       const { answer, making } = asked(follow(branch))
       expect(answer).toEqual({ commit: newest })
-      expect(making.made[0]?.steps[0]?.goal[0]).toMatchObject({ fact: 'step.git', args: { version: newest } })
+      expect(making.selectedEntries[0]?.steps[0]?.goal[0]).toMatchObject({
+        fact: 'step.git',
+        args: { version: newest },
+      })
     }
-    const [op] = asked(follow('master')).making.made[0]?.steps[0]?.run ?? []
+    const [op] = asked(follow('master')).making.selectedEntries[0]?.steps[0]?.run ?? []
     expect(op !== undefined && 'exec' in op && runReal(op.exec)).toEqual({ code: 0, stdout: '', stderr: '' })
     expect(readFileSync(`${root}/srv/followed/file`, 'utf8')).toBe('two')
     expect(asked(follow('none')).making.findings).toMatchObject([
@@ -128,7 +131,7 @@ describe('a checkout', () => {
 
   it('says what it will do where the host was not asked', () => {
     const opsOf = (branch: string) =>
-      expandSteps(topologyOf([step(follow(branch))]), new Map()).made[0]?.steps[0]?.run
+      expandSteps(topologyOf([step(follow(branch))]), new Map()).selectedEntries[0]?.steps[0]?.run
     expect(JSON.stringify(opsOf('master'))).toContain('"refs/remotes/origin/master"')
     expect(JSON.stringify(opsOf('HEAD'))).toContain('"refs/remotes/origin/HEAD"')
   })

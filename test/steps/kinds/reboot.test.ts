@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { readStepState } from '../../../src/steps/kinds/simulatedState.ts'
+import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { systemUpFact, rebootNeededFact } from '../../../src/steps/kinds/reboot.ts'
 import { validatePlaybookSteps } from '../../../src/steps/rules.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
@@ -16,7 +16,7 @@ const settings = (content: string): StepSpec =>
 describe('a reboot', () => {
   beforeAll(loadStepTools)
   const boots = (stage: ReturnType<typeof stageOf>, host = 'm1'): number =>
-    readStepState(stage.simulation, host).boots ?? 0
+    readSimulatedHostState(stage.simulation, host).boots ?? 0
 
   it('comes when the system asks for it, and once', async () => {
     const stage = stageOf(topologyOf([step(reboot)]))

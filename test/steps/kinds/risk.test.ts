@@ -11,7 +11,7 @@ const deleteFolder: ActionSpec = { kind: 'file', path: '/srv/data', state: 'abse
 const shell = (line: string): ActionSpec => ({ kind: 'command', shell: line, timeoutSeconds: 9 })
 
 function riskOf(action: ActionSpec, more: Partial<StepSpec> = {}, facts = seen): string | undefined {
-  return expandSteps(topologyOf([step(action, more)]), facts).made[0]?.steps[0]?.risk
+  return expandSteps(topologyOf([step(action, more)]), facts).selectedEntries[0]?.steps[0]?.risk
 }
 
 describe('steps that delete data', () => {

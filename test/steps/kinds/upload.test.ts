@@ -19,7 +19,7 @@ import type { Session } from '../../../src/hosts/session.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { createLocalReader } from '../../../src/playbook/read.ts'
 import type { Event } from '../../../src/run/event.ts'
-import { execute } from '../../../src/run/execute.ts'
+import { executePlan } from '../../../src/run/execute.ts'
 import { createRedact } from '../../../src/run/redact.ts'
 import type { World } from '../../../src/run/world.ts'
 import { localLink } from '../../hosts/localShell.ts'
@@ -81,7 +81,7 @@ describe('a large file from beside the playbook', () => {
       clock: { now: () => Date.now(), sleep: ms => new Promise(resolve => setTimeout(resolve, ms)) },
       redact: createRedact(),
     }
-    const { outcome, steps } = await execute(plan, world, {
+    const { outcome, steps } = await executePlan(plan, world, {
       runId: `${run}-${(runs += 1)}`,
       observed: { facts: new Map(), refs: [] },
       width: 1,

@@ -43,7 +43,7 @@ describe('values in steps', () => {
     )
     expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([])
     if (topology === undefined) throw new Error('no playbook')
-    return expandSteps(topology, facts).made.flatMap(({ steps }) =>
+    return expandSteps(topology, facts).selectedEntries.flatMap(({ steps }) =>
       steps.flatMap(({ run }) => run.flatMap(op => ('write' in op ? [op.content] : []))),
     )
   }
@@ -68,7 +68,7 @@ describe('values in steps', () => {
       'x.liquid': '{{ vars.priority }}{% for h in hosts %} {{ h.name }}={{ h.vars.priority }}{% endfor %}',
     })
     if (topology === undefined) throw new Error('no playbook')
-    const [one] = expandSteps(topology, new Map()).made
+    const [one] = expandSteps(topology, new Map()).selectedEntries
     expect(one?.steps.map(({ run }) => run[0])).toMatchObject([
       { content: '101 a=101 b=1' },
       { content: '1 a=101 b=1' },
@@ -96,7 +96,7 @@ describe('values in steps', () => {
       },
     )
     if (topology === undefined) throw new Error('no playbook')
-    expect(expandSteps(topology, new Map()).made[0]?.steps[0]?.run[0]).toMatchObject({
+    expect(expandSteps(topology, new Map()).selectedEntries[0]?.steps[0]?.run[0]).toMatchObject({
       content: { join: ['key=', { secret: 'env:KEY' }] },
     })
     expect(

@@ -1,6 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { getOsState } from '../../../src/catalog/os/bareHost.ts'
-import { editStepState, readStepState } from '../../../src/steps/kinds/simulatedState.ts'
+import {
+  getMutableSimulatedHostState,
+  readSimulatedHostState,
+} from '../../../src/steps/kinds/simulatedState.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { DrainSpec, StepSpec } from '../../../src/playbook/steps.ts'
@@ -68,7 +71,7 @@ hosts:
       'step.service@w1:application',
       'steps.drain@w1:new-release-back',
     ])
-    expect(readStepState(stage.simulation, 'lb').drained).toEqual([])
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
     expect(JSON.stringify(stage.simulation.hosts)).not.toContain('/owed/')
     expect(new Set(Object.values((await stage.apply()).how))).toEqual(new Set(['already']))
   })
@@ -78,20 +81,20 @@ hosts:
     getOsState(stage.simulation, 'w2').services['chrony'] = { active: true, enabled: true }
     getOsState(stage.simulation, 'w1').services['chrony'] = { active: true, enabled: true, fixed: 'static' }
     expect((await stage.apply()).run.outcome).toBe('failed')
-    expect(readStepState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
     expect(stage.simulation.hosts['w2']?.files).toEqual({})
     getOsState(stage.simulation, 'w1').services['chrony'] = { active: true, enabled: true }
     expect((await stage.apply()).run.outcome).toBe('done')
-    expect(readStepState(stage.simulation, 'lb').drained).toEqual([])
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
   })
 
   it('leaves a host out that somebody had taken out before', async () => {
     const stage = stageOf(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
     for (const host of hosts)
       getOsState(stage.simulation, host).services['chrony'] = { active: true, enabled: true }
-    editStepState(stage.simulation, 'lb').drained = ['app/w1']
+    getMutableSimulatedHostState(stage.simulation, 'lb').drained = ['app/w1']
     expect((await stage.apply()).run.outcome).toBe('done')
-    expect(readStepState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual(['app/w1'])
   })
 
   it('brings a host back that a run had left out, though nothing else is to be done', async () => {
@@ -101,12 +104,12 @@ hosts:
     await stage.apply()
     const note = '/var/lib/runbook/owed/toy/new-release-back@w1/out'
     Object.assign(stage.simulation.hosts['w1']?.files ?? {}, { [note]: { content: 'R1\n', mode: '0600' } })
-    editStepState(stage.simulation, 'lb').drained = ['app/w1']
+    getMutableSimulatedHostState(stage.simulation, 'lb').drained = ['app/w1']
     const { how } = await stage.apply()
     expect(Object.entries(how).filter(([, one]) => one !== 'already')).toEqual([
       ['steps.drain@w1:new-release-back', 'changed'],
     ])
-    expect(readStepState(stage.simulation, 'lb').drained).toEqual([])
+    expect(readSimulatedHostState(stage.simulation, 'lb').drained).toEqual([])
   })
 
   it('runs commands of the playbook on the balancer', async () => {

@@ -4,7 +4,11 @@ import { createServer, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { balancerFact, serverStateCheck, setServerState } from '../../../src/steps/placing/haproxyDrain.ts'
+import {
+  balancerFact,
+  serverStateCheck,
+  buildSetServerStateOp,
+} from '../../../src/steps/placing/haproxyDrain.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Value } from '../../../src/plan/step.ts'
 import { freePort } from '../../hosts/sshd.ts'
@@ -57,7 +61,7 @@ listen app
       return balancerFact.parse(run(balancerFact.probe(args).argv), args)
     }
     const turned = (state: 'drain' | 'ready', server: string, address?: string) => {
-      const op = setServerState('lb', state, member(server, address))
+      const op = buildSetServerStateOp('lb', state, member(server, address))
       return 'exec' in op ? run(op.exec.argv) : undefined
     }
     const until = async (is: () => boolean): Promise<void> => {

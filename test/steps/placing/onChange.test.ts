@@ -10,7 +10,7 @@ import { forecastPlan } from '../../../src/plan/preview.ts'
 import type { Facts } from '../../../src/plan/fact.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import type { ActionSpec, ServiceSpec, StepSpec } from '../../../src/playbook/steps.ts'
-import { execute } from '../../../src/run/execute.ts'
+import { executePlan } from '../../../src/run/execute.ts'
 import { planRollback } from '../../../src/run/undo.ts'
 import { getPlanOutline } from '../../../src/views/outline.ts'
 import { stageOf, step, topologyOf } from '../toy.ts'
@@ -168,7 +168,7 @@ describe('onChange', () => {
       will: 'run',
       because: ['undo:step.command@m1:its-servers'],
     })
-    const undone = await execute(back.plan, stage.world, {
+    const undone = await executePlan(back.plan, stage.world, {
       runId: 'back',
       observed: { facts: new Map(), refs: [] },
       width: 1,

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { stringify } from 'yaml'
 import { loadValidPlaybook } from '../../../src/workflow/reach/load.ts'
 import { simulateCluster } from '../../../src/workflow/review/simulated.ts'
-import { saveDocument } from '../../../src/workflow/review/planFile.ts'
+import { savePlanOrSnapshot } from '../../../src/workflow/review/planFile.ts'
 import { apply } from '../../../src/cli/verbs/apply.ts'
 import { inspect } from '../../../src/cli/verbs/inspect.ts'
 import { plan } from '../../../src/cli/verbs/plan.ts'
@@ -30,7 +30,7 @@ it('a plan does not show the secret that stands in a file by now, also where a g
     (await loadValidPlaybook('site.yml', person.io)).topology,
     person.io,
     {
-      faster: 2000,
+      speedFactor: 2000,
     },
   )
   try {
@@ -60,7 +60,7 @@ async function changed(before: object, after: object): Promise<Record<'text' | '
       stringify({ runbook: 1, name: 'site', hosts, steps: [{ name: 'Settings', hosts: ['h1'], file }] }),
     )
   const { topology } = await loadValidPlaybook('before.yml', person.io)
-  const { io, close } = await simulateCluster(topology, person.io, { faster: 2000 })
+  const { io, close } = await simulateCluster(topology, person.io, { speedFactor: 2000 })
   try {
     const args = { output: 'plain', parallel: 1, runsDir: 'runs', dryRun: false, yes: true } as const
     expect(await apply({ ...args, file: 'before.yml' }, io)).toBe(0)
@@ -119,7 +119,7 @@ it('compares a file that only its owner may read, and shows nothing of it that i
 it('a plan that cannot even be looked for where it shall lie is no fault of ours', () => {
   // As in a folder that one may not enter, which keeps no root out.
   expect(() => {
-    saveDocument('x'.repeat(300), '{}', heard(tmpdir()).io)
+    savePlanOrSnapshot('x'.repeat(300), '{}', heard(tmpdir()).io)
   }).toThrow(/cannot be written: ENAMETOOLONG/)
 })
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { addNode, findSwarmOfHost } from '../../../src/catalog/docker/simulatedState.ts'
-import { stopReplica, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
+import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/catalog/dtr/simulatedState.ts'
 import { getSimulatedBalancer } from '../../../src/catalog/loadBalancer/state.ts'
 import { createBareHost, getOsState } from '../../../src/catalog/os/bareHost.ts'
 import { getSimulatedUcp } from '../../../src/catalog/ucp/simulatedState.ts'
@@ -67,7 +67,7 @@ const drifts: readonly (readonly [what: string, change: (now: Simulation) => voi
   [
     'health: a replica is down',
     e => {
-      stopReplica(e, replica(e, 'd2'))
+      simulateReplicaCrash(e, replica(e, 'd2'))
     },
     /hosts that changed: .*d2/,
   ],

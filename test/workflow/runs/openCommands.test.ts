@@ -70,7 +70,7 @@ async function cluster(
     (await loadValidPlaybook('site.yml', person.io)).topology,
     person.io,
     {
-      faster: 1,
+      speedFactor: 1,
       spoil: connect => async host => ({
         ...(await connect(host)),
         exec(line, { job, attachOnly }) {

@@ -17,7 +17,10 @@ async function site(env: NodeJS.ProcessEnv, steps: readonly object[], spoil: Sim
   const hosts = { h1: { address: '198.51.100.11' } }
   writeFileSync(join(folder, 'site.yml'), stringify({ runbook: 1, name: 'site', hosts, steps }))
   const { topology } = await loadValidPlaybook('site.yml', person.io)
-  const { io, close } = await simulateCluster(topology, person.io, { faster: 2000, ...(spoil && { spoil }) })
+  const { io, close } = await simulateCluster(topology, person.io, {
+    speedFactor: 2000,
+    ...(spoil && { spoil }),
+  })
   ends.push(async () => {
     await close()
     rmSync(folder, { recursive: true })

@@ -50,7 +50,7 @@ async function applied(
   })
   const { topology } = await loadValidPlaybook('site.yml', person.io)
   const cluster = await simulateCluster(topology, person.io, {
-    faster: 1,
+    speedFactor: 1,
     spoil: connect => async host => {
       const session = await connect(host)
       return {
@@ -169,7 +169,7 @@ it('a run whose host is gone is not gone on with, and the host is named', async 
   writeFileSync(join(folder, 'site.yml'), stringify({ ...playbook, steps }))
   const { io } = heard(folder)
   const { topology } = await loadValidPlaybook('site.yml', io)
-  const cluster = await simulateCluster(topology, io, { faster: 100 })
+  const cluster = await simulateCluster(topology, io, { speedFactor: 100 })
   ends.push(() => cluster.close())
   const running = { output: 'plain', parallel: 4, runsDir: 'runs' } as const
   const first = await apply({ ...running, file: 'site.yml', dryRun: false, yes: true }, cluster.io)
@@ -187,7 +187,7 @@ it('one that was killed before its first record is begun by the resume that appl
   writeFileSync(join(folder, 'site.yml'), stringify(playbook))
   const person = heard(folder)
   const { topology } = await loadValidPlaybook('site.yml', person.io)
-  const cluster = await simulateCluster(topology, person.io, { faster: 100 })
+  const cluster = await simulateCluster(topology, person.io, { speedFactor: 100 })
   ends.push(() => cluster.close())
   const running = { output: 'plain', parallel: 4, runsDir: 'runs' } as const
   const args = { ...running, file: 'site.yml', dryRun: false, yes: true }

@@ -28,7 +28,7 @@ import { planUcpTrustChange } from './ucpTrustChange.ts'
 import { buildRemoveHelperStep } from './clear.ts'
 import { allowReplicaToRecoverByItself } from '../selfRecovery.ts'
 import { buildStartReplicaStep } from './start.ts'
-import { buildDestroyStrayStep, buildRemoveReplicaStep } from './remove.ts'
+import { buildDestroyLeftoverReplicaStep, buildRemoveReplicaStep } from './remove.ts'
 import { planInterleavedUpgrade } from '../../upgrades/interleaved.ts'
 import { planDtrUpgrade } from './upgrade.ts'
 import { buildVerifyClusterStep } from './verify.ts'
@@ -47,7 +47,7 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   if (!dtrTopology) return []
   const { replicas } = dtrTopology.dtr
   const context = createDtrContext(dtrTopology, facts)
-  const { changes, donor: contactReplica } = context
+  const { changes, contactReplica } = context
   const { members, database, hasMixedVersions } = changes.membership
   const steps: Step[] = []
   const needs = () => {
@@ -81,7 +81,7 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   if (changes.migrationOrder === 'first')
     steps.push(buildMigrateStorageStep(withCurrentMembersOnly(joinContext))(needs()))
   for (const leftover of changes.leftoversToDestroy)
-    steps.push(buildDestroyStrayStep(joinContext, leftover, needs()))
+    steps.push(buildDestroyLeftoverReplicaStep(joinContext, leftover, needs()))
   // New DTR replicas need a running replica to join through. Start that replica, or install it if it is the playbook's
   // first.
   if (contactReplica !== replicas[0] && !toStart.includes(contactReplica))
@@ -149,7 +149,7 @@ export interface DtrContext extends DtrTopology {
   readonly changes: DtrChanges
   readonly facts: Facts
   readonly installer: BootstrapperContext
-  readonly donor: ReplicaSpec
+  readonly contactReplica: ReplicaSpec
   /** All DTR replicas in the playbook except the contact replica, through which new replicas join. */
   readonly otherReplicas: readonly ReplicaSpec[]
 }
@@ -173,7 +173,7 @@ export function createDtrContext(
       ? caRotation.loginManager
       : chooseHealthyManager(requested, facts)
   const installer = { ...requested, dtr, manager }
-  return { ...requested, dtr, requested, changes, facts, donor: contactReplica, otherReplicas, installer }
+  return { ...requested, dtr, requested, changes, facts, contactReplica, otherReplicas, installer }
 }
 
 /** Switches the planning context to the playbook's DTR version, for steps that run after the upgrade. */
@@ -183,7 +183,7 @@ export function withTargetVersion(context: DtrContext): DtrContext {
 }
 
 function withCurrentMembersOnly(context: DtrContext): DtrContext {
-  const { donor: contactReplica, changes, otherReplicas } = context
+  const { contactReplica, changes, otherReplicas } = context
   const isCurrentMember = ({ id }: ReplicaSpec): boolean =>
     hasId(changes.membership.members, id) && !hasId(changes.unhealthyToRemove, id)
   const currentMembers = otherReplicas.filter(isCurrentMember)

@@ -12,7 +12,7 @@ import {
 
 /** Installs the first DTR replica. The step checks that no DTR exists yet, because the installer might create a second one. */
 export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor: contactReplica, otherReplicas, installer, dtr } = context
+  const { contactReplica, otherReplicas, installer, dtr } = context
   return {
     id: `dtr.install@${contactReplica.host}`,
     kind: 'dtr.install',

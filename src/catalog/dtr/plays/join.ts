@@ -34,7 +34,7 @@ export function buildJoinReplicaStep(
   /** True to delete the replica's old containers and volumes, once DTR's database no longer lists it. */
   wipeLeftovers = false,
 ): Step {
-  const { donor: contactReplica, installer } = context
+  const { contactReplica, installer } = context
   const rejoinChecks: readonly Check[] = isReplacement
     ? [
         { ...dtrMemberQuery(context, contactReplica, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
@@ -103,7 +103,7 @@ export function buildJoinReplicaStep(
 
 /** Builds the rollback of a join: removes the replica from DTR's database if it is listed, then cleans its host. */
 function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
-  const { donor: contactReplica, installer, topology, facts } = context
+  const { contactReplica, installer, topology, facts } = context
   const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, replica.id), is: null }
   const guard = [removeIfMemberScript, 'runbook-dtr-leave', String(contactReplica.httpsPort), replica.id]
   const removeIfMember = wrapInAdminScript(

@@ -9,7 +9,7 @@ import { reconfigureStepDefaults, buildReconfigureOp } from './reconfigure.ts'
 
 /** Builds the step that points DTR at a healthy UCP manager. DTR verifies all logins with a single manager. */
 export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor: contactReplica, installer, ucp } = context
+  const { contactReplica, installer, ucp } = context
   const runningReplicas = installer.dtr.replicas.filter(
     replica => getReplicaRunState(replica, context.facts) === 'running',
   )
@@ -57,7 +57,7 @@ function findDeadReplicas({ topology, changes }: DtrContext): readonly string[] 
 }
 
 /** Removes a DTR replica and ignores errors: while logins fail, nobody can tell whether it is still listed. */
-function buildBestEffortRemoveOp({ installer, donor: contactReplica }: DtrContext, id: string): Op {
+function buildBestEffortRemoveOp({ installer, contactReplica }: DtrContext, id: string): Op {
   const command = buildRemoveCommand(installer, contactReplica, id)
   return {
     exec: { ...command, argv: ['sh', '-c', ignoreFailureScript, 'runbook-dtr-try', ...command.argv] },

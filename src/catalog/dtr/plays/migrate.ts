@@ -27,7 +27,7 @@ const COMPARE_TIMEOUT_SECONDS = 4 * 3600
 
 /** Switches DTR to the new storage without losing tags, verifies sample images, and allows pushes again. */
 export function buildMigrateStorageStep(context: DtrContext): StepFactory {
-  const { donor: contactReplica, topology, facts, ucp } = context
+  const { contactReplica, topology, facts, ucp } = context
   const { storage: target } = topology
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)
   const query = queryStorageCopyComparison(target, contactReplica)
@@ -84,7 +84,7 @@ export function buildMigrateStorageStep(context: DtrContext): StepFactory {
 
 /** Returns a check that the sample images which had all their layers at planning time still have them. */
 function buildImagesStillIntactCheck(context: DtrContext): Check {
-  const query = imageIntegrityQuery(context, context.donor)
+  const query = imageIntegrityQuery(context, context.contactReplica)
   const sampledImages = lookUpAnswer(query, context.facts)?.images ?? {}
   const completeImages = Object.entries(sampledImages).filter(([, isComplete]) => isComplete === true)
   return { ...query, is: { images: Object.fromEntries(completeImages) } }
@@ -116,7 +116,7 @@ export function planRemounts(context: DtrContext): readonly StepFactory[] {
 
 /** Builds the commands that move DTR to a path or NFS export. An old NFS server must be detached first. */
 function storageSwitchCommands(
-  { donor: contactReplica, otherReplicas, installer }: DtrContext,
+  { contactReplica, otherReplicas, installer }: DtrContext,
   target: StorageSpec,
   currentStorage?: StorageSettings,
 ): readonly Command[] {

@@ -15,7 +15,7 @@ const COMMON_STORAGE_JSON = '"delete":{"enabled":true},"maintenance":{"readonly"
 
 /** Configures DTR's object store while the registry is still empty. A later change could erase all image tags. */
 export function planObjectStorage(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
-  const { donor: contactReplica, topology, ucp } = context
+  const { contactReplica, topology, ucp } = context
   const { storage } = topology
   if (storage.kind === 'local' || storage.kind === 'path' || storage.kind === 'nfs') return []
   const body: Value = {

@@ -5,7 +5,7 @@ import { buildBackInBalancerChecks, waitForPeers } from '../../docker/inService.
 import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
 import {
   buildReloadAndEnableOps,
-  buildBalancerReloadedChecks,
+  buildRunningBalancersLoadedConfigChecks,
   takeOutOfBalancers,
 } from '../../loadBalancer/drain.ts'
 import {
@@ -49,7 +49,7 @@ export function planReconfiguration(currentContext: DtrContext): readonly StepFa
 
 /** Changes DTR's external host name and its certificate in one run, because the two must match. */
 function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
-  const { donor: contactReplica, dtr } = context
+  const { contactReplica, dtr } = context
   const { certificates } = dtr
   const name = externalHostName(dtr.externalUrl)
   const flags: readonly Value[] = ['--dtr-external-url', dtr.externalUrl, ...buildCertificateFlags(dtr)]
@@ -83,7 +83,7 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
     if (!replica) throw new Error(`replica ${id} is not planned`)
     const viaReplica =
       dtr.replicas.find(replica => !changes.portChanges.some(moved => moved.id === replica.id)) ??
-      context.donor
+      context.contactReplica
     // The load balancer must keep the old ports of the DTR replicas whose ports change in a later step.
     const oldPortsById = new Map(changes.portChanges.slice(i + 1).map(replica => [replica.id, replica]))
     const interimTopology: Topology = {
@@ -112,7 +112,7 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
       goal: [
         ...buildReplicaGoalChecks(context, replica),
         ...buildBackInBalancerChecks(topology, facts, replica.host, ['dtr']),
-        ...(oldPortsById.size === 0 ? buildBalancerReloadedChecks(interimTopology, facts) : []),
+        ...(oldPortsById.size === 0 ? buildRunningBalancersLoadedConfigChecks(interimTopology, facts) : []),
       ],
     })
   })
@@ -125,7 +125,7 @@ export function reconfigureStepDefaults(
   return {
     kind: 'dtr.reconfigure',
     section: DTR_SECTION,
-    host: context.donor.host,
+    host: context.contactReplica.host,
     needs,
     requires: listInstallerPreconditions(context),
     // No outage is expected during this step, because DTR restarts its replicas one at a time.
@@ -140,7 +140,7 @@ export function reconfigureStepDefaults(
 
 export function buildOpsBeforeReconfigure(context: DtrContext): readonly Op[] {
   return [
-    { await: [buildClusterHealthyCheck(context, context.donor)], withinSeconds: 600 },
+    { await: [buildClusterHealthyCheck(context, context.contactReplica)], withinSeconds: 600 },
     buildPullInstallerImageOp(context),
   ]
 }
@@ -162,7 +162,7 @@ export function buildRollingReconfigureOps(context: DtrContext, command: Command
 }
 
 /** Guesses which DTR replica restarts last. The one that the installer connects to probably restarts first. */
-export function guessHostRestartedLast({ dtr, donor: contactReplica }: DtrContext): HostName {
+export function guessHostRestartedLast({ dtr, contactReplica }: DtrContext): HostName {
   return dtr.replicas.findLast(replica => replica.id !== contactReplica.id)?.host ?? contactReplica.host
 }
 
@@ -177,7 +177,7 @@ export function buildReconfigureOp({ dtr }: DtrTopology, command: Command): Op {
 }
 
 export function buildWaitForHealthyReplicasOp(context: DtrContext): Op {
-  const { dtr, donor: contactReplica } = context
+  const { dtr, contactReplica } = context
   const pingChecks = dtr.replicas.map(replica => ({
     ...dtrPingQuery(replica),
     is: { code: 200, healthy: true },

@@ -3,7 +3,7 @@ import type { Check, Step, StepId } from '../../../plan/step.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
 import { waitForPeers } from '../../docker/inService.ts'
 import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
-import { isEngineStopped, type ObservedMember, type StrayReplica } from '../members.ts'
+import { isEngineStopped, type ObservedMember, type LeftoverReplica } from '../members.ts'
 import { buildDestroyCommand, buildRemoveCommand, installerOpDefaults } from '../commands.ts'
 import { incompleteReplicaFact, curlLoginConfig } from '../facts.ts'
 import {
@@ -29,7 +29,7 @@ export function buildRemoveReplicaStep(
   needs: readonly StepId[],
   willRejoin = false,
 ): Step {
-  const { donor: contactReplica, installer, topology, facts } = context
+  const { contactReplica, installer, topology, facts } = context
   const onHost = member.host === undefined ? '' : ` on ${member.host}`
   const isHealthy = member.state === 'healthy'
   const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, member.id), is: null }
@@ -73,12 +73,12 @@ export function buildRemoveReplicaStep(
  * Deletes a leftover replica after checking again that DTR's database does not list it. Destroying a listed replica
  * would leave a dead entry in the database.
  */
-export function buildDestroyStrayStep(
+export function buildDestroyLeftoverReplicaStep(
   context: DtrContext,
-  leftover: StrayReplica,
+  leftover: LeftoverReplica,
   needs: readonly StepId[],
 ): Step {
-  const { donor: contactReplica, installer, ucp } = context
+  const { contactReplica, installer, ucp } = context
   return {
     id: `dtr.destroy@${leftover.host}:${leftover.id}`,
     kind: 'dtr.destroy',

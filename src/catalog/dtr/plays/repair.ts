@@ -16,7 +16,7 @@ import {
  * retried, since the repair refuses to run once DTR has a quorum again.
  */
 export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
-  const { donor: survivor, installer } = context
+  const { contactReplica: survivor, installer } = context
   const combinedStep = buildEmergencyRepairStep(context, needs)
   const repairStep: Step = {
     ...combinedStep,
@@ -40,7 +40,7 @@ export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly St
 
 /** Rebuilds DTR from one surviving replica. The step refuses to run if DTR works again. */
 export function buildEmergencyRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor: survivor, installer } = context
+  const { contactReplica: survivor, installer } = context
   return {
     id: `dtr.repair@${survivor.host}`,
     kind: 'dtr.repair',
@@ -71,7 +71,7 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
 }
 
 function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {
-  const { donor: survivor, installer } = context
+  const { contactReplica: survivor, installer } = context
   return [
     buildPullInstallerImageOp(context),
     { exec: buildEmergencyRepairCommand(installer, survivor), ...installerOpDefaults },
@@ -81,7 +81,7 @@ function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {
 
 /** Restores DTR's logins after a repair, because the UCP manager that verifies them may have been lost too. */
 function buildRestoreLoginOps(context: DtrContext): readonly Op[] {
-  const { donor: survivor } = context
+  const { contactReplica: survivor } = context
   return [
     buildReconfigureIfLoginFailsOp(context, survivor),
     {

@@ -38,7 +38,7 @@ export function planUcpTrustChange(context: DtrContext): readonly StepFactory[] 
 }
 
 function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Check {
-  return { ...loginManagerQuery(context, context.donor), is: { manager } }
+  return { ...loginManagerQuery(context, context.contactReplica), is: { manager } }
 }
 
 /** Makes DTR verify logins with the UCP on `manager` and trust its CA. A rollback returns to `previousManager`. */
@@ -47,7 +47,7 @@ function buildSwitchLoginManagerStep(
   manager: HostName,
   previousManager?: HostName,
 ): StepFactory {
-  const { donor: contactReplica, requested, installer } = context
+  const { contactReplica, requested, installer } = context
   const contextFor = (host: HostName): DtrContext => ({
     ...context,
     dtr: requested.dtr,

@@ -54,7 +54,7 @@ function buildUpgradeStep(
   hopNumber: number,
   hopCount: number,
 ): Step {
-  const { donor: contactReplica, ucp, requested } = context
+  const { contactReplica, ucp, requested } = context
   const dtr = withDtrVersion(requested.dtr, version)
   const stepContext: DtrContext = { ...context, dtr, installer: { ...context.installer, dtr } }
   const count = dtr.replicas.length

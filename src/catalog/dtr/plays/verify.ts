@@ -5,7 +5,7 @@ import { DTR_SECTION } from './preconditions.ts'
 
 /** Builds DTR's last step, which waits until the cluster has exactly the playbook's replicas and all are healthy. */
 export function buildVerifyClusterStep(context: DtrContext, needs: readonly StepId[]): Step {
-  const { donor: contactReplica, dtr } = context
+  const { contactReplica, dtr } = context
   const goal = [buildClusterHealthyCheck(context, contactReplica, dtr.replicas)]
   return {
     id: `dtr.whole@${contactReplica.host}`,

@@ -5,7 +5,7 @@ import type { Context, StepPlanner } from '../../product.ts'
 import { markerText } from '../markers.ts'
 import { storageMarkersQuery, buildHostSeesMarkerFilesCheck, storageToolsQuery } from '../facts.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
-import { findDirectStorage, replicaHosts, type DirectStorage, writeMarkerCommand } from '../target.ts'
+import { findDirectStorageAccess, replicaHosts, type DirectStorage, writeMarkerCommand } from '../target.ts'
 
 const section = 'Shared storage'
 
@@ -15,7 +15,7 @@ const section = 'Shared storage'
  */
 export const convergeStorage: StepPlanner = context => {
   const { topology } = context
-  const target = findDirectStorage(topology.storage)
+  const target = findDirectStorageAccess(topology.storage)
   const hosts = replicaHosts(topology)
   if (!target || hosts.length === 0 || !canTestStorage(context, target)) return []
   const clients = target.kind === 'nfs' ? hosts.map(host => installNfsClientStep(context, host)) : []

@@ -25,15 +25,15 @@ export interface SetSummary {
 }
 
 /** Lists the backup sets in a store, newest first. Sorts by creation time, because a set can have any name. */
-export async function listSetSummaries(store: Store): Promise<readonly SetSummary[]> {
+export async function listBackupSummaries(store: Store): Promise<readonly SetSummary[]> {
   const names = await store.folders()
   const summaries: SetSummary[] = []
-  for (const name of [...names].reverse()) summaries.push(await readSetSummary(store, name))
+  for (const name of [...names].reverse()) summaries.push(await readBackupSummary(store, name))
   const getSavedAtMs = (summary: SetSummary): number => Date.parse(summary.keptAt ?? '') || 0
   return summaries.sort((a, b) => getSavedAtMs(b) - getSavedAtMs(a))
 }
 
-export async function readSetSummary(store: Store, name: string): Promise<SetSummary> {
+export async function readBackupSummary(store: Store, name: string): Promise<SetSummary> {
   const text = await store.text(`${name}/set.json`)
   const parsed = text === undefined ? undefined : parseBackupSet(text)
   // The backup's folder may have been renamed, so the folder name overrides the name in set.json.

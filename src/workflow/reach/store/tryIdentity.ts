@@ -5,7 +5,7 @@ import { Quit } from '../../terminal/exit.ts'
 import { createAgeCipher } from './age.ts'
 
 /** Encrypts and decrypts one byte, so that a wrong backup key is detected before a long backup starts. */
-export async function requireWorkingIdentity(
+export async function requireWorkingDecryptionKey(
   { recipients, identity }: NonNullable<StoreAddress['age']>,
   secret: (reference: string) => string,
 ): Promise<void> {
