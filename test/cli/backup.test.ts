@@ -88,7 +88,7 @@ it('shows the plan and changes nothing where nobody agrees', async () => {
   const none = await cluster.run(io => backup(list, io))
   expect(none.out).toContain('no set in backups')
   const seen = await cluster.run(io => status({ file: 'minimal.yml', json: false }, io))
-  expect(seen.out).toMatch(/^degraded +backup +the managers have no record of a backup$/m)
+  expect(seen.out).toMatch(/^degraded +backup +the managers have no record of a\s+backup$/m)
   expect(seen.err).toContain('next: runbook backup create minimal.yml\n')
   expect(seen.code).toBe(18)
 })

@@ -44,7 +44,7 @@ describe('files that are no playbook', () => {
     put('utf16.yml', Buffer.from('\ufeffrunbook: 1\n', 'utf16le').subarray(0, -1))
     expect(loadPlaybook(join(folder, 'utf16.yml')).diagnostics[0]?.message).toContain('cut off or damaged')
     put('unmarked.yml', Buffer.from('runbook: 1\n', 'utf16le'))
-    expect(loadPlaybook(join(folder, 'unmarked.yml')).diagnostics[0]?.message).toContain('as UTF-16 does')
+    expect(loadPlaybook(join(folder, 'unmarked.yml')).diagnostics[0]?.message).toContain('may be UTF-16')
   })
 
   it.each([

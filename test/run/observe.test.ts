@@ -38,7 +38,7 @@ describe('observe', () => {
       'output its parser was not made for',
       { ...member, probe: () => ({ argv: ['web', 'token'] }) },
       { ...bad(0), stdout: '<html>\n502' },
-      'ended with 0 (502)',
+      'exited with code 0 (502)',
     ],
   ] as const)('takes %s for unknown', async (_, fact: Fact, exit, why) => {
     const { facts, failureReasons: untold } = await look(

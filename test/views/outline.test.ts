@@ -232,7 +232,7 @@ describe('--step', () => {
     const { text } = await showPlan(example, undefined, { step: 9 })
     expect(text).toMatch(/^9 Pull the images of UCP 3.2.6 on \w+\n/)
     expect(text).toMatch(
-      / runbook-images-pull docker\/ucp:3.2.6 [^]*done when: [^]*\nrunbook-images-pull is sh -c/,
+      / runbook-images-pull docker\/ucp:3.2.6 [^]*done when: [^]*\nrunbook-images-pull stands for this shell script/,
     )
     expect(text).not.toContain('Install Docker Engine')
   })

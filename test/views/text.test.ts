@@ -114,7 +114,9 @@ describe('planText', () => {
     expect(renderPlanText(shown)).not.toContain('runbook-say')
     const text = renderPlanText(shown, noPaint, everything)
     expect(text.match(/set -u/g)).toHaveLength(1)
-    expect(text).toMatch(/runbook-say a\n[^]*runbook-say b\n[^]*runbook-say\.2 c\n[^]*\nrunbook-say is sh -c/)
+    expect(text).toMatch(
+      /runbook-say a\n[^]*runbook-say b\n[^]*runbook-say\.2 c\n[^]*\nrunbook-say stands for this shell script/,
+    )
     expect(text).toContain('runbook-say.2 stands for this shell script (sh -c):\n  reboot\n')
   })
 

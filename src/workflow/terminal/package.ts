@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
-import { getAsset, isSea as isSingleExecutable } from 'node:sea'
+import { getAsset, isSea } from 'node:sea'
 
 /** The fields of runbook's own package.json. When running from source, only `version` is set. */
 interface Manifest {
@@ -26,11 +26,11 @@ export function findPackageRoot(): string {
 
 /** Reads a file that ships with runbook, such as a JSON schema or an example playbook. */
 export function readShippedFile(path: string): Buffer {
-  return isSingleExecutable() ? Buffer.from(getAsset(path)) : readFileSync(join(findPackageRoot(), path))
+  return isSea() ? Buffer.from(getAsset(path)) : readFileSync(join(findPackageRoot(), path))
 }
 
 export function listShippedFiles(folder: 'playbooks' | 'schemas'): readonly string[] {
-  if (isSingleExecutable()) return (readManifest().assets ?? []).filter(path => path.startsWith(`${folder}/`))
+  if (isSea()) return (readManifest().assets ?? []).filter(path => path.startsWith(`${folder}/`))
   const root = findPackageRoot()
   return readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
     .filter(entry => entry.isFile())
@@ -48,7 +48,7 @@ export function copyShippedFiles(paths: readonly string[], to: string): void {
 
 /** Returns the folder with the example playbooks. The single executable unpacks them into a temporary folder first. */
 export function findExamplesFolder(): string {
-  if (!isSingleExecutable()) return join(findPackageRoot(), 'playbooks')
+  if (!isSea()) return join(findPackageRoot(), 'playbooks')
   const folder = mkdtempSync(join(tmpdir(), 'runbook-examples-'))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
   copyShippedFiles(listShippedFiles('playbooks'), folder)

@@ -91,7 +91,9 @@ describe('what cannot be undone', () => {
 
   it('is not taken for backed up where no manager could say', () => {
     const untold = new Map([...seen].filter(([key]) => !key.startsWith('backup.sets@')))
-    expect(checkBackupRequired(topology, plan, untold)[0]?.message).toContain('no manager could say')
+    expect(checkBackupRequired(topology, plan, untold)[0]?.message).toContain(
+      'could not be read on any manager',
+    )
   })
 
   it('is noted with a fresh one, and with an acceptance', () => {

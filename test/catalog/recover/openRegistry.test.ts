@@ -57,7 +57,9 @@ it('restores a backup where no image is left, and only there', async () => {
     ...store,
     files: { ...store.files, 'team/app:1': `sha256:${'a'.repeat(64)}` },
   })
-  expect(errors(await open.look(simulation, of)).join('\n')).toMatch(/RB0862 .*r1 sees images in the storage/)
+  expect(errors(await open.look(simulation, of)).join('\n')).toMatch(
+    /RB0862 .*r1 found images in the storage/,
+  )
 })
 
 it('has nothing to do for a host that is gone for good, and says so', async () => {

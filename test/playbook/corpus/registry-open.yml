@@ -9,7 +9,7 @@ registry:  # ! RB1005 users
   hosts: [r1, r2]
   version: '2.8'
   secret: env:REGISTRY_SECRET
-  externalUrl: http://other.example.com  # ! RB1006 delete 'externalUrl'
+  externalUrl: http://other.example.com  # ! RB1006 delete 'registry.externalUrl'
 storage: { kind: local }  # ! RB1001 nfs, s3 or swift
 loadBalancer:
   kind: haproxy

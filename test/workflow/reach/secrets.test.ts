@@ -74,7 +74,7 @@ describe('readSecrets', () => {
       expect.objectContaining({
         exit: 'unanswered',
         message: expect.stringMatching(
-          /^8 secrets are missing\n.*NOT_SET is not set\n.*EMPTY is empty\n.*there is no file .*gone\n.*open is accessible to other users \(mode 0644\); restrict it with chmod 0600\n.*mode 0640.*\n.*empty is empty\n.*is no file\n.*a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION$/s,
+          /^8 secrets are missing\n.*NOT_SET is not set\n.*EMPTY is empty\n.*there is no file .*gone\n.*open is accessible to other users \(mode 0644\); restrict it with chmod 0600\n.*mode 0640.*\n.*empty is empty\n.*is not a regular file\n.*a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION$/s,
         ) as string,
       }) as Error,
     )

@@ -15,7 +15,7 @@ function heldBy(run: string, ageSeconds: number): StatusReport {
 }
 
 it('names a run that broke off, and advises only to resume it', () => {
-  expect(renderStatusText(heldBy('workflow', 600))).toContain('Run workflow (ann@desk, noon) broke off')
+  expect(renderStatusText(heldBy('workflow', 600))).toContain('Run workflow (ann@desk, noon) was interrupted')
   // The folder test/workflow stands for a run that was begun on this machine.
   expect(heldBy('workflow', 600).next).toEqual(['runbook resume workflow'])
   expect(heldBy('begun-elsewhere', 600).next).toEqual(['runbook resume --from-host m1 site.yml'])
