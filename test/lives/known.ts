@@ -67,4 +67,6 @@ export const knownLives: { readonly [promise: string]: string } = {
     'swarm-ha: days-pass 40; replace-disk w1; stop m3 docker',
   'the twin leads clients past a former HAProxy':
     'registry-ha: set loadBalancer.hosts ["lb2"]; set loadBalancer.kind "nginx"; set registry.certificates null',
+  'no swarm is started beside stopped managers that await an upgrade':
+    'swarm-ha: set docker {"version":"24.0","install":{"manager":"apt","packages":["docker.io=24.0.6"]}}; stop-engines; replace-disk m1',
 }

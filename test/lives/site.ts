@@ -113,7 +113,8 @@ export function listUsedHosts(playbook: Playbook): readonly string[] {
   const used = [
     ...listManagers(playbook),
     ...((ucp ?? swarm)?.workers ?? []),
-    ...(dtr?.replicas.map(({ host }) => host) ?? []),
+    // An edit of a replica that does not exist leaves an entry without a host.
+    ...(dtr?.replicas.map(({ host }) => host).filter(Boolean) ?? []),
     ...(registry?.hosts ?? []),
     ...(loadBalancer?.hosts ?? []),
   ]

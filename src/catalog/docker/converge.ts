@@ -43,7 +43,11 @@ export const convergeEngines: StepPlanner = initial => {
   for (const host of outdatedHosts.filter(candidate => !haltedHosts.includes(candidate))) {
     const step = buildUpgradeEngineStep(topology, facts, host, upgradeNeeds)
     if (!step) continue
-    upgrades.set(host, step)
+    const isStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
+    upgrades.set(
+      host,
+      isStopped ? { ...step, requires: [...step.requires, buildDataFolderProbe(host)] } : step,
+    )
     upgradeNeeds = [step.id]
   }
   const engines = ensureEnginesRunning(context)
@@ -71,6 +75,11 @@ export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) =>
  */
 const START_TIMEOUT_SECONDS = 600
 
+/** Returns a check that always passes. Its only purpose is to make the planner read a stopped engine's data folder. */
+function buildDataFolderProbe(host: HostName): Check {
+  return { ...stoppedEngineQuery(host), is: {} }
+}
+
 function buildStartEngineStep(
   host: HostName,
   docker: DockerSpec,
@@ -79,15 +88,13 @@ function buildStartEngineStep(
   isEngineStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...engineQuery({ docker }, host), is: { asWanted: true } }
-  // This empty check always passes. It is added so that planning reads the data folder of the stopped Docker Engine.
-  const dataFolderProbe: readonly Check[] = isEngineStopped ? [{ ...stoppedEngineQuery(host), is: {} }] : []
   const title = `Start Docker Engine on ${host}, also at boot`
   const step = startServiceStep(
     { host, section: SECTION, needs },
     {
       name: UNIT,
       title,
-      requires: [isInstalled, ...dataFolderProbe],
+      requires: [isInstalled, ...(isEngineStopped ? [buildDataFolderProbe(host)] : [])],
       also: [engineRunningCheck(docker, host)],
     },
   )
