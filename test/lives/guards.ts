@@ -37,23 +37,34 @@ process.once('exit', () => rmSync(copy, { recursive: true, force: true }))
 const parts = 'src schemas scripts playbooks package.json test/lives test/cli/heard.ts test/faults/random.ts'
 for (const part of parts.split(' ')) cpSync(join(root, part), join(copy, part), { recursive: true })
 
+function playLives(kind: string, ...flags: readonly string[]): string {
+  const program = [
+    'scripts/runBundled.mjs',
+    'test/lives/lives.ts',
+    '--kind',
+    kind,
+    '--events',
+    '50',
+    '--no-shrink',
+  ]
+  return spawnSync(process.execPath, [...program, ...flags], {
+    cwd: copy,
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+  }).stdout
+}
+
 const chosen = faults.filter(({ kind }) => process.argv.length === 2 || process.argv.includes(kind))
 for (const { name, file, right, wrong, kind, invariant } of chosen) {
   const source = readFileSync(join(root, file), 'utf8')
   if (!source.includes(right)) throw new Error(`${file} no longer has the guard: ${right}`)
   writeFileSync(join(copy, file), source.replace(right, wrong))
-  const flags = ['--kind', kind, '--lives', '200', '--events', '50', '--bail', '--no-shrink']
-  const { stdout } = spawnSync(
-    process.execPath,
-    ['scripts/runBundled.mjs', 'test/lives/lives.ts', ...flags],
-    {
-      cwd: copy,
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'inherit'],
-    },
-  )
+  const output = playLives(kind, '--lives', '200', '--until', invariant)
   writeFileSync(join(copy, file), source)
-  const isFound = stdout.includes(`: ${invariant}: `)
-  console.log(`${isFound ? 'found' : 'NOT FOUND'}: ${name}\n${stdout}`)
+  const [, seed] = new RegExp(`seed (\\d+), event \\d+: ${invariant}: `).exec(output) ?? []
+  // The same life must not break that invariant with the guard in place.
+  const isFound =
+    seed !== undefined && !playLives(kind, '--lives', '1', '--seed', seed).includes(`: ${invariant}: `)
+  console.log(`${isFound ? 'found' : 'NOT FOUND'}: ${name}\n${output}`)
   if (!isFound) process.exitCode = 1
 }

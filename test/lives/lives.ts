@@ -23,7 +23,7 @@ const { values } = parseArgs({
     screens: { type: 'boolean' },
     'no-shrink': { type: 'boolean' },
     'cpu-seconds': { type: 'string', default: 'Infinity' },
-    bail: { type: 'boolean' },
+    until: { type: 'string' },
     /** Read by rewrite.mjs. */
     'no-cache': { type: 'boolean' },
     jobs: { type: 'string', default: '1' },
@@ -132,8 +132,10 @@ async function playShare(share: number): Promise<void> {
     ...seeds.flatMap(seed => chosen.map(kind => [`seed ${seed}`, () => drawLife(kind, seed)] as const)),
   ]
   for (const [label, play] of lives.filter((_, i) => i % jobs === share)) {
-    await record(await play(), label)
-    if ((values.bail && counts['wrong']) || getCpuSeconds() >= Number(values['cpu-seconds'])) break
+    const life = await play()
+    await record(life, label)
+    const isFound = life.violation !== undefined && life.violation.invariant === values.until
+    if (isFound || getCpuSeconds() >= Number(values['cpu-seconds'])) break
   }
 }
 

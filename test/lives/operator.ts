@@ -138,14 +138,17 @@ async function answerAsPerson(terminal: Terminal, screens: readonly Screen[]): P
   const answer = answerByHand(site, text)
   if (answer !== undefined) return answer
   const prune = `runbook apply ${fileOf(site)} --prune`
-  if (text.includes('--prune') && !screens.some(({ command }) => command === prune)) {
+  if (
+    text.includes('--prune') &&
+    !screens.some(({ command, code }) => command === prune && code !== exits.locked)
+  ) {
+    const first = terminal.screens.length
     const changes = await typeAndFollow(terminal, prune, MOST_CHANGES)
     const isInVain = listOutages(site).length > 0 && terminal.screens.at(-1)?.code === exits.failed
     if (changes > 0 && !isInVain) return 'agrees to remove what has left the playbook'
-    return answerAsPerson(terminal, [
-      ...screens,
-      ...terminal.screens.slice(terminal.screens.findLastIndex(({ command }) => command === prune)),
-    ])
+    // The question is still open while another run holds the hosts.
+    if (terminal.screens[first]?.code === exits.locked) return undefined
+    return answerAsPerson(terminal, [...screens, ...terminal.screens.slice(first)])
   }
   const isRefused = screens.some(
     ({ code, out }) => code === exits.invalid || code === exits.refused || out.includes('"severity":"error"'),
