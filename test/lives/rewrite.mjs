@@ -21,9 +21,9 @@ export function rewrite(path, source) {
       throw new Error(`${path} no longer exports ${name}: edit ${import.meta.filename}`)
     rewritten = rewritten.replace(
       head,
-      `const ${name}Cached = cacheResults(${name}Uncached, ${JSON.stringify(comparisons)})
-      ${head}...args) { return ${name}Cached(args) }
-      function ${name}Uncached(`,
+      `const cached$${name} = cacheResults(plain$${name}, ${JSON.stringify(comparisons)})
+      ${head}...args) { return cached$${name}(args) }
+      function plain$${name}(`,
     )
   }
   return rewritten
