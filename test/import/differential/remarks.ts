@@ -36,6 +36,7 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^a checkout of another branch/, /^commit$|^f\/a content$/, /clone -qb old/],
   [/^a package that came as a dependency/, /^automatic$/, /install app/],
   [/^a file that replaces a link/, /^f owner$/, /ln -s real/],
+  [/^unused packages are removed also/, /^(packages|automatic)$|^\/etc\/(doc|lib)\.conf /, /dpkg -r app/],
   [/^links below the folder/, /^(target (mode|owner)|f\/link link owner)$/],
   [/^the option gets the same value/, /^(f|real) (content|last line end)$/],
   [/^the limit gets the same value/, /^(f|real) (content|last line end)$/],

@@ -68,6 +68,8 @@ const createPackageConverter =
       task.scope.warn('all packages are upgraded in one way, whichever kind of upgrade the task names')
       return [{ package: { upgrade: 'all' } }, ...cleanUp]
     }
+    if (names !== undefined && cleanUp.length > 0)
+      task.scope.warn('unused packages are removed also if the named packages need no change')
     if (refreshes && state === 'present')
       task.scope.warn(
         "package lists are only refreshed if an installation fails, so it may take an older version: 'state: latest' takes the newest",

@@ -142,6 +142,7 @@ const convertMount: ModuleConverter = (args, task) => {
   if (state !== 'mounted' && state !== 'present') throw new UnsupportedError(`'state: ${state ?? ''}'`)
   if (source === undefined || type === undefined)
     throw new UnsupportedError("there is no 'src' or no 'fstype'")
+  task.scope.warn('an equal entry in /etc/fstab gets single blanks between its fields')
   if (state === 'mounted') return { mount: { path, source, type, ...omitUndefined({ options }) } }
   // Swap areas share the path 'none', and are told apart by their source.
   const fields = [
@@ -149,7 +150,6 @@ const convertMount: ModuleConverter = (args, task) => {
     escapeRegexCharacters(path),
   ]
   const line = `${source} ${path} ${type} ${options ?? 'defaults'} 0 0`
-  task.scope.warn('an equal entry in /etc/fstab gets single blanks between its fields')
   return { line: { path: '/etc/fstab', line, match: `^\\s*${fields.join('\\s+')}\\s`, create: true } }
 }
 
