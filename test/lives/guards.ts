@@ -23,8 +23,8 @@ const faults = [
   {
     name: 'an owed restart is noted after the change, and not before it',
     file: 'src/steps/placing/onChange.ts',
-    right: '[...run.slice(0, index), noteOp, ...run.slice(index)]',
-    wrong: '[...run, noteOp]',
+    right: '[...run.slice(0, index), markerOp, ...run.slice(index)]',
+    wrong: '[...run, markerOp]',
     kind: 'steps',
     invariant: 'as declared',
   },
