@@ -6,7 +6,7 @@ import { dtrSettingsQuery, chooseContactReplica, asDtrTopology } from '../dtr/qu
 import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import { noMasking, isProgramMissing, requireStringArg } from '../os/text.ts'
 import type { StatusRow } from '../product.ts'
-import { hasLicenseToPush, pickClientHost, buildTestImageQueryArgs } from './converge.ts'
+import { hasOrWillGetLicense, pickClientHost, buildTestImageQueryArgs } from './converge.ts'
 import { clientPullScript } from './scripts.ts'
 
 const CURL_FAILURES: { readonly [code: number]: string } = {
@@ -22,7 +22,7 @@ const CURL_FAILURES: { readonly [code: number]: string } = {
 type PullResult = {
   readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'
   readonly why?: string
-  /** The HTTP status of the push, or '000' without an answer. Absent if no push was tried. */
+  /** HTTP status of the test push to DTR, or '000' if DTR did not answer. Undefined if no push was tried. */
   readonly push?: string
 }
 
@@ -64,10 +64,11 @@ export const clientPullFact: Fact<PullResult> = {
 }
 
 /** Returns the query that pulls the test image as a client would, through DTR's public name. Undefined if that test cannot run. */
-export function queryClientPull(topology: Topology, facts: Facts) {
+export function buildClientPullQuery(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
-  const isMigratedAway = topology.loadBalancer?.dtr?.servedBy
-  if (!dtrTopology || isMigratedAway || !hasLicenseToPush({ topology, facts })) return undefined
+  const isDtrReplacedByOtherRegistry = topology.loadBalancer?.dtr?.servedBy
+  if (!dtrTopology || isDtrReplacedByOtherRegistry || !hasOrWillGetLicense({ topology, facts }))
+    return undefined
   const replica = chooseContactReplica(dtrTopology, facts)
   const hasDocker = (host: string) => lookUpAnswer(engineQuery(topology, host), facts)
   const clientHost = [pickClientHost(topology, replica), replica.host].find(hasDocker)
@@ -82,14 +83,14 @@ export function queryClientPull(topology: Topology, facts: Facts) {
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */
-export function findPullFailure(topology: Topology, facts: Facts): string | undefined {
-  const query = queryClientPull(topology, facts)
+export function explainClientPullFailure(topology: Topology, facts: Facts): string | undefined {
+  const query = buildClientPullQuery(topology, facts)
   return query && lookUpAnswer(query, facts)?.why
 }
 
 /** Returns why a client's push fails. If no push was tried, infers the result from the registry's settings and storage. */
-export function findPushFailure(topology: Topology, facts: Facts): string | undefined {
-  const [dtrTopology, query] = [asDtrTopology(topology), queryClientPull(topology, facts)]
+export function explainClientPushFailure(topology: Topology, facts: Facts): string | undefined {
+  const [dtrTopology, query] = [asDtrTopology(topology), buildClientPullQuery(topology, facts)]
   const clientTest = query && lookUpAnswer(query, facts)
   if (!dtrTopology || !clientTest) return undefined
   if (clientTest.pulled === 'failed') return clientTest.why
@@ -106,7 +107,7 @@ export function findPushFailure(topology: Topology, facts: Facts): string | unde
 }
 
 export function buildClientStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  const query = queryClientPull(topology, facts)
+  const query = buildClientPullQuery(topology, facts)
   const pull = query && lookUpAnswer(query, facts)
   if (!query || pull === null) return []
   const name = requireStringArg(query.args, 'registry')
@@ -117,7 +118,7 @@ export function buildClientStatusRows(topology: Topology, facts: Facts): readonl
     detail: `${name}: ${detail}`,
   })
   if (pull === undefined) return [row('pull', 'unknown', 'could not tell')]
-  const pushFailure = findPushFailure(topology, facts)
+  const pushFailure = explainClientPushFailure(topology, facts)
   const pushSuccess =
     pull.push === undefined
       ? 'not tried; the login works, and the registry is not read-only'

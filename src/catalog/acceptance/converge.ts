@@ -18,7 +18,7 @@ const TEST_TAG = 'proof'
 /** Tests DTR by pushing a small image through the load balancer and pulling it from every replica. */
 export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology || !hasLicenseToPush({ topology, facts })) return []
+  if (!dtrTopology || !hasOrWillGetLicense({ topology, facts })) return []
   // Skip the test if the load balancer already sends DTR's traffic to the registry that replaces DTR.
   if (topology.loadBalancer?.dtr?.servedBy) return []
   const { replicas } = dtrTopology.dtr
@@ -36,14 +36,15 @@ export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   const mayHaveImage = replicas
     .filter(replica => !newReplicas.includes(replica))
     .some(replica => isDown(replica) || checkHolds(buildImageIntactCheck(dtrTopology, replica), facts))
-  // If the shared storage may already hold the test image, new or restarted DTR replicas only need to pull it.
+  // New or restarted DTR replicas share the registry's storage. If the test image may already be there, they need no new
+  // push.
   const pullOnly = mayHaveImage ? newReplicas : []
   const pushStep = buildPushTestImageStep(dtrTopology, contactReplica, client, [trustStep.id], pullOnly)
   const mayBeUnnecessary = (step: Step): Step => ({
     ...step,
     mayFollow: { checks: step.goal, hosts: replicas.map(replica => replica.host) },
   })
-  // If the client lacks DTR's CA certificate, UCP may still install it there when a DTR replica registers.
+  // The step that installs DTR's CA certificate on the client host may prove unnecessary, because UCP may install it first.
   const isCaMissing = trustStep.goal.every(check => lookUpAnswer(check, facts) === null)
   const isRegistryStopped = replicas.every(isPortClosed) && replicas.some(isDown)
   return [
@@ -53,7 +54,7 @@ export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   ]
 }
 
-/** True if the replica seems down: its host answered other queries, but not the query for the test image. */
+/** True if a DTR replica seems down: its host answered other queries, but the query for the test image failed. */
 function isReplicaDown(dtrTopology: DtrTopology, replica: ReplicaSpec, facts: Facts): boolean {
   const hostAnswered = [...facts.keys()].some(key => parseFactKey(key).host === replica.host)
   return hostAnswered && lookUpAnswer(queryTestImage(dtrTopology, replica), facts) === undefined
@@ -85,7 +86,7 @@ function buildPullTestImageStep(
 }
 
 /** True if the playbook or the cluster has a licence. Without a licence, DTR rejects every push with HTTP 402. */
-export function hasLicenseToPush({ topology, facts }: Pick<Context, 'topology' | 'facts'>): boolean {
+export function hasOrWillGetLicense({ topology, facts }: Pick<Context, 'topology' | 'facts'>): boolean {
   const { ucp } = topology
   return (
     ucp?.license !== undefined ||

@@ -9,7 +9,7 @@ const NO_REPLICA_EXIT_CODE = 70
 const listImageArgs = (args: Json | undefined): readonly string[] =>
   ['registry', 'port', 'repository', 'ref'].map(name => requireStringArg(args, name))
 
-/** Pulls the test image by digest through the replica on a host. The result is unknown if the replica is down. */
+/** Pulls the test image by digest from the DTR replica on a host. The result is unknown if that replica is down. */
 export const testImageFact: Fact = {
   name: 'acceptance.image',
   subject: (_, host) => `the test image on ${host}`,

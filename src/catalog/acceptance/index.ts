@@ -5,9 +5,9 @@ import type { Topology } from '../../playbook/topology.ts'
 import { asDtrTopology } from '../dtr/queries.ts'
 import type { Product, StatusRow } from '../product.ts'
 import { buildLicenseStoredCheck } from '../ucp/cluster.ts'
-import { hasLicenseToPush, planAcceptanceTest, buildImageIntactCheck } from './converge.ts'
+import { hasOrWillGetLicense, planAcceptanceTest, buildImageIntactCheck } from './converge.ts'
 import { acceptanceFacts } from './facts.ts'
-import { queryClientPull, clientPullFact, buildClientStatusRows } from './clientTest.ts'
+import { buildClientPullQuery, clientPullFact, buildClientStatusRows } from './clientTest.ts'
 import { acceptanceStepKinds } from './kinds.ts'
 import { acceptanceModel } from './model.ts'
 import { emptyProduct } from '../idle.ts'
@@ -33,14 +33,14 @@ export const acceptance: Product = {
   // DTR accepts no push without a licence, so there is no test image to check then.
   healthy: topology => (topology.ucp?.license === undefined ? [] : buildTestImageChecks(topology)),
   status: (topology, facts) =>
-    hasLicenseToPush({ topology, facts })
+    hasOrWillGetLicense({ topology, facts })
       ? [
           ...buildTestImageChecks(topology).map(check => buildTestImageStatusRow(check, facts)),
           ...buildClientStatusRows(topology, facts),
         ]
       : [],
-  listStatusQueries: (topology, facts) => [queryClientPull(topology, facts) ?? []].flat(),
-  findings: (topology, facts) => (hasLicenseToPush({ topology, facts }) ? [] : [NO_LICENSE_FINDING]),
+  listStatusQueries: (topology, facts) => [buildClientPullQuery(topology, facts) ?? []].flat(),
+  findings: (topology, facts) => (hasOrWillGetLicense({ topology, facts }) ? [] : [NO_LICENSE_FINDING]),
   pages: [
     {
       code: 'RB0877',

@@ -12,7 +12,7 @@ export const acceptanceStepKinds: readonly KindPage[] = [
     kind: 'acceptance.push',
     title: 'Push a test image, then pull it through every registry replica',
     when: 'There is a licence, and at least one replica does not serve the test image intact.',
-    does: 'Creates a test repository and pushes one image through the load balancer. Then pulls the image by digest from every registry replica, and checks that its tag is the same on all of them.',
+    does: 'Creates a test repository and pushes one image through the load balancer. Then pulls the image by digest from every registry replica, and checks that the image tag has the same digest on all replicas.',
     care: 'Causes no downtime. Leaves a private repository, ADMIN/runbook-check, in the registry.',
   },
   {

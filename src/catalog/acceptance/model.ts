@@ -7,7 +7,7 @@ import { dtrCanReachUcp } from '../dtr/modelTrust.ts'
 import { normalizeHostName } from '../dtr/settings.ts'
 import {
   simulatePing,
-  findReplicaOnPort,
+  findRunningReplicaIdOnPort,
   getBlobStoreId,
   type SimulatedDtr,
   getSimulatedDtr,
@@ -51,7 +51,7 @@ function simulateCreateRepository(
 }
 
 /** Returns a replica that a load balancer reports as up, or any healthy replica if no load balancer exists. */
-function findServingReplicaId(simulation: Simulation, dtr: SimulatedDtr): string | undefined {
+function findReplicaIdThatServesClients(simulation: Simulation, dtr: SimulatedDtr): string | undefined {
   const balancers = Object.keys(simulation.hosts).filter(
     host => getSimulatedBalancer(simulation, host) !== undefined,
   )
@@ -78,7 +78,7 @@ function simulatePush(
   const ucp = getSimulatedUcp(simulation)
   if (!isEngineUp(simulation, host)) return daemonUnreachable()
   const loginError = (reason: string): Exit => daemonError(`Get https://${registry}/v2/: ${reason}`)
-  const replicaId = dtr && findServingReplicaId(simulation, dtr)
+  const replicaId = dtr && findReplicaIdThatServesClients(simulation, dtr)
   if (!dtr || !ucp || replicaId === undefined || normalizeHostName(dtr.externalHost) !== registry)
     return loginError('dial tcp: connect: connection refused')
   if (!simulation.hosts[host]?.files[`/etc/docker/certs.d/${registry}/ca.crt`])
@@ -106,7 +106,7 @@ function simulatePull(
   curlConfig: string,
 ): Exit {
   const dtr = getSimulatedDtr(simulation)
-  const id = findReplicaOnPort(simulation, host, Number(port))
+  const id = findRunningReplicaIdOnPort(simulation, host, Number(port))
   const ping = simulatePing(simulation, host, Number(port))
   if (!dtr || id === undefined || !ping) {
     const isReplicaDown = Object.keys(readEngineState(simulation, host).containers).some(name =>
@@ -121,7 +121,7 @@ function simulatePull(
     ? Object.entries(dtr.tags).find(([tag, entry]) => tag.startsWith(`${name}:`) && entry.digest === ref)?.[1]
     : dtr.tags[`${name}:${ref}`]
   if (!image) return exit(0, 'absent\n')
-  // Metadata is replicated but blobs are not, so a replica on different storage has the tag without its data.
+  // DTR replicates tags but not image layers, so a replica that uses different storage reports the image as broken.
   if (!image.stores.includes(getBlobStoreId(simulation, dtr, id))) return exit(0, `broken ${image.digest}\n`)
   return exit(0, `digest ${image.digest} blobs 2\n`)
 }
@@ -132,7 +132,7 @@ function simulatePullThroughBalancer(
   curlConfig: string,
 ): Exit {
   const dtr = getSimulatedDtr(simulation)
-  const replica = dtr?.members[findServingReplicaId(simulation, dtr) ?? '']
+  const replica = dtr?.members[findReplicaIdThatServesClients(simulation, dtr) ?? '']
   if (!replica) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
   const pullArgs = [registry, String(replica.httpsPort), repository, ref]
   const pull = simulatePull(simulation, replica.host, pullArgs, curlConfig)

@@ -1,4 +1,7 @@
-/** Creates the repository, which DTR needs for a push. Arguments: PORT NAMESPACE NAME. Stdin: curl login config. */
+/**
+ * Creates a DTR repository, because DTR accepts pushes only to existing repositories.
+ * Arguments: PORT NAMESPACE NAME. Stdin: a curl configuration with the login.
+ */
 export const repositoryScript = `set -u
 config=$(cat)
 url=https://127.0.0.1:$1/api/v0/repositories/$2
@@ -36,8 +39,8 @@ name=\${registry%:*}
 own=https://$registry url=https://$name:$port`
 
 /**
- * Shell code that gets a registry token for `actions`, such as 'pull'.
- * The calling script must define `get`, a curl wrapper, and put the registry's response headers in `$challenge`.
+ * Returns shell code that gets a registry token for the given actions, such as 'pull'.
+ * The surrounding script must define a curl wrapper named `get`, and put the registry's response headers in `$challenge`.
  */
 const logIn = (actions: string): string => `denied='status 404'
 challenge=$(printf '%s' "$challenge" | tr -d '\\r' | grep -i '^www-authenticate:')
@@ -134,10 +137,9 @@ esac
 echo "push \${head##*status }"`
 
 /**
- * Pulls and verifies an image through the load balancer, as a client would.
- * If the fifth argument is 'pull,push' and the image is intact, also pushes a layer.
- * TLS is verified for the request that sends the password. Later requests skip verification, because layers may
- * come from a store with another CA and are checked by digest anyway.
+ * Pulls an image through the load balancer, as a client would, and verifies its checksums.
+ * If the fifth argument is 'pull,push' and the image is intact, the script also pushes a layer.
+ * Only the login verifies the TLS certificate, because layers may come from a store with another CA.
  */
 export const clientPullScript = `${READ_ARGUMENTS}
 ca=/etc/docker/certs.d/$registry/ca.crt

@@ -31,7 +31,10 @@ export function formatCreatedAt(container: Json): string {
   return `${created.slice(0, 10)} ${created.slice(11, 19)} +0000 UTC`
 }
 
-/** Formats a container's published ports in the order of `docker ps`, without merging ranges [docker/cli: formatter/container.go]. */
+/**
+ * Formats a container's published ports in the order of `docker ps`, but does not merge consecutive ports into ranges.
+ * Source: container.go in the docker CLI's formatter package.
+ */
 export function formatPorts(container: Json): string {
   return requireJsonArray(getProperty(container, 'Ports') ?? null)
     .filter(port => requireStringField(port, 'IP', '') !== '')

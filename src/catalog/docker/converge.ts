@@ -17,7 +17,7 @@ const UNIT = 'docker'
 
 /** Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. */
 export const convergeEngines: StepPlanner = initial => {
-  // If Docker, UCP and DTR must be upgraded in turns to stay compatible, that whole sequence runs first.
+  // To stay compatible, Docker, UCP and DTR may have to be upgraded alternately. Those upgrades run before all other steps.
   const interleavedUpgrade = planInterleavedUpgrade(initial.topology, initial.facts)
   const combinedUpgradeSteps = interleavedUpgrade
     ? buildInterleavedUpgradeSteps(initial.topology, interleavedUpgrade, initial.facts, initial.after)

@@ -8,8 +8,7 @@ export function engineRunningCheck(docker: DockerSpec, host: HostName): Check {
   return { ...engineQuery({ docker }, host), is: { running: true, asWanted: true } }
 }
 
-/** Returns the operations that add the signing key and package repository, if the playbook names them. */
-export function addPackageRepositoryOps(install: NonNullable<DockerSpec['install']>): readonly Op[] {
+export function buildAddPackageRepositoryOps(install: NonNullable<DockerSpec['install']>): readonly Op[] {
   const { manager, source, key } = install
   const ops: Op[] = []
   if (key && manager === 'apt') {

@@ -20,7 +20,6 @@ const ENGINE_CURL = ['sh', '-c', `${REQUIRE_STANDARD_SOCKET}\nexec ${CURL} "$@"`
 /** Major versions of Docker Engine whose API responses are parsed directly. Other versions use the docker CLI. */
 const KNOWN_ENGINES = { oldest: 17, newest: 29 }
 
-/** Thrown if an API response lacks a field, or the field has an unexpected type. */
 class UnexpectedResponse extends Error {}
 
 /**
@@ -96,8 +95,9 @@ export function requireJsonArray(jsonArray: Json | undefined): readonly Json[] {
 }
 
 /**
- * Waits for a Docker event that matches the filter in $1, including events of the past second, which the last poll may have
- * missed. To stop at the first event, curl writes to a device that is always full, and so exits with 23.
+ * Waits for a Docker event that matches the filter in $1. Events of the past second count too, so that none is missed
+ * between polls.
+ * curl writes to a device that is always full, which makes it exit (with code 23) at the first event.
  */
 const AWAIT_EVENT_SCRIPT = `${REQUIRE_STANDARD_SOCKET}
 ${CURL} -sfN --max-time 10 -o /dev/full "http://localhost/events?since=$(($(date +%s) - 1))&$1"

@@ -48,7 +48,7 @@ export const engineFact: Fact<Engine> = {
   },
 }
 
-/** Whether Docker Engine has at least a given version. With this check, an upgrade step stays done after further upgrades. */
+/** Whether Docker Engine has at least a given version. Unlike an exact version check, this still passes after later upgrades. */
 export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly running: boolean }> = {
   name: 'docker.reached',
   subject: (_, host) => `the new Docker Engine on ${host}`,

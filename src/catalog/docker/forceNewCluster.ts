@@ -29,8 +29,9 @@ export const quorumRecoveryCommands = [
 ] as const
 
 /**
- * Runs `docker swarm init --force-new-cluster` on address $1 if no leader appears within 15 s, and discards the join
- * token that it prints. Then forces a Raft snapshot, so that a restart does not bring back the old list of managers.
+ * Runs `docker swarm init --force-new-cluster` with the address $1, unless the swarm gets a leader within 15 s.
+ * The output is discarded, because it contains the join token.
+ * Then forces a Raft snapshot, so that a restart does not bring back the old managers.
  */
 export const FORCE_NEW_CLUSTER_SCRIPT = `set -u
 leads() { docker node ls >/dev/null 2>&1; }

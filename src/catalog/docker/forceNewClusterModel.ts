@@ -20,7 +20,7 @@ import { daemonError } from './modelErrors.ts'
 const NOT_A_MANAGER = 'This node is not a swarm manager.'
 const FORCE_NEW_CLUSTER_MS = 20_000
 
-export function simulateRecoveryScript(
+export function simulateSwarmRecoveryScript(
   scriptName: string,
   args: readonly string[],
   host: string,
@@ -80,7 +80,7 @@ function splitOffOldManagers(simulation: Simulation, host: string, id: string, s
 
 /** Simulates a host leaving its old swarm after a quorum recovery. A manager whose swarm still has a leader stays. */
 export function simulateLeaveStaleSwarm(host: string, simulation: Simulation): Exit {
-  if (findQuorateSwarmOfManager(simulation, host))
+  if (findSwarmIfManagerWithQuorum(simulation, host))
     return exit(0, 'this host is a manager of a swarm that has a leader: nothing is cleared\n')
   if (findNodeOfHost(simulation, host))
     simulateSwarmCommand(['swarm', 'leave', '--force'], undefined, host, simulation)
@@ -90,14 +90,17 @@ export function simulateLeaveStaleSwarm(host: string, simulation: Simulation): E
   return exit(0)
 }
 
-function findQuorateSwarmOfManager(simulation: Simulation, host: string): ReturnType<typeof findSwarmOfHost> {
+function findSwarmIfManagerWithQuorum(
+  simulation: Simulation,
+  host: string,
+): ReturnType<typeof findSwarmOfHost> {
   const membership = findSwarmOfHost(simulation, host)
   const isManager = findNodeOfHost(simulation, host)?.node.role === 'manager'
   return membership && isManager && hasQuorum(simulation, membership.swarm) ? membership : undefined
 }
 
 function simulateSetAutolock(enabled: boolean, host: string, simulation: Simulation): Exit {
-  const membership = findQuorateSwarmOfManager(simulation, host)
+  const membership = findSwarmIfManagerWithQuorum(simulation, host)
   if (!membership) return daemonError(NOT_A_MANAGER)
   if (enabled)
     membership.swarm.unlockKey ??= `SWMKEY-1-${createHash('sha256').update(membership.id).digest('base64').slice(0, 43)}`
@@ -106,7 +109,7 @@ function simulateSetAutolock(enabled: boolean, host: string, simulation: Simulat
 }
 
 function simulateRemoveDeadNodes(hostname: string, manager: string, simulation: Simulation): Exit {
-  const membership = findQuorateSwarmOfManager(simulation, manager)
+  const membership = findSwarmIfManagerWithQuorum(simulation, manager)
   if (!membership) return daemonError(NOT_A_MANAGER)
   for (const [id, node] of Object.entries(membership.swarm.nodes)) {
     if (node.hostname !== hostname || isNodeUp(simulation, node)) continue

@@ -48,8 +48,8 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
     return responding.length === managers.length ? NOT_INSTALLED : UNKNOWN_HEALTH
   const [primary] = findManagersWithQuorum(activeManagers, facts)
   if (primary === undefined && haltedManagers.length > 0) {
-    // Locked managers cannot report a leader. So quorum counts as lost only if a running manager sees no leader, or if half
-    // or more of the managers are locked, failed or pending.
+    // No manager has reported a swarm leader. That proves a lost quorum only if a running manager was asked, or if at least
+    // half of the managers are locked, failed or pending.
     const isLost = activeManagers.length > 0 || managers.length - haltedManagers.length <= managers.length / 2
     const recipe = `do not remove nodes or create a new swarm: ${describeSwarmRecovery(facts, managers, section).join('; ')}`
     return { ...(isLost ? QUORUM_LOST : UNKNOWN_HEALTH), recipe }

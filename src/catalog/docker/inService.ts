@@ -9,15 +9,14 @@ import { buildUcpHealthyCheck } from '../ucp/cluster.ts'
 
 type BalancedProduct = 'ucp' | 'dtr'
 
-/** Returns which of UCP and DTR are both healthy on the host and behind the load balancer. */
-export function listHealthyBalancedProducts(
+export function listHealthyLoadBalancedProducts(
   topology: Topology,
   facts: Facts,
   host: HostName,
 ): readonly BalancedProduct[] {
   const { ucp, dtr } = topology
   const replica = dtr?.replicas.find(replica => replica.host === host)
-  const isPooled = (product: BalancedProduct): boolean =>
+  const isHostInLoadBalancerPool = (product: BalancedProduct): boolean =>
     listPools(topology).some(
       pool => pool.product === product && pool.servers.some(server => server.host === host),
     )
@@ -25,11 +24,10 @@ export function listHealthyBalancedProducts(
   if (ucp?.managers.includes(host) && checkHolds(buildUcpHealthyCheck(ucp, host), facts))
     healthyProducts.push('ucp')
   if (replica && lookUpAnswer(dtrPingQuery(replica), facts)?.code === 200) healthyProducts.push('dtr')
-  return healthyProducts.filter(isPooled)
+  return healthyProducts.filter(isHostInLoadBalancerPool)
 }
 
-/** Returns checks that the load balancer sends traffic to the host again after a drain. */
-export function buildBackInBalancerChecks(
+export function buildBackInLoadBalancerChecks(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -54,7 +52,7 @@ export function waitForPeers(
   const enableOps: Op[] = []
   const checks: Check[] = []
   for (const peer of topology.docker.hosts.filter(other => other !== host)) {
-    const served = listHealthyBalancedProducts(topology, facts, peer).filter(product =>
+    const served = listHealthyLoadBalancedProducts(topology, facts, peer).filter(product =>
       products.includes(product),
     )
     const inServiceChecks = buildInServiceChecks(topology, facts, peer, served)

@@ -3,7 +3,11 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Product, StatusRow } from '../product.ts'
 import { checkStoppedEngines, stoppedEnginePages } from '../recover/stoppedEngines.ts'
-import { checkFormerManagers, formerManagersPage, listFormerManagerQueries } from '../swarm/formerManagers.ts'
+import {
+  checkFormerManagers,
+  formerManagersPage,
+  listQueriesToDetectFormerManagers,
+} from '../swarm/formerManagers.ts'
 import { stoppedEngineFact } from './stoppedEngine.ts'
 import { convergeEngines, ensureEnginesRunning } from './converge.ts'
 import { engineRunningCheck } from './engine.ts'
@@ -24,7 +28,7 @@ export const docker: Product = {
   facts: [...dockerFacts, raftSnapshotFact, nodeCountFact, unlockKeyFact, stoppedEngineFact],
   listPlanningQueries: topology => [
     ...listDockerPreflightQueries(topology),
-    ...listFormerManagerQueries(topology),
+    ...listQueriesToDetectFormerManagers(topology),
   ],
   plays: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,

@@ -26,7 +26,7 @@ export const dockerStepKinds: readonly KindPage[] = [
     kind: 'docker.upgrade',
     title: 'Upgrade Docker Engine on one host',
     when: 'A host has an older engine than the playbook. Managers come first, then workers, then registry hosts.',
-    does: 'Upgrades Docker Engine on one host at a time, and only while the other hosts are healthy. The host is drained and out of the load balancer during the upgrade. It is put back once its services are healthy. On a DTR host, all DTR replicas must be healthy before and after.',
+    does: 'Upgrades Docker Engine on one host at a time, and only while the other hosts are healthy. The host is drained and taken out of the load balancer until its services are healthy again. On a DTR host, all DTR replicas must be healthy before and after.',
     care: 'Containers on the host are down for several minutes. The engine cannot be downgraded afterwards.',
     interrupts: 'the containers on each host, for several minutes',
     permanent: true,
@@ -51,7 +51,7 @@ export const dockerStepKinds: readonly KindPage[] = [
     kind: 'docker.refound',
     title: 'Rebuild the swarm from one manager',
     when: '`runbook recover ucp-quorum-loss`, `swarm-quorum-loss` or `dc-loss`, on the manager that is kept, while no manager sees a leader.',
-    does: 'Re-creates the swarm on one manager with `docker swarm init --force-new-cluster`, if it has had no leader for 15 seconds. Then forces a Raft snapshot, by creating a temporary network, to discard the log entries about the old managers.',
+    does: 'Re-creates the swarm on one manager with `docker swarm init --force-new-cluster`, if the swarm has had no leader for 15 seconds. Then creates a temporary network to force a Raft snapshot, so that a restart does not bring the old managers back.',
     care: 'Irreversible: the other managers are removed, and each must be wiped before it can rejoin. Services, tasks and workers keep running.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/admin/disaster-recovery.md',

@@ -11,11 +11,11 @@ import {
   readEngineState,
   type SimulatedContainer,
 } from './simulatedState.ts'
-import { simulateStopDockerScript, simulateRecoveryScript } from './forceNewClusterModel.ts'
+import { simulateStopDockerScript, simulateSwarmRecoveryScript } from './forceNewClusterModel.ts'
 import { INSTALL_SCRIPT_NAME } from './packages.ts'
 import {
   simulateCancelJoin,
-  simulateMemberListing,
+  simulateSwarmNodeAddressListing,
   simulateSwarmCommand,
   simulateSwarmInfo,
   simulateSwarmUnlock,
@@ -72,8 +72,8 @@ const simulateDockerScript: CommandModel = ({ argv, env, stdin }, host, simulati
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
   if (scriptName === 'runbook-docker-give-up-join') return simulateCancelJoin(host, simulation)
   if (!isEngineUp(simulation, host)) return daemonUnreachable()
-  if (scriptName === 'runbook-docker-members') return simulateMemberListing(host, simulation)
-  return simulateRecoveryScript(scriptName, args, host, simulation)
+  if (scriptName === 'runbook-docker-members') return simulateSwarmNodeAddressListing(host, simulation)
+  return simulateSwarmRecoveryScript(scriptName, args, host, simulation)
 }
 
 function simulateReadDockerDataFolder(simulation: Simulation, host: string): Exit {

@@ -1,7 +1,7 @@
 /** A swarm node as listed by `docker node ls`, with states in lower case. */
 export type Node = {
   readonly id: string
-  /** Falls back to the node id if the node never reported a hostname [moby/moby#39411]. */
+  /** The swarm node's hostname, or its id if it never reported a hostname (moby#39411). */
   readonly hostname: string
   readonly role: 'manager' | 'worker'
   readonly state: string
@@ -11,7 +11,7 @@ export type Node = {
   readonly leader: boolean
 }
 
-/** Checks both fields, because `docker node ls` shows a dead manager as unreachable at once, but as ready for another 15 s. */
+/** Classifies a swarm node as up or down. Reachability counts too, because a dead manager's state stays "ready" for 15 s. */
 export function classifyNodeState({
   state,
   reachability,

@@ -2,13 +2,13 @@ import type { Op } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { APT } from '../os/apt.ts'
 import { installPackagesOps, execOp } from '../os/steps.ts'
-import { addPackageRepositoryOps } from './engine.ts'
+import { buildAddPackageRepositoryOps } from './engine.ts'
 
 /**
  * Verifies and installs the package files in FOLDER, then deletes FOLDER.
- * Arguments: MANAGER FOLDER KEEP, then one sha256sum line per package. KEEP=yes forbids removing other packages.
- * To keep zypper offline, it is told to look for repositories in FOLDER, which has none. Its option `--disable-repositories`
- * cannot be used, because that also hides the package files.
+ * Arguments: PACKAGE-MANAGER FOLDER KEEP, then one sha256sum line per package. KEEP=yes forbids removing other packages.
+ * zypper is kept offline by giving it FOLDER as its repository folder, because `--disable-repositories` would also hide the
+ * package files.
  */
 const INSTALL_SCRIPT = `${APT}
 manager=$1 folder=$2 keep=$3
@@ -43,7 +43,7 @@ export function buildEnginePackageOps(
   if (bundled.length === 0)
     return {
       send: [],
-      source: addPackageRepositoryOps(install),
+      source: buildAddPackageRepositoryOps(install),
       install: installPackagesOps(install.manager, install.packages, mayRemoveConflicts),
     }
   const folder = `/var/lib/runbook/packages/engine-${version}`

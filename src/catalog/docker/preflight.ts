@@ -19,7 +19,7 @@ export function engineQuery({ docker }: Pick<Topology, 'docker'>, host: HostName
   return factQuery(engineFact, host, { wanted: docker.version })
 }
 
-/** Reports missing engines, wrong or mixed versions, and overlay networks at risk from an upgrade. */
+/** Reports hosts with a missing or wrong Docker Engine, and warns if an upgrade could use up an overlay network's addresses. */
 export function checkEngines(topology: Topology, facts: Facts): readonly Finding[] {
   const findings: Finding[] = []
   const firstHostByVersion = new Map<string, HostName>()
@@ -29,7 +29,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     if (!engine) continue
     const { version } = engine
     if (!engine.asWanted) {
-      findings.push(...checkEngineVersionChange(topology, host, version))
+      findings.push(...reportImpossibleEngineVersionChange(topology, host, version))
       continue
     }
     const [otherVersion, otherHost] = [...firstHostByVersion].find(([earlier]) => earlier !== version) ?? []
@@ -89,7 +89,7 @@ export function getSwarmField<Name extends keyof Swarm>(
   return lookUpAnswer(swarmQuery(host), facts)?.[name]
 }
 
-/** Returns why a swarm member is out of service (locked, failed or still reconnecting), or undefined if it is not. */
+/** Returns why a host's swarm node is out of service: locked, failed or still reconnecting. Otherwise returns undefined. */
 export function getSwarmOutage(facts: Facts, host: HostName): 'locked' | 'error' | 'pending' | undefined {
   const state = getSwarmField(facts, host, 'state')
   if (state === 'locked' || state === 'error') return state
@@ -165,7 +165,11 @@ function reportMissingEngine(host: HostName): Finding {
   }
 }
 
-function checkEngineVersionChange({ docker }: Topology, host: HostName, version: string): readonly Finding[] {
+function reportImpossibleEngineVersionChange(
+  { docker }: Topology,
+  host: HostName,
+  version: string,
+): readonly Finding[] {
   const change = classifyVersionChange(version, docker.version)
   if (change === 'upgrade' && docker.install) return []
   const help =

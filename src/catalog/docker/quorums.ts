@@ -10,12 +10,16 @@ export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quor
   const managers = getClusterSpec(topology)?.managers ?? []
   if (managers.length === 0) return []
   const voters = managers.map(host => {
-    const swarmIs = (is: Check['is']): Check => ({ fact: 'docker.swarm', host, is })
-    // A locked or failed swarm manager does not report its role, but still counts towards the quorum.
-    const alwaysTrue = swarmIs({})
+    const buildSwarmStateCheck = (is: Check['is']): Check => ({ fact: 'docker.swarm', host, is })
+    // A locked or failed swarm manager does not report its role, so use a membership check that always passes.
+    const alwaysPassingCheck = buildSwarmStateCheck({})
     return getSwarmOutage(facts, host) === undefined
-      ? { name: host, member: swarmIs({ manager: true }), up: swarmIs({ state: 'active', quorum: true }) }
-      : { name: host, member: alwaysTrue, up: swarmIs({ state: 'active' }) }
+      ? {
+          name: host,
+          member: buildSwarmStateCheck({ manager: true }),
+          up: buildSwarmStateCheck({ state: 'active', quorum: true }),
+        }
+      : { name: host, member: alwaysPassingCheck, up: buildSwarmStateCheck({ state: 'active' }) }
   })
   return [{ name: 'swarm raft', voters: [...voters, ...findUnlistedVoters(topology, facts)] }]
 }

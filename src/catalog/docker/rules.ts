@@ -10,7 +10,7 @@ export const dockerRulePages: readonly RulePage[] = [
     code: 'RB0331',
     severity: 'error',
     title: 'Two hosts in the playbook have the same address',
-    why: 'Every node needs its own fixed IP address. Two hosts with the same address are either one machine listed twice, or a typing mistake.',
+    why: 'Every node needs its own fixed IP address. If two hosts have the same address, either one machine is listed twice or an address is mistyped.',
     fix: 'Correct the address, or merge the two entries.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
@@ -106,7 +106,7 @@ function checkHostNames({ hosts, docker }: Topology): readonly Finding[] {
   const duplicates = Object.keys(hosts).flatMap(name => {
     const isFull = name.includes('.')
     const short = name.toLowerCase().split('.')[0] ?? ''
-    // Fully qualified names may share their first part: m1.east and m1.west are different machines.
+    // Two fully qualified host names may have the same first part: m1.east and m1.west are different machines.
     const sameShortName = namesByShortName.get(short) ?? []
     const conflicts = sameShortName.filter(
       other => !isFull || !other.includes('.') || other.toLowerCase() === name.toLowerCase(),

@@ -91,7 +91,6 @@ export function readJoinTokenViaApi(role: string): Shortcut {
   ])
 }
 
-/** Returns the Engine API path that lists the swarm configs whose names begin with `prefix`, with their content. */
 export function configsPath(prefix: string): string {
   return `/configs?${filterParameter({ name: [prefix] })}`
 }

@@ -18,7 +18,7 @@ export interface EngineState {
   /** Id of the swarm that this Docker Engine belongs to, or null if it is in no swarm. */
   swarm: string | null
   node?: string
-  /** Set while the swarm member is locked, failed or pending. `said` is the engine's error message. */
+  /** Set while this host's swarm node is locked, failed or pending. The field `said` holds Docker's error message. */
   halted?: { state: 'locked' | 'error' | 'pending'; said: string }
   /** True if this swarm manager was started while the other managers were down. It stays pending until a leader is elected. */
   startedAlone?: true
@@ -51,7 +51,7 @@ export interface SimulatedNode {
   readyMs: number
 }
 
-/** A container that a global swarm service starts on every node of a role. It starts `afterMs` after the node joins. */
+/** A simulated swarm service that runs one container on every manager or worker, starting `afterMs` after the node joins. */
 export interface SimulatedGlobalService {
   role: 'manager' | 'worker'
   name: string
@@ -76,9 +76,9 @@ export interface SimulatedSwarm {
   dataPathPort?: number
   agents: SimulatedGlobalService[]
   networks?: string[]
-  /** Names of the services that do not belong to UCP. */
+  /** Names of the swarm's services, apart from those of UCP. */
   services?: string[]
-  /** Ids of removed nodes, kept so that no id is reused. */
+  /** Ids of the nodes that were removed from the swarm, kept so that no id is reused. */
   struck?: string[]
 }
 
@@ -90,7 +90,6 @@ const RECONCILED_AFTER_MS = 45_000
 export const MISSED_AFTER_MS = 15_000
 export const READY_AFTER_MS = 3_000
 
-/** Returns a simulated host's Docker state for modification, creating it if missing. */
 export function ensureEngineState(simulation: Simulation, host: string): EngineState {
   const state = simulation.hosts[host]?.state
   if (!state) throw new Error(`no host ${host}`)
@@ -134,7 +133,7 @@ export function findSwarmOfHost(
 
 const FAILED_TO_START = 128
 
-/** Docker's error message for a locked swarm [moby: daemon/cluster/errors.go]. */
+/** Docker's error message for a locked swarm, copied from errors.go in moby's cluster package. */
 const SWARM_LOCKED_MESSAGE =
   'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.'
 

@@ -62,7 +62,7 @@ export function stoppedEngineQuery(host: HostName) {
 export type StoppedEngineHost = StoppedEngineState & { readonly host: HostName }
 
 /** Returns the hosts without a role in the playbook. Such a host may still hold an old DTR replica. */
-export function listRolelessHostsThatMayHaveDtr(topology: Topology): readonly HostName[] {
+export function listUnassignedHostsToSearchForDtr(topology: Topology): readonly HostName[] {
   const { docker, dtr, roles } = topology
   const hasRole = (host: HostName): boolean =>
     docker.hosts.includes(host) || roles['loadBalancer']?.includes(host) === true
@@ -70,7 +70,7 @@ export function listRolelessHostsThatMayHaveDtr(topology: Topology): readonly Ho
 }
 
 export function findStoppedSwarmHosts(topology: Topology, facts: Facts): readonly StoppedEngineHost[] {
-  return [...topology.docker.hosts, ...listRolelessHostsThatMayHaveDtr(topology)].flatMap(host => {
+  return [...topology.docker.hosts, ...listUnassignedHostsToSearchForDtr(topology)].flatMap(host => {
     if (lookUpAnswer(engineQuery(topology, host), facts)?.running !== false) return []
     const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)
     const mayBeSwarmMember = dataFolder && (dataFolder.member || !dataFolder.readable)

@@ -28,14 +28,14 @@ export type Swarm = {
   readonly state: string
   readonly nodeId: string | null
   readonly nodeAddr: string | null
-  /** Null on workers, which do not know the cluster id. */
+  /** The swarm's cluster id. Null on workers, because only managers know it. */
   readonly clusterId: string | null
   readonly manager: boolean
   readonly worker: boolean
   /** True if the host is a manager and sees a leader. */
   readonly quorum: boolean
   readonly managers: readonly string[]
-  /** Set if autolock is on. Only managers that see a leader report this setting. */
+  /** True if the swarm locks its managers when Docker restarts. Only managers that see a leader report this setting. */
   readonly autolock?: true
   /** The engine's error message while the swarm is locked or failed. */
   readonly error?: string | null
@@ -67,12 +67,12 @@ export const swarmStateFact: Fact<Swarm> = {
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return NOT_IN_SWARM
     const info = parseJson(exit.stdout)
-    const state = isJoinStuck(info) ? 'pending' : getProperty(info, 'LocalNodeState')
-    // Without a running daemon, the client still prints the JSON structure, with empty values.
+    const state = isSwarmJoinStuck(info) ? 'pending' : getProperty(info, 'LocalNodeState')
+    // If the Docker daemon is down, `docker info` still prints JSON, so an empty swarm state also counts as a failed query.
     if (exit.code !== 0 || typeof state !== 'string' || state === '') return undefined
     if (state === 'inactive') return NOT_IN_SWARM
     const manager = getProperty(info, 'ControlAvailable') === true
-    const remote = isJoinStuck(info) ? [] : getProperty(info, 'RemoteManagers')
+    const remote = isSwarmJoinStuck(info) ? [] : getProperty(info, 'RemoteManagers')
     const managers = (Array.isArray(remote) ? (remote as readonly Json[]) : []).flatMap(
       peer => nonEmptyStringOrNull(getProperty(peer, 'Addr')) ?? [],
     )
@@ -89,17 +89,17 @@ export const swarmStateFact: Fact<Swarm> = {
         autolock: true,
       }),
       ...((state === 'locked' || state === 'error') && {
-        error: stripCurrentTime(getNestedField(info, 'Error')),
+        error: stripCurrentTimeFromError(getNestedField(info, 'Error')),
       }),
     }
   },
 }
 
 /**
- * True if the host keeps trying to join a swarm but reaches no manager. Docker then alternates between the states
- * "pending" and "error". runbook reports both as pending, so that a saved plan stays valid.
+ * True if the host keeps trying to join a swarm but reaches no manager. Docker's state then alternates between "pending" and
+ * "error", which would invalidate a saved plan, so the caller reports both as pending.
  */
-function isJoinStuck(swarmInfo: Json | undefined): boolean {
+function isSwarmJoinStuck(swarmInfo: Json | undefined): boolean {
   const hasNodeId = nonEmptyStringOrNull(getProperty(swarmInfo, 'NodeID')) !== null
   const isManager = getProperty(swarmInfo, 'ControlAvailable') === true
   if (hasNodeId || isManager) return false
@@ -109,7 +109,7 @@ function isJoinStuck(swarmInfo: Json | undefined): boolean {
 }
 
 /** Removes the current time from Docker's error message, because the time would make every saved plan differ. */
-function stripCurrentTime(error: Json | undefined): string | null {
+function stripCurrentTimeFromError(error: Json | undefined): string | null {
   const text = nonEmptyStringOrNull(error)
   if (text === null) return null
   return text
@@ -198,7 +198,10 @@ export const joinTokenFact: Fact<{ readonly token: string }> = {
   },
 }
 
-/** Finds a swarm config by name. Configs are immutable, so UCP numbers them `NAME-0`, `NAME-1` (docker/licensing, storage.go). */
+/**
+ * Finds a swarm config by name. Because configs cannot be changed, UCP stores new versions as `NAME-0`, `NAME-1` and so on.
+ * Source: storage.go in Docker's licensing library.
+ */
 export const swarmConfigFact: Fact<{ readonly name: string }> = {
   name: 'docker.config',
   about:
@@ -218,7 +221,10 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
   },
 }
 
-/** A swarm node's role and drain state. A removed node counts as a drained worker, so a resumed run does not drain it again. */
+/**
+ * Whether a swarm node is a manager, and whether it is drained.
+ * A node that no longer exists counts as a drained worker, so that a resumed removal skips those steps.
+ */
 export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
   name: 'docker.duty',
   about:
@@ -305,12 +311,12 @@ export type MemberNode = {
   readonly id: string
   readonly hostname: HostName
   readonly role: string
-  /** Null if the managers do not know the node's address. */
+  /** The swarm node's IP address, or null if the managers do not know it. */
   readonly address: string | null
   readonly os: string
 }
 
-/** Lists nodes with their addresses. If a manager reports 0.0.0.0 (moby#35437), its Raft address is used. */
+/** Lists the swarm nodes with their IP addresses. For a manager listed as 0.0.0.0 (moby#35437), uses its Raft address instead. */
 export const swarmMembersFact: Fact<readonly MemberNode[]> = {
   name: 'docker.members',
   about:
@@ -394,7 +400,10 @@ export function buildJoinTokenRef(manager: HostName, role: 'manager' | 'worker')
   return { fact: factQuery(joinTokenFact, manager, { role }), pick: 'token' }
 }
 
-/** Returns a placeholder for the host's swarm node id. Unlike hostnames, node ids are unique (moby, helpers.go). */
+/**
+ * Returns a reference to the host's swarm node id, to be read when the step runs. Unlike hostnames, node ids are unique (see
+ * moby's helpers.go).
+ */
 export function buildNodeIdRef(host: HostName): Value {
   return { fact: swarmQuery(host), pick: 'nodeId' }
 }

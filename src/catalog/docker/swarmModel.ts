@@ -48,7 +48,7 @@ export function simulateSwarmInfo(simulation: Simulation, host: string): object 
     return { ...pending, RemoteManagers: [{ NodeID: '', Addr: joinAddress }] }
   if (!membership) return { ...EMPTY_SWARM_INFO, LocalNodeState: 'inactive' }
   if (halted) {
-    // A locked or failed Docker Engine reports neither its node id nor its role [moby: daemon/cluster/noderunner.go].
+    // A locked or failed Docker Engine reports neither its swarm node id nor its role (see moby's noderunner.go).
     const NodeID = halted.state === 'pending' ? (ownNode?.id ?? '') : ''
     return { ...pending, NodeID, LocalNodeState: halted.state, Error: halted.said }
   }
@@ -138,7 +138,7 @@ function rejectUnlessActiveManager(host: string, simulation: Simulation): Exit |
   return hasQuorum(simulation, membership.swarm) ? undefined : daemonError(NO_LEADER)
 }
 
-export function simulateMemberListing(manager: string, simulation: Simulation): Exit {
+export function simulateSwarmNodeAddressListing(manager: string, simulation: Simulation): Exit {
   const rejection = rejectUnlessActiveManager(manager, simulation)
   if (rejection) return rejection
   const lines = Object.entries(findSwarmOfHost(simulation, manager)?.swarm.nodes ?? {}).map(([id, node]) => {
@@ -265,7 +265,7 @@ function completeJoin(request: SwarmRequest, host: string, simulation: Simulatio
   return exit(0)
 }
 
-/** Simulates `docker swarm unlock`, with the error texts of docker/cli (swarm/unlock.go) and moby (cluster/errors.go). */
+/** Simulates `docker swarm unlock`. The error texts are copied from the sources of the docker CLI and of moby. */
 export function simulateSwarmUnlock(key: string, host: string, simulation: Simulation): Exit {
   const membership = findSwarmOfHost(simulation, host)
   if (!membership) return exit(1, '', 'Error: This node is not part of a swarm\n')

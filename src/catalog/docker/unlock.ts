@@ -22,8 +22,8 @@ export const unlockKeyFact: Fact<{ readonly key: string }> = {
 }
 
 /**
- * Defines a shell function that unlocks the swarm with `$key`. The timeout is needed because the client blocks until a
- * leader exists. `printf` is a shell builtin, so the key never appears in process arguments.
+ * Defines a shell function that unlocks the swarm with `$key`, without putting the key in any process's arguments.
+ * It uses a timeout, because `docker swarm unlock` blocks until the swarm has a leader.
  */
 export const UNLOCK_FUNCTION = `unlock() {
   i=0
@@ -47,7 +47,7 @@ code=$?
 unlock || exit
 exit "$code"`
 
-/** Turns autolock on or off ($1 is true or false). The output contains the unlock key and is discarded. */
+/** Turns the swarm's autolock on or off ($1 is true or false). Discards Docker's output, which contains the unlock key. */
 export const SET_AUTOLOCK_SCRIPT = `exec docker swarm update --autolock="$1" >/dev/null`
 
 /** Returns a placeholder for the swarm's unlock key. The key is read from `manager` when the step runs, and never stored. */
@@ -76,7 +76,6 @@ export function findUnlockKey(topology: Topology, facts: Facts, host: HostName):
   return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
 }
 
-/** Returns a function that wraps operations so that the swarm is unlocked after an engine restart. */
 export function createUnlockWrapper(
   topology: Topology,
   facts: Facts,

@@ -6,11 +6,15 @@ import { stepDefaults, serviceRunningCheck } from '../os/steps.ts'
 import { engineRunningCheck } from './engine.ts'
 import { buildEnginePackageOps } from './packages.ts'
 import { engineMinVersionFact } from './facts.ts'
-import { listHealthyBalancedProducts, buildBackInBalancerChecks, waitForPeers } from './inService.ts'
+import { listHealthyLoadBalancedProducts, buildBackInLoadBalancerChecks, waitForPeers } from './inService.ts'
 import { engineQuery, getSwarmField } from './preflight.ts'
 import { createUnlockWrapper } from './unlock.ts'
 import { classifyVersionChange } from './versions.ts'
-import { buildRestartReplicaOps, buildPeerHealthChecks, listPassingHealthChecks } from './voters.ts'
+import {
+  buildStartReplicaAgainIfHealthyOps,
+  buildPeerHealthChecks,
+  listPassingHealthChecks,
+} from './voters.ts'
 import { swarmQuery, buildHasQuorumCheck, buildManagersReachableChecks } from './swarmFacts.ts'
 import { dtrPingQuery } from '../dtr/queries.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
@@ -51,11 +55,11 @@ export function buildUpgradeEngineStep(
   const isManager = getSwarmField(facts, host, 'manager') === true
   const node = planNodeMaintenance(topology, facts, host, isManager)
   const upChecks = [versionCheck, ...(node ? [node.readyCheck] : [])]
-  const restartOps = buildRestartReplicaOps(topology, facts, host)
+  const restartOps = buildStartReplicaAgainIfHealthyOps(topology, facts, host)
   const recoveredChecks = [...upChecks, ...listPassingHealthChecks(topology, facts, host)]
   const withUnlock = createUnlockWrapper(topology, facts, host)
   const balancedProducts = listContainerizedProducts(topology)
-  const served = listHealthyBalancedProducts(topology, facts, host)
+  const served = listHealthyLoadBalancedProducts(topology, facts, host)
   return {
     ...stepDefaults,
     id: `docker.upgrade@${host}${intermediate ? `:${version}` : ''}`,
@@ -71,7 +75,7 @@ export function buildUpgradeEngineStep(
       serviceRunningCheck(host, 'docker'),
       ...recoveredChecks.slice(1),
       ...(node ? [node.availabilityCheck] : []),
-      ...buildBackInBalancerChecks(topology, facts, host, served),
+      ...buildBackInLoadBalancerChecks(topology, facts, host, served),
     ],
     run: [
       ...packages.send,
@@ -79,7 +83,7 @@ export function buildUpgradeEngineStep(
       ...takeOutOfBalancers(topology, facts, host, balancedProducts),
       ...(node?.drainOps ?? []),
       ...packages.source,
-      // Installing the Debian packages also restarts the engine.
+      // Installing Docker's Debian packages restarts Docker, so the swarm may have to be unlocked afterwards.
       ...withUnlock(packages.install),
       { exec: { argv: ['systemctl', 'enable', 'docker'] }, timeoutSeconds: 60 },
       ...withUnlock([{ exec: { argv: ['systemctl', 'restart', 'docker'] }, timeoutSeconds: 300 }]),

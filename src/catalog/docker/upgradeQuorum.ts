@@ -34,7 +34,10 @@ export function checkUpgradeKeepsQuorum(topology: Topology, facts: Facts): reado
     const message = `Docker Engine on host ${host} cannot be upgraded safely: runbook could not list the members of the ${group}, so the quorum may already be lost`
     return [createUnsafeUpgradeFinding(host, message)]
   }
-  const groups = { registry: listReplicaVoters(topology, facts), swarm: listManagerVoters(topology, facts) }
+  const groups = {
+    registry: listDtrQuorumMembers(topology, facts),
+    swarm: listSwarmQuorumMembers(topology, facts),
+  }
   return Object.entries(groups).flatMap(([group, voters]) => {
     const upHosts = voters.filter(voter => voter.isUp).map(voter => voter.host)
     const downHosts = voters.filter(voter => !voter.isUp).map(voter => voter.host)
@@ -73,7 +76,7 @@ function findGroupWithUnknownMembers(
   return outdatedReplicaHost === undefined ? undefined : { group: 'registry', host: outdatedReplicaHost }
 }
 
-function listReplicaVoters(topology: Topology, facts: Facts): readonly Voter[] {
+function listDtrQuorumMembers(topology: Topology, facts: Facts): readonly Voter[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   return readDtrMembership(dtrTopology, facts).members.map(({ host, state, id }) => ({
@@ -82,7 +85,7 @@ function listReplicaVoters(topology: Topology, facts: Facts): readonly Voter[] {
   }))
 }
 
-function listManagerVoters(topology: Topology, facts: Facts): readonly Voter[] {
+function listSwarmQuorumMembers(topology: Topology, facts: Facts): readonly Voter[] {
   const cluster = getClusterSpec(topology)
   if (!cluster) return []
   return listSwarmNodes(cluster, facts)

@@ -30,7 +30,7 @@ export function buildPeerHealthChecks(
   ].filter(check => checkHolds(check, facts))
 }
 
-/** Returns the host's health checks that passed at planning time and must pass again after the restart. */
+/** Returns the UCP and DTR health checks that the host passes now, and so must pass again after Docker is restarted. */
 export function listPassingHealthChecks(topology: Topology, facts: Facts, host: HostName): readonly Check[] {
   const localReplica = topology.dtr?.replicas.find(replica => replica.host === host)
   const { ucp } = topology
@@ -44,7 +44,11 @@ export function listPassingHealthChecks(topology: Topology, facts: Facts, host: 
  * Starts the DTR containers that stayed down after an engine restart. Docker gives each container 20 s to attach to its
  * overlay network and does not retry [moby/moby#32607].
  */
-export function buildRestartReplicaOps(topology: Topology, facts: Facts, host: HostName): readonly Op[] {
+export function buildStartReplicaAgainIfHealthyOps(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+): readonly Op[] {
   const replica = topology.dtr?.replicas.find(candidate => candidate.host === host)
   if (!replica) return []
   const wasRunning = buildReplicaHealthChecks(topology, facts, replica).some(check =>
@@ -62,11 +66,11 @@ function buildReplicaHealthChecks(topology: Topology, facts: Facts, replica: Rep
     is: { code: 200, healthy: true },
   })
   const isHealthyPeer = (peer: ReplicaSpec) => peer !== replica && checkHolds(pingCheck(peer), facts)
-  const witness = dtrTopology.dtr.replicas.find(isHealthyPeer) ?? replica
+  const reportingReplica = dtrTopology.dtr.replicas.find(isHealthyPeer) ?? replica
   return [
     pingCheck(replica),
     {
-      ...dtrClusterQuery(dtrTopology, witness),
+      ...dtrClusterQuery(dtrTopology, reportingReplica),
       is: { members: { [replica.id]: { ok: true, fresh: true, present: true } } },
     },
   ]

@@ -28,7 +28,7 @@ export const blobLinksFact: Fact<{ readonly done: boolean }> = {
   },
 }
 
-export function buildBlobLinksDoneCheck(dtrTopology: DtrTopology, replica: ReplicaSpec): Check {
+export function buildMetadataMigrationDoneCheck(dtrTopology: DtrTopology, replica: ReplicaSpec): Check {
   return {
     ...factQuery(blobLinksFact, replica.host, adminQueryArgs(dtrTopology, replica)),
     is: { done: true },

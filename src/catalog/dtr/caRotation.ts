@@ -15,10 +15,10 @@ import type { ReplicaSpec } from '../../playbook/topology.ts'
  */
 export interface CaRotationOrder {
   readonly loginManager: HostName
-  /** True if DTR reaches UCP through a load balancer or other address, and must first be pointed at one manager. */
+  /** True if DTR reaches UCP through an address such as a load balancer's, and so must first be pointed directly at one manager. */
   readonly needsDirectAddress: boolean
   readonly renewFirst: readonly HostName[]
-  /** The UCP manager to which DTR moves its logins; absent if DTR's current manager already has the new CA. */
+  /** The UCP manager that will authenticate DTR's users. Undefined if the current one already has the new CA. */
   readonly nextLoginManager?: HostName
 }
 
@@ -53,7 +53,7 @@ export function planCaRotation(
   return { loginManager, needsDirectAddress: answer?.manager === null, renewFirst, nextLoginManager }
 }
 
-export function isLoginManagerBeingRemoved(
+export function willRemoveUcpManagerUsedForDtrLogins(
   dtrTopology: DtrTopology,
   viaReplica: ReplicaSpec,
   facts: Facts,

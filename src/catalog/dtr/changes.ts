@@ -11,7 +11,7 @@ import type { UpgradePath } from '../hops.ts'
 import { findDtrUpgradePath } from './upgradePath.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from './queries.ts'
 import {
-  isLoginManagerBeingRemoved,
+  willRemoveUcpManagerUsedForDtrLogins,
   type CaRotationRefusal,
   type CaRotationOrder,
   planCaRotation,
@@ -43,22 +43,28 @@ export interface DtrChanges {
   readonly unlistedReplicas: readonly (ObservedMember | LeftoverReplica)[]
   /** Upgrade path to the playbook's version; undefined if no replica is installed. */
   readonly upgradePath: UpgradePath | undefined
-  /** True if the external host name differs from the playbook or cannot be read. */
+  /** True if DTR's external host name differs from the playbook or cannot be read. */
   readonly changesHostName: boolean
-  /** True if the web certificate differs from the playbook or cannot be read. */
+  /** True if DTR's web certificate differs from the playbook or cannot be read. */
   readonly changesCertificate: boolean
   /** DTR replicas whose ports differ from the playbook, with their current ports. */
   readonly portChanges: readonly Pick<ReplicaSpec, 'id' | 'httpPort' | 'httpsPort'>[]
   /** Whether DTR switches storage before ('first') or after ('last') new replicas join. Images on a local disk must move first. */
   readonly migrationOrder: 'first' | 'last' | undefined
-  /** Ids of the replicas that cannot reach the object store while DTR has no images yet. Setting the storage again fixes them. */
+  /**
+   * Ids of the DTR replicas that cannot reach the object store. Only listed while DTR is empty, when its storage can safely
+   * be set again.
+   */
   readonly idsWithoutStorage: readonly string[]
   readonly changesMountOptions: boolean
   readonly caRotation: CaRotationOrder | CaRotationRefusal | undefined
   readonly isLoginManagerLeaving: boolean
 }
 
-/** Code of the error "DTR's storage differs from the playbook". The user accepts this code to confirm that the images were copied. */
+/**
+ * Code of the error "DTR's storage differs from the playbook". Listing it as accepted in the playbook confirms that the
+ * images were copied.
+ */
 export const STORAGE_DIFFERS = 'RB0858'
 
 export function isImageCopyConfirmed({ accepts }: Topology): boolean {
@@ -139,7 +145,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
         )
       }),
     caRotation: planCaRotation(dtrTopology, viaReplica, facts),
-    isLoginManagerLeaving: isLoginManagerBeingRemoved(dtrTopology, viaReplica, facts),
+    isLoginManagerLeaving: willRemoveUcpManagerUsedForDtrLogins(dtrTopology, viaReplica, facts),
   }
 }
 
@@ -147,7 +153,7 @@ function isKnownAndDifferent(current: string | undefined, wanted: string): boole
   return current !== undefined && current !== '' && current !== wanted
 }
 
-/** True if DTR's images must be moved to `target`. An empty registry can simply be given another object store. */
+/** True if DTR must be migrated to the `target` storage. An empty registry needs no migration to use another object store. */
 export function needsStorageSwitch(
   target: StorageSpec,
   settings: Partial<Pick<DtrSettings, 'storage' | 'empty'>> | null | undefined,

@@ -93,7 +93,7 @@ function summarizeCluster(
     statuses.length > 0 && statuses.every(status => getProperty(status, flag) === true)
   const tablesReady = holdsForAllTables('all_replicas_ready')
   const writable = holdsForAllTables('ready_for_writes')
-  // RethinkDB omits disconnected servers from its server list, so the length of the list is checked too.
+  // RethinkDB does not list disconnected servers, so fewer servers than DTR replicas means that one is disconnected.
   const connected =
     servers.length >= ids.length &&
     servers.every(server =>

@@ -6,7 +6,10 @@ import { buildUcpCaRef } from '../ucp/facts.ts'
 import { FATAL_LINE } from '../docker/api.ts'
 import { guardedRunScript } from './scripts.ts'
 
-/** The DTR commands and API calls used here, with sources and versions. A test checks the builders against the list. */
+/**
+ * The DTR commands and API calls that runbook uses, each with its documentation and DTR versions.
+ * A test compares the generated commands with this list.
+ */
 export const dtrVendorCommands = [
   {
     name: 'install',
@@ -129,7 +132,7 @@ export const BOOTSTRAPPER_TIMEOUT_SECONDS = 1800
 
 export const installerOpDefaults = { timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS, failsOn: FATAL_LINE }
 
-/** Returns a UCP manager's own URL. DTR's installer has failed with HTTP 504 when run through a load balancer. */
+/** Returns the direct URL of a UCP manager, because DTR's installer can fail with HTTP 504 if it reaches UCP through a load balancer. */
 export function buildManagerUrl(topology: Topology, ucp: UcpSpec, manager: HostName): string {
   const address = topology.hosts[manager]?.address ?? manager
   const host = address.includes(':') ? `[${address}]` : address
@@ -158,7 +161,7 @@ export function buildInstallCommand(installer: BootstrapperContext, replica: Rep
 
 /** Flags that DTR's `join` command accepts and its `install` command rejects. */
 const JOIN_ONLY_FLAGS = ['--skip-network-test', '--unsafe-join']
-/** Flag of `upgrade` (DTR 2.8 and later) that sets how long to wait for a large database to start. */
+/** The flag that tells DTR's `upgrade` command (2.8 and later) how long to wait for a large database to start. */
 const MAX_WAIT = '--max-wait'
 
 /** Builds DTR's `join` command. The new replica inherits storage and settings from `existingReplica`. */

@@ -1,7 +1,6 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import { COMPONENTS } from './messages.ts'
 
-/** Summary of one DTR replica's containers and volumes on a host. */
 export type ReplicaContainers = {
   /** DTR version from the container labels; '' if there is no container. */
   readonly version: string
@@ -10,7 +9,7 @@ export type ReplicaContainers = {
   readonly containers: number
   readonly up: number
   readonly volumes: number
-  /** Set if only some of the required containers exist, as after an interrupted install or join. */
+  /** Set if the DTR replica has only some of its required containers, as after an interrupted install or join. */
   readonly half?: true
   /** Published HTTPS port; absent while the replica is stopped. */
   readonly httpsPort?: number
@@ -26,7 +25,6 @@ export interface HostContainers {
 /** Containers that every DTR version needs. The other containers vary by version. */
 const ESSENTIAL_COMPONENTS = ['api', 'garant', 'nginx', 'registry', 'rethinkdb']
 
-/** Returns the names of the containers that a DTR replica of this version must have. */
 export function listRequiredContainers(version: string): readonly string[] {
   return /^2\.[67]\./.test(version) ? COMPONENTS : ESSENTIAL_COMPONENTS
 }
@@ -81,11 +79,19 @@ export function parseHostContainers(stdout: string): HostContainers | undefined 
     if (id !== undefined) tallyFor(id).volumes += 1
   }
   const sortedTallies = [...tallies].sort(([a], [b]) => (a < b ? -1 : 1))
-  const replicas = Object.fromEntries(sortedTallies.map(([id, tally]) => [id, summarizeReplica(tally)]))
+  const replicas = Object.fromEntries(
+    sortedTallies.map(([id, tally]) => [id, summarizeReplicaContainers(tally)]),
+  )
   return { replicas, helper, ...(since !== undefined && { since }) }
 }
 
-function summarizeReplica({ version, names, up, volumes, httpsPort }: ReplicaTally): ReplicaContainers {
+function summarizeReplicaContainers({
+  version,
+  names,
+  up,
+  volumes,
+  httpsPort,
+}: ReplicaTally): ReplicaContainers {
   const isIncomplete =
     names.length > 0 && !listRequiredContainers(version).every(name => names.includes(name))
   return {

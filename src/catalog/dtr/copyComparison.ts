@@ -62,7 +62,7 @@ export const copyComparisonFact: Fact<CopyComparison> = {
     ),
   parse(exit) {
     if (exit.code === 3) return null
-    // A failed NFS mount is not an error yet, because a later step may install the NFS client.
+    // Exit code 32 means that the NFS mount failed. That is no error yet, because a later step may install the NFS client.
     if (exit.code === 32) return { mounted: false }
     const result = parseKeyValueLines(exit.stdout)
     if (exit.code !== 0 || result.get('end') !== '1') return undefined

@@ -3,7 +3,7 @@ import { dtrFindingPages } from './pages.ts'
 
 const severities = new Map(dtrFindingPages.map(page => [page.code, page.severity]))
 
-/** Creates a DTR finding with the severity from its explain page. Throws if the code has no page. */
+/** Creates an error or warning about DTR. The severity comes from the code's `runbook explain` page, which must exist. */
 export function createDtrFinding(
   code: string,
   path: Finding['path'],

@@ -35,7 +35,7 @@ import {
 } from './scripts.ts'
 import { parseDtrSettings, type DtrSettings } from './settings.ts'
 import {
-  clusterStatusShortcut,
+  readClusterStatusViaApi,
   featuresShortcut,
   listReplicasShortcut,
   portsShortcut,
@@ -77,7 +77,7 @@ export const helperFact: Fact<HelperContainer> = {
   about:
     "The bootstrapper's container dtr-phase2 on a host: {running, left, since}. left: it remains from an interrupted run. since: when it was made, if it exists.",
   subject: (_, host) => `the bootstrapper on ${host}`,
-  reason: adviseOnHelperContainer,
+  reason: adviseOnDtrInstallerContainer,
   scope: 'cluster',
   probe: () => listReplicasCommand,
   parse(exit) {
@@ -90,7 +90,10 @@ export const helperFact: Fact<HelperContainer> = {
   },
 }
 
-export function adviseOnHelperContainer(container: HelperContainer | null, host: string): string | undefined {
+export function adviseOnDtrInstallerContainer(
+  container: HelperContainer | null,
+  host: string,
+): string | undefined {
   const sinceText =
     container?.since === undefined ? '' : ` since ${container.since.slice(0, 19).replace('T', ' ')} UTC`
   if (container?.running === true)
@@ -158,12 +161,12 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
   probe: args => ({
     argv: ['sh', '-c', clusterStatusScript, 'runbook-dtr-cluster', requireStringArg(args, 'port')],
     stdin: buildCurlLoginFromArgs(args),
-    shortcut: clusterStatusShortcut(requireStringArg(args, 'port')),
+    shortcut: readClusterStatusViaApi(requireStringArg(args, 'port')),
   }),
   parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
 }
 
-/** True if curl found no server on the port. Docker's proxy accepts and drops connections to a stopped container. */
+/** True if curl found no server on the port. A dropped connection counts too, because Docker's proxy answers for a stopped container. */
 function hasNoListener({ code, stderr }: Exit): boolean {
   return code === 7 || (code === 35 && /SSL_ERROR_SYSCALL|unexpected eof|reset by peer/i.test(stderr))
 }

@@ -3,7 +3,7 @@ import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { stoppedEngineQuery, listRolelessHostsThatMayHaveDtr } from '../docker/stoppedEngine.ts'
+import { stoppedEngineQuery, listUnassignedHostsToSearchForDtr } from '../docker/stoppedEngine.ts'
 import { engineQuery } from '../docker/preflight.ts'
 import { clockFact } from '../os/facts.ts'
 import { applyAcceptances } from '../accept.ts'
@@ -13,14 +13,14 @@ import { checkClockSkew } from './clockFindings.ts'
 import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
 import { queryStorageCopyComparison } from './copyComparison.ts'
 import { buildMountOptionsCheck } from './mount.ts'
-import { adviseOnHelperContainer } from './facts.ts'
+import { adviseOnDtrInstallerContainer } from './facts.ts'
 import { createDtrFinding } from './createFinding.ts'
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
 import { dtrFindingPages } from './pages.ts'
 import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
 import { s3AccessKeyQuery } from './storeKey.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
-import { pickPrimaryManager, getRenewedLicenseExpiry } from '../ucp/cluster.ts'
+import { pickPrimaryManager, getPlaybookLicenseExpiryIfLater } from '../ucp/cluster.ts'
 import {
   loginManagerQuery,
   dtrClusterQuery,
@@ -45,7 +45,7 @@ export function listDtrQueries(topology: Topology): readonly FactRef[] {
     .flatMap(host => [dtrReplicaQuery({ host }), dtrHelperContainerQuery({ host })])
   // A host with a stopped Docker Engine may still hold a replica.
   const engines = topology.docker.hosts.map(host => engineQuery(topology, host))
-  const stoppedEngines = listRolelessHostsThatMayHaveDtr(topology).flatMap(host => [
+  const stoppedEngines = listUnassignedHostsToSearchForDtr(topology).flatMap(host => [
     engineQuery(topology, host),
     stoppedEngineQuery(host),
   ])
@@ -100,7 +100,7 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
     ...checkLocalImageLoss(dtrTopology, changes, facts),
     ...checkForbiddenSteps(dtrTopology, changes, facts),
     ...checkUcpCaChange(dtrTopology, changes),
-    ...checkStaleLicense(dtrTopology, changes, facts),
+    ...warnIfDtrKeepsOldLicense(dtrTopology, changes, facts),
     ...checkWebCertificateCa(dtrTopology, changes, facts),
     ...checkReplicasBothWantedAndAbsent(dtrTopology, changes),
     ...checkMovedReplicas(dtrTopology, changes, facts),
@@ -174,12 +174,12 @@ function checkReplicasBothWantedAndAbsent(
 }
 
 /** Warns that DTR keeps its old licence. DTR copies UCP's licence at installation and has no API to update it. */
-function checkStaleLicense(
+function warnIfDtrKeepsOldLicense(
   { ucp }: DtrTopology,
   { membership }: DtrChanges,
   facts: Facts,
 ): readonly Finding[] {
-  const newExpiry = getRenewedLicenseExpiry(ucp, facts, pickPrimaryManager(ucp, facts))
+  const newExpiry = getPlaybookLicenseExpiryIfLater(ucp, facts, pickPrimaryManager(ucp, facts))
   if (newExpiry === undefined || membership.version === undefined) return []
   return [
     createDtrFinding(
@@ -239,7 +239,7 @@ function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
         'RB0892',
         ['dtr'],
         `the DTR installer is already running on ${host}`,
-        `wait until the installer has finished. ${adviseOnHelperContainer(helper, host) ?? ''}`,
+        `wait until the installer has finished. ${adviseOnDtrInstallerContainer(helper, host) ?? ''}`,
         host,
       ),
     ]

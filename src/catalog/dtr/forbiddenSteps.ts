@@ -40,8 +40,7 @@ export function findForbiddenSteps(
     const id = getReplicaIdOfStep(step)
     const operation = getOperationOfStep(step, stateById.get(id ?? ''))
     if (operation === undefined || isAlreadyDone) continue
-    // Ignore the install or join of a DTR replica that is already healthy. Recovery plans contain such steps without marking
-    // them done.
+    // Skip steps that install or join an already healthy DTR replica. Recovery plans contain such steps, not marked as done.
     if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
     if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
     expectedFacts = factsAfterChecksPass(expectedFacts, step.goal)
@@ -51,7 +50,8 @@ export function findForbiddenSteps(
       if (['emergency-repair', 'install', 'join', 'start'].includes(operation)) stateById.set(id, 'healthy')
       if (operation === 'remove-failed' || operation === 'remove-healthy') stateById.delete(id)
     }
-    // Without a list of DTR's replicas, assume that starting one makes DTR healthy. The run verifies this later.
+    // If the states of DTR's replicas are unknown, assume that starting a replica makes DTR healthy. The run verifies this
+    // later.
     verdict = stateById.size === 0 && operation === 'start' ? 'healthy' : currentVerdict()
     if (verdict === 'none') verdict = diagnosis.verdict
   }

@@ -2,7 +2,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findPullFailure, findPushFailure } from '../acceptance/clientTest.ts'
+import { explainClientPullFailure, explainClientPushFailure } from '../acceptance/clientTest.ts'
 import type { ProductHealth } from '../product.ts'
 import { readDtrMembership } from './members.ts'
 import { checkClockSkew } from './clockFindings.ts'
@@ -53,8 +53,8 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
       verdict: [VERDICT_LABELS.unknown],
       recipe: `${membership.unreadableHosts.join(', ')} could not be checked for DTR replicas: make sure that ${membership.unreadableHosts.length === 1 ? 'the host answers and its engine runs' : 'these hosts answer and their engines run'}`,
     }
-  const pullFailure = findPullFailure(topology, facts)
-  const failure = pullFailure ?? findPushFailure(topology, facts)
+  const pullFailure = explainClientPullFailure(topology, facts)
+  const failure = pullFailure ?? explainClientPushFailure(topology, facts)
   if (verdict === 'healthy' && failure !== undefined)
     return {
       ...common,
@@ -70,7 +70,7 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
       ? `${hostsWithoutStorage.join(', ')} cannot reach the image storage: repair the storage, and do not remove any replica; \`runbook recover storage-loss\` verifies the storage and restarts replicas that stay unhealthy`
       : failingManagers.length > 0
         ? `UCP is not healthy on ${failingManagers.join(', ')}; ${ADVICE_BY_VERDICT['no-login']}`
-        : adviseOnDiagnosis(diagnosis)
+        : suggestFixForDtrDiagnosis(diagnosis)
   return {
     ...common,
     state: toHealthState(diagnosis),
@@ -91,7 +91,7 @@ function toHealthState(diagnosis: Diagnosis): ProductHealth['state'] {
   return verdict === 'healthy' && !hasEvenReplicaCount && leftoverIds.length === 0 ? 'healthy' : 'degraded'
 }
 
-function adviseOnDiagnosis(diagnosis: Diagnosis): string | undefined {
+function suggestFixForDtrDiagnosis(diagnosis: Diagnosis): string | undefined {
   const { verdict, leftoverIds, vanishedIds, failedIds, stoppedIds, incompleteIds } = diagnosis
   const formatIds = (ids: readonly string[]): string => (ids.length === 0 ? '' : ` (${ids.join(', ')})`)
   if (incompleteIds.length > 0 && verdict === 'degraded')

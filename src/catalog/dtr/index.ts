@@ -83,7 +83,7 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
   const replicasWithoutStorage = acceptsWrites ? findReplicasWithoutStorage(topology, facts) : []
   const buildUpCheck = (replica: ReplicaSpec): Check => {
     const { state, httpsPort: currentPort = replica.httpsPort } = findMember(replica) ?? {}
-    // A DTR replica without copies of the database tables responds to requests but does not help the quorum.
+    // A DTR replica that lacks its copies of the database tables still answers pings, so check that it has the copies.
     if (state === 'half') return memberCheck(replica.id, { ...HEALTHY_MEMBER, copies: true })
     // A DTR replica without storage fails its health check, but its database still counts towards the quorum.
     if (replicasWithoutStorage.includes(replica)) return memberCheck(replica.id, { present: true })
@@ -93,7 +93,7 @@ function dtrQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
   }
   const listedVoters = replicas.map(replica => ({
     name: replica.host,
-    // A replica whose containers are gone (a "ghost") counts towards the quorum size while DTR's database lists it.
+    // A DTR replica whose containers are gone (state 'ghost') remains a voting member as long as DTR's database lists it.
     member:
       findMember(replica)?.state === 'ghost'
         ? memberCheck(replica.id, {})

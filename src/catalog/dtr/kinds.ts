@@ -19,7 +19,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     kind: 'dtr.awake',
     title: 'Wait until restarted DTR replicas are healthy',
     when: 'So many replicas were stopped that the registry did not work.',
-    does: "Waits until DTR's database has a quorum and every replica has reported its health: for up to ten minutes, or two if most of the playbook's replicas do not exist.",
+    does: "Waits until DTR's database has a quorum and every replica has reported its health. The timeout is ten minutes, or two minutes if most of the playbook's replicas do not exist.",
     care: 'Changes nothing.',
   },
   {
@@ -34,7 +34,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     kind: 'dtr.install',
     title: 'Install the first replica',
     when: 'No host has a replica.',
-    does: 'Installs the first DTR replica with the DTR installer. The installer connects directly to a UCP manager, not through the load balancer. Leftovers of an interrupted installation of this replica are removed first. Leftovers of any other replica make the step fail.',
+    does: 'Installs the first DTR replica with the DTR installer. The installer connects directly to a UCP manager, not through the load balancer. Containers and volumes left by an interrupted installation of this replica are removed first. The step fails if the host has those of another replica.',
     care: 'Causes no downtime.',
     sources: ["Docker's knowledge base: container wait error"],
   },
@@ -103,7 +103,7 @@ export const dtrStepKinds: readonly KindPage[] = [
     kind: 'dtr.migrate',
     title: 'Move a registry to new storage and keep its image tags',
     when: 'The registry keeps its images elsewhere than the playbook says, and the playbook accepts RB0858, which says that they are copied.',
-    does: 'Switches DTR to the new storage without losing the image tags. A copy between two folders is first checked by file name and size. After the switch, checks that the images are still complete and allows pushes again. NFS and paths need DTR 2.6.4 or later (--storage-migrated). Object stores need 2.6.6 or later (keep_metadata).',
+    does: 'Switches DTR to the new storage without losing the image tags. If both storages are folders, first compares the names and sizes of their files. After the switch, checks that the images are still complete and allows pushes again. NFS and paths need DTR 2.6.4 or later (--storage-migrated). Object stores need 2.6.6 or later (keep_metadata).',
     care: 'Irreversible, and needs a fresh backup. The old storage is left as it is. From one NFS server to another, the registry first releases the old one: for minutes it has no images, and pulls fail. If an image is incomplete afterwards, the step fails and the registry stays read-only: copy what is missing, then resume.',
     interrupts: 'pushes during the move, and pulls too if it is from one NFS server to another',
     sources: [
@@ -159,7 +159,7 @@ export const dtrStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'dtr.sweep',
-    title: 'Remove every part of the registry from a host',
+    title: 'Remove all DTR containers and volumes from a host',
     when: '`runbook reset`, for every node.',
     does: "Removes the containers and volumes of all DTR replicas on the host, and any leftover installer container. Does not use DTR's `destroy` command, which needs a healthy UCP.",
     care: 'The registry is gone, and with local storage its images too. Data on NFS, a mounted path or an object store stays.',

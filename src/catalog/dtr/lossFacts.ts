@@ -5,7 +5,7 @@ import { clusterFact, pingFact } from './facts.ts'
 import { adminQueryArgs, type DtrTopology } from './queries.ts'
 import { lastWriteScript } from './scripts.ts'
 
-/** Precision of the time of DTR's last database write. The time is rounded down, because it would otherwise change constantly. */
+/** The time of DTR's last database write is rounded down to this many seconds, so that it does not change with every query. */
 const MINUTE_SECONDS = 60
 
 /** Whether DTR's database accepts writes. A server error counts as "no", and a rejected login as unknown. */
@@ -19,7 +19,8 @@ export const databaseWorksFact: Fact<{ readonly works: boolean }> = {
     const parsed = clusterFact.parse(exit, args)
     if (parsed === undefined) return undefined
     if (parsed?.code !== undefined) return parsed.code >= 500 ? { works: false } : undefined
-    // Look at writability, not health: in a storage outage all DTR replicas are unhealthy, but their database works.
+    // Test whether DTR's database accepts writes. Replica health would mislead, because a storage outage makes all replicas
+    // unhealthy.
     return { works: parsed?.writable === true }
   },
 }

@@ -87,8 +87,8 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
-  // After an emergency repair, the dropped DTR replicas still have the old member list. So distrust the list of replica A if
-  // A lists replica B, but B does not list A.
+  // DTR replicas that an emergency repair dropped still report the old member list.
+  // So ignore replica A's list if it contains a replica B whose own list lacks A.
   const trustedLists = memberLists.filter(
     ({ replica, status }) =>
       !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),
@@ -106,7 +106,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
       const { node, httpPort, httpsPort } = replicaSettings?.[id] ?? {}
       const planned = dtr.replicas.find(replica => replica.id === id)
       const host = onHost?.host ?? planned?.host ?? (node || undefined)
-      const state = classifyMember(topology, facts, host, onHost, reported)
+      const state = classifyDtrReplicaState(topology, facts, host, onHost, reported)
       const ports = { httpPort: httpPort ?? undefined, httpsPort: httpsPort ?? undefined }
       return { id, state, host, version: onHost?.version ?? '', ...ports }
     })
@@ -135,7 +135,8 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     const databaseWorks = dtr.replicas.some(
       replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
     )
-    // A failing UCP manager also counts as a login failure, because logins may then time out without any HTTP status.
+    // DTR's logins also count as failing if a UCP manager is unhealthy, because they may then time out without an HTTP
+    // status.
     if (databaseWorks && (errorStatuses.length > 0 || failingManagers.length > 0)) return 'no-login'
     return errorStatuses.length === 0 ? 'silent' : 'broken'
   }
@@ -162,7 +163,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
   }
 }
 
-function classifyMember(
+function classifyDtrReplicaState(
   topology: Topology,
   facts: Facts,
   host: HostName | undefined,

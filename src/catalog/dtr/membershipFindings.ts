@@ -93,7 +93,7 @@ function checkUnknownMembers(
   return findings
 }
 
-/** Refuses to change DTR's ports during an unfinished upgrade, because that needs all replicas on one version. */
+/** Reports an error if DTR's ports would change during an unfinished upgrade. A port change needs all replicas on one version. */
 function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): readonly Finding[] {
   if (!membership.hasMixedVersions || portChanges.length === 0) return []
   const message = 'the playbook changes the ports of DTR replicas, but a DTR upgrade is still unfinished'

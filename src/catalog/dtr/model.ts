@@ -16,11 +16,11 @@ import { exit } from '../os/model.ts'
 import { deleteKeysWhere } from '../ucp/simulatedState.ts'
 import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './modelApi.ts'
 import { simulateBootstrapper, simulateRunScript } from './modelBootstrapper.ts'
-import { simulateLastWriteScript, simulateReplicaWipe } from './modelRepair.ts'
+import { simulateReadLastDatabaseWriteTime, simulateReplicaWipe } from './modelRepair.ts'
 import { simulateStorageComparison, simulateImageCheck, simulateStorageSwitch } from './modelStorage.ts'
 import {
   simulatePing,
-  findReplicaOnPort,
+  findRunningReplicaIdOnPort,
   formatSimulatedTime,
   getSimulatedDtr,
   hostUnixTime,
@@ -28,7 +28,6 @@ import {
 import { removeExitedInstallerContainer } from './modelReplica.ts'
 import { SETTINGS_PATHS } from './shortcuts.ts'
 
-/** Simulates DTR's installer, its HTTP API and runbook's shell scripts for DTR. */
 export const dtrModel: CommandModel = (line, host, simulation) => {
   const [program, ...args] = line.argv
   if (program === 'docker' && args.includes('run') && args.some(word => /(^|\/)dtr:\d/.test(word)))
@@ -64,7 +63,7 @@ function simulateScript(
   if (scriptName === 'runbook-dtr-mark')
     return exit(0, simulation.hosts[host]?.files[`/run/runbook-dtr-${args[0] ?? ''}`] ? 'ours\n' : 'none\n')
   if (scriptName === 'runbook-dtr-webcertificate') {
-    if (findReplicaOnPort(simulation, host, Number(args[0])) === undefined)
+    if (findRunningReplicaIdOnPort(simulation, host, Number(args[0])) === undefined)
       return exit(4, '', 'nothing answers with a certificate\n')
     const expiry = getSimulatedDtr(simulation)?.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
     return exit(0, `notAfter=${expiry}\nnames=DNS:dtr.example.com\nend=1\n`)
@@ -77,7 +76,7 @@ function simulateScript(
     case 'runbook-dtr-used':
       return exit(0, 'end\n')
     case 'runbook-dtr-sweep':
-      return simulateRemovingAllDtrParts(host, simulation)
+      return simulateRemoveDtrContainersAndVolumes(host, simulation)
     case 'runbook-dtr-mount': {
       const options = readEngineState(simulation, host).volumes[`dtr-registry-nfs-${args[0] ?? ''}`]?.options[
         'o'
@@ -106,7 +105,7 @@ function simulateScript(
       return exit(0)
     }
     case 'runbook-dtr-data':
-      return simulateLastWriteScript(simulation, host, args[0] ?? '')
+      return simulateReadLastDatabaseWriteTime(simulation, host, args[0] ?? '')
     case 'runbook-dtr-wipe':
       return simulateReplicaWipe(simulation, host, args[0] ?? '')
     case 'runbook-dtr-anew': {
@@ -158,7 +157,7 @@ function simulateReplicaListing(host: string, simulation: Simulation): Exit {
   return exit(0, [...containerLines, 'volumes', ...volumeNames, 'end\n'].join('\n'))
 }
 
-function simulateRemovingAllDtrParts(host: string, simulation: Simulation): Exit {
+function simulateRemoveDtrContainersAndVolumes(host: string, simulation: Simulation): Exit {
   const { containers, volumes } = ensureEngineState(simulation, host)
   if (containers['dtr-phase2']?.exitCode === null)
     return exit(3, '', 'runbook: dtr-phase2 runs: a bootstrapper is at work\n')

@@ -10,7 +10,7 @@ import {
   hasMajority,
   isReplicaRunning,
   simulatePing,
-  findReplicaOnPort,
+  findRunningReplicaIdOnPort,
   getLastHealthReportMs,
   formatSimulatedTime,
   type SimulatedDtr,
@@ -64,7 +64,7 @@ export function simulateApiRequest(
   if (method === 'GET' && path === '/api/v0/meta/cluster_status')
     return { code: 200, body: renderClusterStatus(simulation, dtr) }
   if (method === 'GET' && path === '/api/v0/meta/settings')
-    return { code: 200, body: renderSettings(dtr, findReplicaOnPort(simulation, host, port) ?? '') }
+    return { code: 200, body: renderSettings(dtr, findRunningReplicaIdOnPort(simulation, host, port) ?? '') }
   if (method === 'GET' && path === '/api/v0/meta/features')
     return {
       code: 200,

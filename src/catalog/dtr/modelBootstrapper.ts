@@ -160,7 +160,7 @@ function simulateNewReplica(
     return fatalExit(
       `Make sure that there is a node in your UCP cluster where port ${httpPort} and port ${httpsPort} are open`,
     )
-  const joinFailure = verb === 'join' && findJoinFailure(simulation, id, existingId, image)
+  const joinFailure = verb === 'join' && simulateDtrJoinPrechecks(simulation, id, existingId, image)
   if (joinFailure) return joinFailure
   const { containers, volumes } = ensureEngineState(simulation, host)
   const [, version] = splitImageTag(image)
@@ -207,7 +207,7 @@ function simulateNewReplica(
   return { tookMs: hangs ? HANGS_MS : COMMAND_DURATION_MS[verb], goesOn: true, finish }
 }
 
-function findJoinFailure(
+function simulateDtrJoinPrechecks(
   simulation: Simulation,
   newId: string,
   existingId: string,
@@ -249,7 +249,8 @@ function simulateRestore(
       const result = installing.finish(current)
       const dtr = getSimulatedDtr(current)
       if (result.code === 0 && dtr) {
-        // The web certificate is not restored here, because the manual does not say whether the real DTR does so.
+        // The simulation does not restore DTR's web certificate, because the manual does not say whether a real restore
+        // does.
         const { repositories = [], tags = {}, ca } = backup
         Object.assign(dtr, { repositories, tags, ...(ca !== undefined && { ca }) })
         // Object store settings come from the backup, because DTR's `restore` command has no flag for them.

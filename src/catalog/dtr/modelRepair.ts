@@ -73,7 +73,7 @@ function getLastDatabaseWriteMs(simulation: Simulation, id: string): number {
   return Math.min(member.downFromMs ?? quorumLostMs, quorumLostMs)
 }
 
-export function simulateLastWriteScript(simulation: Simulation, host: string, id: string): Exit {
+export function simulateReadLastDatabaseWriteTime(simulation: Simulation, host: string, id: string): Exit {
   if (readEngineState(simulation, host).volumes[`dtr-rethink-${id}`] === undefined)
     return exit(0, 'none=1\nend=1\n')
   const secondsAgo = Math.round((simulation.clockMs - getLastDatabaseWriteMs(simulation, id)) / 1000)

@@ -46,7 +46,6 @@ export function createReplicaContainers(
   }
 }
 
-/** Returns the error that DTR's installer gives if it cannot work through this replica, or else undefined. */
 export function validateExistingReplica(
   simulation: Simulation,
   dtr: SimulatedDtr,

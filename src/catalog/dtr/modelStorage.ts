@@ -3,7 +3,12 @@ import type { Simulation } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { getStorageHost } from '../storage/state.ts'
 import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './modelApi.ts'
-import { canReachStorage, findReplicaOnPort, getBlobStoreId, getSimulatedDtr } from './simulatedState.ts'
+import {
+  canReachStorage,
+  findRunningReplicaIdOnPort,
+  getBlobStoreId,
+  getSimulatedDtr,
+} from './simulatedState.ts'
 
 /** Simulates the script that counts the files missing from DTR's new storage. Each image counts as one file. */
 export function simulateStorageComparison(
@@ -43,7 +48,11 @@ export function simulateImageCheck(
   const dtr = getSimulatedDtr(simulation)
   if (!response || !dtr) return connectionRefusedExit(Number(port))
   if (response.code !== 200) return exit(22, '', `${response.body}\n`)
-  const blobStoreId = getBlobStoreId(simulation, dtr, findReplicaOnPort(simulation, host, Number(port)) ?? '')
+  const blobStoreId = getBlobStoreId(
+    simulation,
+    dtr,
+    findRunningReplicaIdOnPort(simulation, host, Number(port)) ?? '',
+  )
   const lines = dtr.repositories.slice(0, Number(maxRepositories)).flatMap(name => {
     const [tag, image] = Object.entries(dtr.tags).find(([tag]) => tag.startsWith(`${name}:`)) ?? []
     return image ? [`"${tag}":${image.stores.includes(blobStoreId)}`] : []

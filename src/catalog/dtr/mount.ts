@@ -2,9 +2,9 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
 import { parseKeyValueLines, isProgramMissing, requireStringArg } from '../os/text.ts'
-import { nfsMountOptionsShortcut } from './shortcuts.ts'
+import { readNfsMountOptionsViaApi } from './shortcuts.ts'
 
-/** Prints the mount options of the NFS volume of DTR replica $1. The volume has one of two names. */
+/** Prints the mount options of the NFS volume of DTR replica $1. Tries both names that DTR gives to that volume. */
 export const mountScript = `names=$(docker volume ls --quiet --filter "name=$1") || exit
 name=$(printf '%s\\n' "$names" | grep -E "^dtr-(registry-nfs|nfs-registry)-$1\\$")
 [ -n "$name" ] || { echo none=1; echo end=1; exit 0; }
@@ -19,7 +19,7 @@ export const mountFact: Fact<{ readonly options: readonly string[] }> = {
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', requireStringArg(args, 'id')],
-    shortcut: nfsMountOptionsShortcut(requireStringArg(args, 'id')),
+    shortcut: readNfsMountOptionsViaApi(requireStringArg(args, 'id')),
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null

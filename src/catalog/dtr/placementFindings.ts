@@ -58,7 +58,6 @@ export function checkReplicaPorts(
   ]
 }
 
-/** Reports DTR replicas that the playbook places on another host than the one where they run. */
 export function checkMovedReplicas(
   dtrTopology: DtrTopology,
   { membership }: DtrChanges,

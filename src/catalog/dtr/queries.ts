@@ -49,7 +49,7 @@ export function interruptedRunQuery({ host, id }: ReplicaSpec) {
   return factQuery(interruptedRunFact, host, { id })
 }
 
-export function buildHealthyOrAbsentCheck(
+export function buildReplicaHealthyOrAbsentCheck(
   dtrTopology: DtrTopology,
   viaReplica: ReplicaSpec,
   id: string,
@@ -60,7 +60,6 @@ export function buildHealthyOrAbsentCheck(
   }
 }
 
-/** Returns the query for all DTR containers and volumes on a host. */
 export function dtrReplicaQuery({ host }: Pick<ReplicaSpec, 'host'>) {
   return factQuery(replicaFact, host)
 }

@@ -22,7 +22,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0311',
     severity: 'error',
     title: 'Two replicas',
-    why: 'Two DTR replicas tolerate no failure, because both are needed for every write, and they may be slower than one. Use two only temporarily, while growing from one replica to three.',
+    why: 'With two DTR replicas, every write needs both. So the registry survives no failure, and may be slower than with one replica. Use two only temporarily, while growing from one replica to three.',
     fix: 'Use 1 replica, or 3 to tolerate one failure.',
     acceptable: true,
     sources: [
@@ -33,7 +33,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0312',
     severity: 'error',
     title: 'DTR has an even number of replicas',
-    why: 'The DTR database needs more than half of its replicas. An even number of replicas tolerates no more failures than one replica fewer, and can split into two equal halves, which is very hard to repair.',
+    why: 'The DTR database needs more than half of its replicas. Four replicas therefore tolerate only one failure, the same as three. An even number can also split into two equal halves, which is very hard to repair.',
     fix: 'Use 1, 3, 5 or 7 replicas.',
     acceptable: true,
     sources: [
@@ -61,7 +61,7 @@ const ownPages: readonly RulePage[] = [
     code: 'RB0315',
     severity: 'error',
     title: 'A DTR replica is placed on a manager node',
-    why: 'DTR should run on worker nodes. Its installer only warns about a manager, but users report instability there, and replicas that stay down after Docker restarts.',
+    why: 'DTR should run on worker nodes. Its installer allows a manager with a warning, but users report that replicas on managers are unstable and stay down after Docker restarts.',
     fix: 'Move the replica to a worker node.',
     acceptable: true,
     sources: [
@@ -126,7 +126,7 @@ export function checkDtrSpec(topology: Topology): readonly Finding[] {
   return applyAcceptances(topology, dtrRulePages, [
     ...checkHasUcp(topology),
     ...checkReplicaCount(dtr.replicas.length),
-    ...checkReplicaSites(topology, dtr),
+    ...checkDtrSurvivesSiteLoss(topology, dtr),
     ...checkReplicaHosts(topology, dtr),
     ...checkPortConflicts(topology, dtr),
     ...checkOverlaySubnet(topology, dtr),
@@ -165,7 +165,7 @@ function checkReplicaCount(count: number): readonly Finding[] {
   return report('RB0312', message, help)
 }
 
-function checkReplicaSites(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
+function checkDtrSurvivesSiteLoss(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
   const hosts = replicas.map(({ host }) => host)
   const majoritySite = findSiteWhoseLossBreaksQuorum(topology, hosts)
   if (majoritySite === undefined) return []
@@ -190,7 +190,7 @@ function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly F
 }
 
 function checkPortConflicts({ ucp, accepts }: Topology, { replicas }: DtrSpec): readonly Finding[] {
-  // Check for port conflicts on managers only if the playbook allows DTR replicas there, by accepting error RB0315.
+  // DTR replicas may run on managers only if the playbook accepts error RB0315. Only then are port conflicts there reported.
   const acceptsManagers = accepts?.some(({ code }) => code === 'RB0315') === true
   return replicas.flatMap(({ host, httpPort, httpsPort }, i) => {
     const ucpPorts =

@@ -129,9 +129,8 @@ case $? in
 esac`
 
 /**
- * Removes a replica from DTR's database if runbook's own join of it was interrupted. Fails if it is listed for another
- * reason.
- * Arguments: MARK PORT ID COMMAND..., where MARK is 'ours' after such an interruption, else 'none'.
+ * Removes a replica from DTR's database after an interrupted join. Arguments: MARK PORT ID COMMAND...
+ * MARK is 'ours' if runbook started that join. If MARK is 'none' and DTR lists the replica, the script fails.
  */
 export const removeFailedJoinScript = `known() (
 ${assertNotMemberScript}
@@ -202,7 +201,7 @@ fi
 [ "$code" -ne 0 ] || rm -f "$mark"
 exit "$code"`
 
-/** Prints 'ours' if runbook left an install or join of DTR replica $1 unfinished in the last day, else 'none'. */
+/** Prints 'ours' if runbook began installing or joining DTR replica $1 within the last day and did not finish, else 'none'. */
 export const readMarkerScript = `[ -n "$(find "/run/runbook-dtr-$1" -mmin -1440 2>/dev/null)" ] && echo ours || echo none`
 
 /**

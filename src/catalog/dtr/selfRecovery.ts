@@ -8,8 +8,12 @@ export function hostsWithStoppedEngine({ topology }: DtrTopology, facts: Facts):
   return topology.docker.hosts.filter(host => isEngineStopped(topology, facts, host)).sort()
 }
 
-/** Marks a step as possibly unnecessary if its DTR replica may come back by itself once Docker is running. */
-export function allowReplicaToRecoverByItself(step: Step, dtrTopology: DtrTopology, facts: Facts): Step {
+/** Marks a step that starts, installs or joins a DTR replica as possibly unnecessary, if the replica may come up by itself. */
+export function markStepOptionalIfReplicaMayRecover(
+  step: Step,
+  dtrTopology: DtrTopology,
+  facts: Facts,
+): Step {
   if (!['dtr.install', 'dtr.join', 'dtr.start'].includes(step.kind)) return step
   const isAlreadyUp = step.goal.every(check => checkHolds(check, facts))
   if (!isAlreadyUp && !hostsWithStoppedEngine(dtrTopology, facts).includes(step.host)) return step

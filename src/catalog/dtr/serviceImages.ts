@@ -7,7 +7,7 @@ export const serviceImagesScript = `ids=$(docker service ls --quiet) || exit
 [ -z "$ids" ] || docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' $ids || exit
 echo end`
 
-/** Images that swarm services use by digest. They may have no tag, so a registry's tag list would miss them. */
+/** Lists the images that swarm services refer to by digest. Such images may have no tag, so a list of tags would miss them. */
 export const serviceImagesFact: Fact<readonly string[]> = {
   name: 'dtr.used',
   subject: (_, host) => `the services that ${host} manages`,

@@ -41,7 +41,7 @@ export const portsShortcut = createEngineApiShortcut([containersPath('dtr-nginx-
   'end',
 ])
 
-export function nfsMountOptionsShortcut(replicaId: string): Shortcut {
+export function readNfsMountOptionsViaApi(replicaId: string): Shortcut {
   const nfsVolumeNames = [`dtr-registry-nfs-${replicaId}`, `dtr-nfs-registry-${replicaId}`]
   return createEngineApiShortcut([volumesPath('dtr-')], listing => {
     const volumes = requireJsonArray(getProperty(listing, 'Volumes'))
@@ -77,7 +77,7 @@ function formatBodiesAndStatuses(responses: readonly HttpResponse[]): string {
 }
 
 /** Replaces `clusterStatusScript`. The host's time is taken from the `Date` header of DTR's response. */
-export function clusterStatusShortcut(port: string): Shortcut {
+export function readClusterStatusViaApi(port: string): Shortcut {
   return buildDtrApiShortcut(port, ['/api/v0/meta/cluster_status'], responses => {
     const nowMs = Date.parse(responses[0]?.headers.get('date') ?? '')
     return Number.isNaN(nowMs) ? undefined : `${nowMs / 1000}\n${formatBodiesAndStatuses(responses)}`

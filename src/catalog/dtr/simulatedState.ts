@@ -83,7 +83,7 @@ export function simulatePing(
   port: number,
 ): { readonly code: number; readonly error: string } | undefined {
   const dtr = getSimulatedDtr(simulation)
-  const replicaId = findReplicaOnPort(simulation, host, port)
+  const replicaId = findRunningReplicaIdOnPort(simulation, host, port)
   if (!dtr || !replicaId) return undefined
   if (!hasMajority(simulation, dtr)) return { code: 500, error: 'an internal server error occurred' }
   const readyMs = readyAtMs(simulation, replicaId, host)
@@ -104,13 +104,17 @@ export function getReplicaHealthError(
   return isStorageUnreachable ? 'storage: registry is not reachable' : undefined
 }
 
-export function findReplicaOnPort(simulation: Simulation, host: string, port: number): string | undefined {
+export function findRunningReplicaIdOnPort(
+  simulation: Simulation,
+  host: string,
+  port: number,
+): string | undefined {
   const members = Object.entries(getSimulatedDtr(simulation)?.members ?? {})
   const [id] = members.find(([, member]) => member.host === host && member.httpsPort === port) ?? []
   return id !== undefined && isReplicaRunning(simulation, id, host) ? id : undefined
 }
 
-/** Identifies where a simulated DTR replica stores image layers. Replicas with equal ids share their storage. */
+/** Returns an id for the place where a simulated DTR replica stores image layers. Replicas that share storage get the same id. */
 export function getBlobStoreId(
   simulation: Simulation,
   dtr: SimulatedDtr,
@@ -140,7 +144,6 @@ export function canReachStorage(simulation: Simulation, dtr: SimulatedDtr, host:
   )
 }
 
-/** Test helper: makes the registry read-only and copies all images to another storage. */
 export function simulateReadOnlyImageCopy(simulation: Simulation, target: SimulatedDtr['storage']): void {
   const dtr = getSimulatedDtr(simulation)
   const [id] = Object.keys(dtr?.members ?? {})
@@ -167,7 +170,6 @@ export function formatSimulatedTime(ms: number): string {
   return new Date(SIMULATION_EPOCH_MS + ms).toISOString()
 }
 
-/** Returns the Unix time on a simulated host, including its clock skew. */
 export function hostUnixTime(simulation: Simulation, host: string): number {
   return Math.floor((SIMULATION_EPOCH_MS + simulation.clockMs + getOsState(simulation, host).skewMs) / 1000)
 }

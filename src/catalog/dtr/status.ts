@@ -79,12 +79,12 @@ function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Fa
 
 /** Returns one status row per distinct expiry date among the web certificates of the DTR replicas. */
 function buildCertificateStatusRows(dtrTopology: DtrTopology, facts: Facts): readonly StatusRow[] {
-  const hostsByExpiry = new Map<string, string>()
+  const firstHostByExpiry = new Map<string, string>()
   for (const replica of dtrTopology.dtr.replicas) {
     const endsAt = lookUpAnswer(dtrWebCertificateQuery(replica), facts)?.expires
-    if (endsAt !== undefined && !hostsByExpiry.has(endsAt)) hostsByExpiry.set(endsAt, replica.host)
+    if (endsAt !== undefined && !firstHostByExpiry.has(endsAt)) firstHostByExpiry.set(endsAt, replica.host)
   }
-  return [...hostsByExpiry].map(([endsAt, host]) => ({
+  return [...firstHostByExpiry].map(([endsAt, host]) => ({
     item: 'DTR certificate',
     host,
     state: 'ok',

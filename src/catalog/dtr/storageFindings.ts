@@ -149,7 +149,7 @@ function checkMountOptions(
   ]
 }
 
-/** Reports what blocks a switch of DTR's storage: files that were not copied, or pushes that are still allowed. */
+/** Reports what blocks a switch of DTR's storage: image files are missing from the new storage, or DTR still accepts pushes. */
 function checkMigrationReadiness(
   dtrTopology: DtrTopology,
   settings: SettingsAnswer,

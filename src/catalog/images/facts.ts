@@ -19,7 +19,7 @@ export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly miss
     const missing = errors.flatMap(line => /No such image: (\S+)/i.exec(line)?.[1] ?? [])
     const [head = '', ...present] = exit.stdout.trimEnd().split('\n')
     const count = Number(/^listed=(\d+)$/.exec(head)?.[1])
-    // The result is unknown unless every image was reported as present or missing.
+    // Return "unknown" unless Docker reported every image of the release as either present or missing.
     if (missing.length !== errors.length || !(count > 0) || present.length + missing.length !== count)
       return undefined
     return { complete: missing.length === 0, missing }

@@ -18,7 +18,7 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
   if (!topology.bundle) return []
   const releases = listNeededReleases(topology, facts)
   const archiveProblems = new Set(releases.flatMap(release => findBundleProblem(topology, release) ?? []))
-  const bundleProblems = [...archiveProblems, ...listBrokenBundlePackages(topology, facts)]
+  const bundleProblems = [...archiveProblems, ...describeBrokenPackagesIfInstallingEngine(topology, facts)]
   const diskFindings = [...new Set(releases.map(({ host }) => host))].flatMap(host => {
     const archives = releases
       .filter(release => release.host === host)
@@ -38,8 +38,7 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
   ])
 }
 
-/** Lists the damaged or missing packages in the bundle, if an engine install or upgrade needs them. */
-function listBrokenBundlePackages(topology: Topology, facts: Facts): readonly string[] {
+function describeBrokenPackagesIfInstallingEngine(topology: Topology, facts: Facts): readonly string[] {
   const { bundle, docker } = topology
   const willInstallEngine =
     docker.install !== undefined &&

@@ -12,7 +12,7 @@ import { emptyProduct } from '../idle.ts'
 export const images: Product = {
   ...emptyProduct,
   name: 'images',
-  // Also run without UCP if the playbook has an offline bundle, because the bundle's Docker packages are checked here too.
+  // This module also checks the Docker packages in an offline bundle, so a playbook with a bundle needs it even without UCP.
   wanted: ({ ucp, bundle }) => ucp !== undefined || bundle !== undefined,
   facts: [releaseImagesFact],
   plays: { converge: fetchImagesAfterEngines },
@@ -23,7 +23,7 @@ export const images: Product = {
   model: imagesModel,
 }
 
-/** Fetches the UCP and DTR images before Docker Engine is upgraded. Separate from `images`, which runs after Docker's steps. */
+/** Fetches the UCP and DTR images before Docker Engine is upgraded. The regular `images` module runs only afterwards. */
 export const imagesAhead: Product = {
   ...emptyProduct,
   name: 'imagesAhead',

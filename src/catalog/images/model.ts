@@ -9,7 +9,6 @@ import { daemonUnreachable } from '../docker/modelErrors.ts'
 const PULL_TAKES_MS = 60_000
 const LOAD_TAKES_MS = 30_000
 
-/** Simulates the scripts that pull, load and list the images of UCP and DTR. */
 export const imagesModel: CommandModel = (line, host, simulation) => {
   const [program, flag, , scriptName, image = '', archive = ''] = line.argv
   if (program !== 'sh' || flag !== '-c' || !scriptName?.startsWith('runbook-images-')) return undefined

@@ -1,7 +1,7 @@
 import type { HostName, StepId } from '../../plan/step.ts'
 import type { Release } from './release.ts'
 
-export function partitionImageSteps(stepIds: readonly StepId[], product: Release['product']) {
+export function groupImagePullStepIdsByHost(stepIds: readonly StepId[], product: Release['product']) {
   const ownPullsByHost = new Map<HostName, StepId[]>()
   const otherPullsByHost = new Map<HostName, StepId[]>()
   const remainingIds: StepId[] = []

@@ -18,7 +18,7 @@ const SECTION = 'Images'
 
 /** Fetches images after the engine is installed. Each host waits only for its own engine. */
 export const fetchImagesAfterEngines: StepPlanner = ({ topology, facts, after }) => {
-  const prefetchHosts = listHostsToPrefetchImages(topology, facts)
+  const prefetchHosts = listHostsToFetchImagesBeforeUpgrade(topology, facts)
   const earlierSteps = new Set(after)
   const needsOf = (host: HostName): readonly StepId[] => {
     const engineStepId = `docker.engine@${host}`
@@ -29,7 +29,7 @@ export const fetchImagesAfterEngines: StepPlanner = ({ topology, facts, after })
 
 /** Fetches images on hosts with a running engine, before any engine is stopped for an upgrade. */
 export const fetchImagesBeforeEngines: StepPlanner = ({ topology, facts, after }) => {
-  const prefetchHosts = listHostsToPrefetchImages(topology, facts)
+  const prefetchHosts = listHostsToFetchImagesBeforeUpgrade(topology, facts)
   const isPrefetchHost = (host: HostName): boolean => prefetchHosts.includes(host)
   const steps = buildImageFetchSteps(topology, facts, () => after, isPrefetchHost)
   const [first] = steps
@@ -57,8 +57,7 @@ function buildWaitForImagesStep(host: HostName, steps: readonly Step[]): Step {
   }
 }
 
-/** Returns the hosts that can fetch images before an engine upgrade; none if no upgrade is planned. */
-function listHostsToPrefetchImages(topology: Topology, facts: Facts): readonly HostName[] {
+function listHostsToFetchImagesBeforeUpgrade(topology: Topology, facts: Facts): readonly HostName[] {
   const isUpgradePlanned =
     planInterleavedUpgrade(topology, facts) || findOutdatedEngineHosts(topology, facts).length > 0
   const isEngineRunning = (host: HostName) =>
@@ -66,7 +65,7 @@ function listHostsToPrefetchImages(topology: Topology, facts: Facts): readonly H
   return isUpgradePlanned ? topology.docker.hosts.filter(isEngineRunning) : []
 }
 
-/** Returns one step per release and host. Releases missing from the bundle get no step; a finding reports them. */
+/** Returns one step per host and UCP or DTR version to fetch its images. Skips versions that the offline bundle lacks. */
 function buildImageFetchSteps(
   topology: Topology,
   facts: Facts,

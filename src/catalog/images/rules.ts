@@ -7,7 +7,7 @@ export const bundleRulePages: readonly RulePage[] = [
   {
     code: 'RB0230',
     severity: 'warning',
-    title: 'The offline bundle was made for other versions than the playbook names',
+    title: 'The offline bundle lacks a UCP or DTR version that the playbook names',
     why: 'The offline bundle lacks the images of a version that the playbook names. runbook would refuse to install or upgrade to that version. A cluster that already runs it is not affected.',
     fix: 'Run `runbook bundle FILE` where there is internet, and copy the whole folder beside the playbook.',
   },

@@ -8,7 +8,7 @@ import { checkDuplicateNodeNames } from '../swarm/identity.ts'
 import { getClusterSectionName, getClusterSpec } from '../swarm/clusterSpec.ts'
 import { ucpFindingPages } from '../ucp/pages.ts'
 import { ucpNodeQuery, ucpPingQuery } from '../ucp/facts.ts'
-import { listSwarmHosts, pickActiveManager, listManagersInUnknownState } from './plays.ts'
+import { listSwarmHosts, pickActiveManager, listUnknownManagersBlockingUninstall } from './plays.ts'
 import { swarmNodesQuery, swarmQuery, swarmServicesFact } from '../docker/swarmFacts.ts'
 
 /** Lists the queries that tell a reset how to uninstall UCP, and whether the hosts belong to this cluster. */
@@ -31,7 +31,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
   if (!spec) return []
   const help =
     'name them in the playbook, those that are gone for good under absent.nodes; or take them out of the swarm first'
-  const unknownManagers = ucp ? listManagersInUnknownState(ucp, facts) : []
+  const unknownManagers = ucp ? listUnknownManagersBlockingUninstall(ucp, facts) : []
   const manager = pickActiveManager(spec, facts)
   const runningServices =
     spec.managers

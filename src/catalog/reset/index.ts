@@ -16,12 +16,12 @@ const removalPlays: readonly (readonly [string, StepPlanner])[] = [
   ['loadBalancer', removeSharedAddress],
 ]
 
-/** The modules that plan `runbook reset`. Unlike the normal ones, they protect no quorum, since everything is being removed. */
+/** The modules that plan `runbook reset`. They skip the usual quorum checks, because the whole cluster is being removed. */
 export const resetProducts: readonly Product[] = [
   ...removalPlays.flatMap(([name, converge]) =>
     products.filter(product => product.name === name).map(product => adaptProductForReset(product, converge)),
   ),
-  // Software that a reset does not remove is included without steps, because the reset uses its queries about the hosts.
+  // Include the remaining modules with their steps disabled, because planning a reset needs their host queries.
   ...products.filter(product => !removalPlays.some(([name]) => name === product.name)).map(disableProduct),
 ]
 

@@ -44,7 +44,7 @@ export const removeDtr: StepPlanner = ({ topology, after }) =>
 /** Runs UCP's uninstaller on one manager, if any manager can still run it. The uninstaller cleans all nodes. */
 export const uninstallUcp: StepPlanner = ({ topology, facts, after }) => {
   const { ucp } = topology
-  const manager = ucp && findManagerToUninstallUcp(ucp, facts)
+  const manager = ucp && findUcpUninstallerHostAndImage(ucp, facts)
   if (!ucp || !manager) return []
   return [
     {
@@ -92,7 +92,7 @@ export const dissolveSwarm: StepPlanner = ({ topology, facts, after }: Context) 
     managers.map(host => buildLeaveSwarmStep(host, requires(host), [])),
   )
   if (!ucp) return [...workers, ...managerSteps]
-  const uninstallerHost = findManagerToUninstallUcp(ucp, facts)?.host
+  const uninstallerHost = findUcpUninstallerHostAndImage(ucp, facts)?.host
   return [...workers, ...managerSteps].flatMap(step => [
     step,
     buildRemoveUcpLeftoversStep(step.host, [step.id], uninstallerHost),
@@ -143,8 +143,7 @@ function buildRemoveUcpLeftoversStep(
   }
 }
 
-/** Returns a manager that can run UCP's uninstaller, with the installer image of the running UCP version. */
-function findManagerToUninstallUcp(
+function findUcpUninstallerHostAndImage(
   ucp: UcpSpec,
   facts: Facts,
 ): { readonly host: HostName; readonly version: string; readonly image: string } | undefined {
@@ -157,8 +156,8 @@ function findManagerToUninstallUcp(
 }
 
 /** Returns the managers that could not be queried. Returns none if another manager can run UCP's uninstaller. */
-export function listManagersInUnknownState(ucp: UcpSpec, facts: Facts): readonly HostName[] {
-  if (findManagerToUninstallUcp(ucp, facts) !== undefined) return []
+export function listUnknownManagersBlockingUninstall(ucp: UcpSpec, facts: Facts): readonly HostName[] {
+  if (findUcpUninstallerHostAndImage(ucp, facts) !== undefined) return []
   return ucp.managers.filter(host => {
     const hasQuorum = getSwarmField(facts, host, 'quorum')
     return hasQuorum === undefined || (hasQuorum && lookUpAnswer(ucpNodeQuery(host), facts) === undefined)

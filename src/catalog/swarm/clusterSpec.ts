@@ -6,7 +6,7 @@ export function getClusterSpec({ ucp, swarm }: Pick<Topology, 'ucp' | 'swarm'>):
   return ucp ?? swarm
 }
 
-/** Returns the playbook section that lists the swarm's nodes, 'ucp' or 'swarm'. This name also prefixes the ids of the steps. */
+/** Returns the name of the playbook section that lists the swarm's nodes. Step ids use the same name as their prefix. */
 export function getClusterSectionName({ ucp }: Pick<Topology, 'ucp'>): 'ucp' | 'swarm' {
   return ucp ? 'ucp' : 'swarm'
 }

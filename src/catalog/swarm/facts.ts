@@ -3,7 +3,7 @@ import type { HostName, Json } from '../../plan/step.ts'
 import { swarmStateFact } from '../docker/swarmFacts.ts'
 import { getProperty, parseJson, stringOrEmpty } from '../os/text.ts'
 
-/** Defaults of `docker swarm init`. Also assumed for older engines, which do not report these settings. */
+/** Default network settings of `docker swarm init`. They are also assumed for old Docker Engines that do not report them. */
 export const SWARM_DEFAULTS = { pools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 } as const
 
 export const swarmSettingsFact: Fact<{

@@ -53,7 +53,8 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, swarm, facts),
     ...lastManagerFindings,
-    // Look for hosts in other swarms only if one of the playbook's managers is already in this swarm, to compare them with.
+    // Skip the search for hosts in other swarms if none of the playbook's managers has joined yet: there is no swarm to
+    // compare with.
     ...(lastManagerFindings.length > 0 ? [] : checkForeignSwarms(topology, swarm, primary, facts)),
     ...checkRenamedHosts(swarm, facts),
     ...checkDuplicateNodeNames(topology, swarm, primary, facts),

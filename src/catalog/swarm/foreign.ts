@@ -119,7 +119,8 @@ function checkUnlistedNodes(
   )
   const section = getClusterSectionName(topology)
   const installed = section === 'swarm' || getUcpVersion(primaryManager, facts) !== undefined
-  // Installing UCP affects every node of the swarm, so unknown nodes are an error before the installation.
+  // Swarm nodes that the playbook does not name are an error until UCP is installed, because the installer would change them
+  // too.
   const severity = installed ? 'warning' : 'error'
   const common = { code: 'RB0846', severity, path: [section], host: primaryManager } as const
   const formatNames = (listed: readonly Node[]): string => listed.map(node => node.hostname).join(', ')

@@ -14,11 +14,11 @@ export const formerManagersPage: RulePage = {
   title: "The swarm's only managers are hosts that the playbook no longer lists as managers",
   severity: 'error',
   acceptable: true,
-  why: 'The hosts that the playbook lists as managers manage no swarm, but its other hosts still manage one. If that swarm is this cluster, the cluster is not lost. Creating a new swarm or restoring a backup would start a second cluster beside it.',
+  why: 'None of the managers in the playbook manages a swarm, but other hosts in the playbook do. That swarm may be your cluster, still intact. Creating a new swarm or restoring a backup would start a second cluster beside it.',
   fix: 'List one of these hosts among the managers and apply, so that the new managers join through it. Then take it out again. If these hosts manage an unrelated swarm, accept this finding.',
 }
 
-export function listFormerManagerQueries(topology: Topology): readonly FactRef[] {
+export function listQueriesToDetectFormerManagers(topology: Topology): readonly FactRef[] {
   return listSpareHosts(topology).flatMap(host => [
     engineQuery(topology, host),
     swarmQuery(host),
@@ -26,10 +26,10 @@ export function listFormerManagerQueries(topology: Topology): readonly FactRef[]
   ])
 }
 
-/** Refuses to create or restore a swarm while a host that was removed from the playbook's managers still manages one. */
+/** Reports an error if a swarm would be created or restored while a host no longer listed as a manager still manages one. */
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = getClusterSpec(topology)?.managers ?? []
-  // A manager that was removed from the swarm while it was off still has its old state, but manages nothing.
+  // A manager that was removed from the swarm while switched off keeps its old swarm state, but does not count as a manager.
   const managesNothing = (host: HostName): boolean =>
     getSwarmField(facts, host, 'manager') === false &&
     !['locked', 'error'].includes(getSwarmOutage(facts, host) ?? '')

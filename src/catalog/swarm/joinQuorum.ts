@@ -25,8 +25,8 @@ export function checkJoinKeepsQuorum(
     host => !voterNames.includes(host) && getSwarmOutage(facts, host) === undefined,
   )
   if (joining === undefined) return []
-  // True if the plan restarts this failed manager before the new manager joins. For that, it must come earlier in the
-  // playbook, be reachable, and not be locked, failed or pending.
+  // True if the plan brings a manager that is down back up before the new manager joins. This requires that the playbook
+  // lists it earlier, its host is reachable, and its swarm is not locked, failed or pending.
   const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&

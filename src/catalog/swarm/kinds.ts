@@ -13,7 +13,7 @@ export const swarmStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'swarm.joinManager',
-    title: 'Join a host as a manager',
+    title: 'Join a host to the swarm as a manager',
     when: 'A manager of the playbook is not in the swarm.',
     does: 'Joins a host to the swarm as a manager, and waits until the other managers can reach it. Managers join one at a time. The join token is passed through the Docker API, so it never appears on a command line.',
     care: 'Causes no downtime. Undone by demoting it, leaving the swarm and removing the node.',
@@ -21,7 +21,7 @@ export const swarmStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'swarm.joinWorker',
-    title: 'Join a host as a worker',
+    title: 'Join a host to the swarm as a worker',
     when: 'A worker of the playbook is not in the swarm.',
     does: 'Joins the host to the swarm with the worker join token. Workers join in parallel.',
     care: 'Causes no downtime. Undone by leaving the swarm and removing the node.',
@@ -44,7 +44,7 @@ export const swarmStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'swarm.node',
-    title: 'Set labels and availability of a node',
+    title: 'Set the labels and availability of a swarm node',
     when: 'The labels or availability of a node differ from `swarm.nodes`.',
     does: "Sets the node's labels and availability with `docker node update`. Labels that are not in the playbook are kept.",
     care: 'With `availability: drain` the tasks on the node move to others.',
@@ -55,7 +55,7 @@ export const swarmStepKinds: readonly KindPage[] = [
     kind: 'swarm.autolock',
     title: 'Turn swarm autolock on or off',
     when: 'The autolock setting of the swarm differs from `swarm.autolock`.',
-    does: 'Runs `docker swarm update --autolock`, and hides the output, which contains the unlock key. To see the key, run `docker swarm unlock-key` on an unlocked manager. Each backup set also contains the key.',
+    does: 'Runs `docker swarm update --autolock`, and hides the output, which contains the unlock key. To see the key, run `docker swarm unlock-key` on an unlocked manager. runbook also stores the key in each backup.',
     care: 'With autolock on, a manager whose engine restarts takes no part until it is unlocked. Where runbook restarts an engine, it unlocks it; for all other restarts there is `runbook recover swarm-locked`.',
     sources: ['https://docs.docker.com/engine/swarm/swarm_manager_locking/'],
   },
@@ -93,7 +93,7 @@ export const swarmStepKinds: readonly KindPage[] = [
     kind: 'swarm.forget',
     title: 'Remove a lost manager from the node list of the swarm',
     when: '`runbook recover swarm-quorum-loss`, for each manager that is considered lost.',
-    does: "Removes a lost manager from the swarm's node list with `docker node rm --force`. A node of the same name that is ready is kept.",
+    does: "Removes a lost manager from the swarm's node list with `docker node rm --force`. If a working node has the same name, that node is kept.",
     care: 'Irreversible. The host still has the data of the old swarm on disk: wipe the host before it joins again.',
   },
   {

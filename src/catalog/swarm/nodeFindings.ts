@@ -37,7 +37,7 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
   })
 }
 
-/** Reports managers that can never elect a leader, because half of them or more will not come back. */
+/** Reports a swarm that can never elect a leader again, because at least half of its managers will not come back. */
 export function checkQuorumCanReturn(
   topology: Topology,
   spec: ClusterSpec,

@@ -2,7 +2,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { checkIpv6Nodes, checkOverlayOverlap, networkPages } from '../ucp/networkRules.ts'
-import { checkManagerCount, checkManagerSites, sizingPages } from './sizing.ts'
+import { checkManagerCount, checkSwarmSurvivesSiteLoss, sizingPages } from './sizing.ts'
 
 export const swarmRulePages: readonly RulePage[] = [...sizingPages, ...networkPages]
 
@@ -12,7 +12,7 @@ export function checkSwarmSpec(topology: Topology): readonly Finding[] {
   const path = ['swarm', 'managers']
   return applyAcceptances(topology, swarmRulePages, [
     ...checkManagerCount(path, swarm.managers.length),
-    ...checkManagerSites(topology, path, swarm.managers),
+    ...checkSwarmSurvivesSiteLoss(topology, path, swarm.managers),
     ...checkOverlayOverlap(topology),
     ...checkIpv6Nodes(topology),
   ])

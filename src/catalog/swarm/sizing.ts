@@ -80,7 +80,7 @@ export function checkManagerCount(path: Finding['path'], count: number): readonl
   return findings
 }
 
-export function checkManagerSites(
+export function checkSwarmSurvivesSiteLoss(
   topology: Topology,
   path: Finding['path'],
   managers: readonly HostName[],

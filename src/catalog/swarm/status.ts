@@ -34,7 +34,7 @@ export const swarmOutageLabels = {
 } as const
 
 /** Returns a host's answer to a query, or undefined while its swarm is locked, failed or pending, which makes answers unreliable. */
-export function lookUpUnlessSwarmDown<Answer extends Json>(
+export function lookUpAnswerUnlessSwarmDown<Answer extends Json>(
   query: TypedQuery<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
@@ -50,7 +50,7 @@ export function buildNodeStatusRow(
 ): StatusRow {
   const outage = getSwarmOutage(facts, host)
   if (outage) return { item, host, state: 'degraded', detail: swarmOutageLabels[outage] }
-  const nodes = lookUpUnlessSwarmDown(swarmNodesQuery(primaryManager), facts)
+  const nodes = lookUpAnswerUnlessSwarmDown(swarmNodesQuery(primaryManager), facts)
   const matching = nodes?.filter(node => node.hostname === host) ?? []
   const listedNode = matching.find(node => classifyNodeState(node) === 'up') ?? matching[0]
   if (nodes === undefined) return { item, host, state: 'unknown', detail: 'could not be determined' }

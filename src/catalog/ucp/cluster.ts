@@ -34,7 +34,6 @@ export function buildUcpHealthyCheck(ucp: UcpSpec, host: HostName): Check {
   return { ...ucpPingQuery(ucp, host), is: { status: 200, healthy: true } }
 }
 
-/** Returns a check that the swarm's node list, read on `manager`, has the given values for the named node. */
 export function buildNodeByNameCheck(manager: HostName, name: HostName, is: Check['is']): Check {
   return { fact: 'docker.node', host: manager, args: { name }, is }
 }
@@ -47,7 +46,6 @@ export function buildManagerReachableCheck(viaManager: HostName, host: HostName)
   })
 }
 
-/** Checks that UCP's etcd and auth store containers are running on the host. */
 export function buildDatabasesRunningCheck(host: HostName): Check {
   return { ...containersQuery(host, 'ucp-'), is: { 'ucp-auth-store': { up: true }, 'ucp-kv': { up: true } } }
 }
@@ -119,8 +117,7 @@ export function buildAdminSchedulingCheck(ucp: UcpSpec, primaryManager: HostName
   }
 }
 
-/** Returns when the playbook's UCP licence expires, but only if that is later than the installed licence. */
-export function getRenewedLicenseExpiry(
+export function getPlaybookLicenseExpiryIfLater(
   { license }: UcpSpec,
   facts: Facts,
   host: HostName,

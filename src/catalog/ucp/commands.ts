@@ -107,9 +107,7 @@ export function buildInstallCommand(topology: Topology, ucp: UcpSpec, host: Host
   }
 }
 
-/**
- * Builds `ucp upgrade`. The password goes in the environment, as for `install`; the 3.x manual does not confirm this.
- */
+/** Builds `ucp upgrade`. The password is passed as an environment variable, which the 3.x manual documents only for `install`. */
 export function buildUpgradeCommand(ucp: UcpSpec, host: HostName, mayPull = false): Command {
   return {
     argv: [
@@ -129,12 +127,12 @@ export function buildUpgradeCommand(ucp: UcpSpec, host: HostName, mayPull = fals
   }
 }
 
-/** Stops UCP's installer from pulling images, which earlier steps do, unless the playbook sets `--pull` itself. */
+/** Returns `--pull never` for UCP's installer, because earlier steps pull the images. A `--pull` flag in the playbook takes precedence. */
 function buildPullNeverFlags(ucp: UcpSpec): readonly string[] {
   return pickExtraFlags(ucp, ['--pull']).length > 0 ? [] : ['--pull', 'never']
 }
 
-/** Returns how many workers to upgrade per batch; undefined if UCP upgrades them itself, as it does before 3.2. */
+/** Returns how many UCP workers to upgrade at a time. Undefined if the playbook sets no limit, or UCP is older than 3.2. */
 export function getWorkerBatchSize({ upgrade, version }: UcpSpec): number | undefined {
   return isVersionAtLeast(version, '3.2.0') ? upgrade?.workersAtOnce : undefined
 }
@@ -176,7 +174,6 @@ export function runInstallerOp(command: Command): Op {
   return { exec: command, timeoutSeconds: 3600, failsOn: FATAL_LINE }
 }
 
-/** Formats credentials as one line of JSON for a script's stdin. */
 export function buildLoginBody(credentials: { readonly username: string; readonly password: Value }): Value {
   const { username, password } = credentials
   return { join: [`{"username":${JSON.stringify(username)},"password":`, { json: password }, '}'] }

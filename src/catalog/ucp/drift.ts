@@ -51,7 +51,7 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   ]
 }
 
-/** Returns the query for UCP's Kubernetes pod address range. With `dtr` or `ucp.config` in the playbook, other queries read it. */
+/** Returns the query for UCP's Kubernetes pod address range, unless the playbook's `dtr` or `ucp.config` already causes it to be read. */
 export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
   return ucp && first !== undefined && !dtr && !ucp.config ? [ucpConfigQuery(ucp, first, POD_SECTION)] : []
@@ -72,7 +72,8 @@ function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   return [
     {
       code: 'RB0829',
-      // A playbook with the default range may not have chosen a range at all, so a mismatch is then only a warning.
+      // If the playbook has the default pod address range, its author may not have chosen one, so a mismatch is only a
+      // warning.
       severity: ucp.podCidr === DEFAULT_POD_CIDR ? 'warning' : 'error',
       message: `UCP was installed with the pod address range ${installedCidr}, but the playbook says ${ucp.podCidr}`,
       path: ['ucp', 'podCidr'],
@@ -92,7 +93,7 @@ export function mayHaveDtrNetwork({ managers }: UcpSpec, facts: Facts): boolean 
   return noManagerAnswered || networkLists.some(networks => networks?.names.includes('dtr-ol'))
 }
 
-/** Reports nodes to be removed that run DTR although the playbook has no `dtr` section. */
+/** Reports if the plan would remove swarm nodes that run a DTR which the playbook does not mention. */
 function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): readonly Finding[] {
   if (topology.dtr) return []
   const removals = findNodesToRemove(topology, facts)

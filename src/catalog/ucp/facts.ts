@@ -27,7 +27,7 @@ import {
   WEB_CERTIFICATE,
 } from './scripts.ts'
 import {
-  configSectionShortcut,
+  readUcpConfigSectionViaApi,
   controllerPortsShortcut,
   countLeftoversShortcut,
   countRunningShortcut,
@@ -99,7 +99,7 @@ type Config = {
   readonly podCidr?: string
 }
 
-/** Reads one section of UCP's configuration. Each query logs in, and UCP limits the sessions per user. */
+/** Reads one section of UCP's configuration. Use sparingly: each query logs in, and UCP limits the sessions per user. */
 export const ucpConfigFact: Fact<Config> = {
   name: 'ucp.config',
   subject: (_, host) => `UCP's settings on ${host}`,
@@ -111,7 +111,7 @@ export const ucpConfigFact: Fact<Config> = {
       username: requireStringArg(args, 'username'),
       password: requirePasswordSecretArg(args),
     }),
-    shortcut: configSectionShortcut(requireStringArg(args, 'port'), requireStringArg(args, 'section')),
+    shortcut: readUcpConfigSectionViaApi(requireStringArg(args, 'port'), requireStringArg(args, 'section')),
   }),
   parse(exit) {
     if (exit.code === 7) return null
@@ -120,7 +120,7 @@ export const ucpConfigFact: Fact<Config> = {
     const settings: Record<string, Json> = {}
     for (const [, key = '', value = ''] of exit.stdout.matchAll(/^\s*([A-Za-z0-9_-]+)\s*=\s*(.*?)\s*$/gm))
       settings[key] = parseTomlValue(value)
-    // UCP stores the pod address range as typed (such as 10.1.2.3/16), so normalize it before comparing.
+    // UCP stores the pod address range as it was typed, possibly with host bits set, so normalize it before comparing.
     const pods = parseCidr(/^# pod_cidr="([^"]*)"$/m.exec(exit.stdout)?.[1] ?? '')
     return { login: 'ok', settings, ...(pods && { podCidr: formatCidr(pods) }) }
   },

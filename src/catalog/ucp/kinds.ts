@@ -18,7 +18,7 @@ export const ucpStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'ucp.joinManager',
-    title: 'Join a host as a manager',
+    title: 'Join a host to the UCP cluster as a manager',
     when: 'A manager of the playbook is not in the swarm.',
     does: 'Joins a host to the swarm as a manager, and waits until UCP is healthy on it. Managers join one at a time. The join token is passed through the Docker API, so it never appears on a command line.',
     care: 'Causes no downtime. Undone by demoting it, leaving the swarm and removing the node.',
@@ -29,7 +29,7 @@ export const ucpStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'ucp.joinWorker',
-    title: 'Join a host as a worker',
+    title: 'Join a host to the UCP cluster as a worker',
     when: 'A worker of the playbook is not in the swarm.',
     does: 'Joins the host to the swarm with the worker join token. Workers join in parallel, without waiting for the other managers.',
     care: 'Causes no downtime. Undone by leaving the swarm and removing the node.',
@@ -191,7 +191,7 @@ export const ucpStepKinds: readonly KindPage[] = [
     kind: 'ucp.forget',
     title: 'Remove a lost manager from the node list of the swarm',
     when: 'During `runbook recover ucp-quorum-loss` or `dc-loss`, for each manager that is considered lost.',
-    does: "Removes a lost manager from the swarm's node list with `docker node rm --force`. A node of the same name that is ready is kept.",
+    does: "Removes a lost manager from the swarm's node list with `docker node rm --force`. If a working node has the same name, that node is kept.",
     care: 'Irreversible. The host still has the data of the old swarm on disk: wipe the host before it joins again.',
   },
   {

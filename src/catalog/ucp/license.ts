@@ -1,8 +1,8 @@
 import { isObject, getProperty, parseJson } from '../os/text.ts'
 
 /**
- * Returns a licence's expiry in epoch milliseconds, or undefined for an unknown format. Mirantis licences are JWTs;
- * Docker licences are base64-encoded JSON (docker/licensing, model/license.go).
+ * Returns a licence's expiry in epoch milliseconds, or undefined for an unknown format.
+ * Mirantis licences are JWTs. Docker licences are base64-encoded JSON (see license.go in Docker's licensing library).
  */
 export function parseLicenseExpiryMs(license: string): number | undefined {
   const [, jwtClaims, jwtSignature] = license.trim().split('.')
@@ -23,7 +23,6 @@ export function extractSignedLicense(licenseFile: string): string | undefined {
   return isJwt ? licenseFile : /"authorization": *"([^"]*)"/.exec(licenseFile)?.[1]
 }
 
-/** Decodes a JSON object from base64 or base64url. Returns undefined for invalid input. */
 function decodeBase64Json(text: string): ReturnType<typeof parseJson> {
   const value = parseJson(Buffer.from(text, 'base64').toString('utf8'))
   return isObject(value) ? value : undefined

@@ -29,7 +29,6 @@ import {
 } from './simulatedState.ts'
 import { extractSignedLicense } from './license.ts'
 
-/** Simulates UCP's installer, its HTTP API and runbook's shell scripts for UCP. */
 export const ucpModel: CommandModel = (line, host, simulation) => {
   const [program, ...args] = line.argv
   const imageIndex = args.findIndex(word => /(^|\/)ucp:\d/.test(word))

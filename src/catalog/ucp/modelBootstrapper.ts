@@ -198,7 +198,7 @@ export function listSimulatedUcpContainers(
     afterMs: number,
     healthyAfterMs: number | null,
   ): SimulatedGlobalService => {
-    const image = `${repository}/${getImageForContainer(name)}:${version}`
+    const image = `${repository}/${getUcpImageNameForContainer(name)}:${version}`
     return { role, name, image, afterMs, healthyAfterMs, sinceMs }
   }
   return [
@@ -215,7 +215,7 @@ export function listSimulatedUcpContainers(
   ]
 }
 
-function getImageForContainer(container: string): string {
+function getUcpImageNameForContainer(container: string): string {
   if (container === 'ucp-kv') return 'ucp-etcd'
   if (container === 'ucp-auth-api' || container === 'ucp-auth-worker') return 'ucp-auth'
   return container === 'ucp-proxy' ? 'ucp-agent' : container
@@ -225,7 +225,6 @@ export function sha256(text: string): string {
   return createHash('sha256').update(text).digest('hex')
 }
 
-/** Typical duration of a UCP upgrade in a small cluster. */
 const UPGRADE_TAKES_MS = 240_000
 
 function simulateUpgrade(
@@ -284,7 +283,7 @@ function simulateUpgrade(
   }
 }
 
-/** Upgrades the simulated UCP on all nodes. With `holdsWorkers`, workers get the upgrade-hold label instead. */
+/** Upgrades the simulated UCP on all nodes. If `holdsWorkers` is true, workers only get a label that postpones their upgrade. */
 function finishUpgrade(simulation: Simulation, image: string, holdsWorkers: boolean): Exit {
   const ucp = getSimulatedUcp(simulation)
   const swarm = (simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm })[ucp?.swarm ?? '']

@@ -33,11 +33,12 @@ export function simulateUninstall(
   }
   return {
     tookMs: TAKES_MS,
-    finish: laterSimulation => finishUninstall(laterSimulation, host, args.includes('--purge-config')),
+    finish: laterSimulation =>
+      finishSimulatedUcpUninstall(laterSimulation, host, args.includes('--purge-config')),
   }
 }
 
-function finishUninstall(simulation: Simulation, host: string, purge: boolean): Exit {
+function finishSimulatedUcpUninstall(simulation: Simulation, host: string, purge: boolean): Exit {
   Reflect.deleteProperty(ensureEngineState(simulation, host).containers, 'ucp')
   const swarm = findSwarmOfHost(simulation, host)?.swarm
   if (swarm) swarm.agents = []

@@ -77,7 +77,7 @@ export const networkPages: readonly RulePage[] = [
   {
     code: 'RB0711',
     severity: 'error',
-    title: 'On Azure, the pod range must match the subnet of the hosts',
+    title: 'The Kubernetes pod range does not match the Azure subnet of the hosts',
     why: "With `--cloud-provider=Azure`, pods get their addresses from the Azure virtual network. All nodes must be in one subnet, and `ucp.podCidr` must be that subnet's range.",
     fix: 'Set `ucp.podCidr` to the subnet of the hosts.',
     acceptable: true,
@@ -200,12 +200,12 @@ function checkPodCidr({ hosts, docker }: Topology, { podCidr, extraFlags }: UcpS
   return findings
 }
 
-/** Warns about hosts whose IP address lies in a range that Docker uses for overlay networks. */
 export function checkOverlayOverlap({ hosts, docker, dtr, swarm }: Topology): readonly Finding[] {
   const dtrSubnet = findFlagValue(dtr?.extraFlags ?? [], '--overlay-subnet')
+  const mayUseDefaultDtrSubnet = dtrSubnet === undefined && !swarm
   const ranges =
     swarm?.defaultAddrPool ??
-    (dtrSubnet === undefined && !swarm ? LIKELY_OVERLAY_RANGES : LIKELY_OVERLAY_RANGES.slice(0, 1))
+    (mayUseDefaultDtrSubnet ? LIKELY_OVERLAY_RANGES : LIKELY_OVERLAY_RANGES.slice(0, 1))
   return docker.hosts.flatMap(name => {
     const address = hosts[name]?.address ?? ''
     const ip = parseIpv4(address)

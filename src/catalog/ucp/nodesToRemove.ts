@@ -21,8 +21,10 @@ export interface NodeToRemove {
 }
 
 /**
- * Returns the swarm nodes to remove, managers first: those that the playbook marks absent or prunes, and stale entries
- * of reinstalled hosts. A playbook node that is merely down is kept.
+ * Returns the swarm nodes to remove, managers first:
+ * - nodes that the playbook marks absent, or that `--prune` removes
+ * - old entries of hosts that were reinstalled
+ * A node is never removed just because it is down.
  */
 export function findNodesToRemove(topology: Topology, facts: Facts): readonly NodeToRemove[] {
   const spec = getClusterSpec(topology)
@@ -83,7 +85,7 @@ export function listSwarmNodes(spec: ClusterSpec, facts: Facts): readonly Node[]
   return lookUpAnswer(swarmNodesQuery(pickPrimaryManager(spec, facts)), facts) ?? []
 }
 
-/** Returns the swarm managers that the playbook does not list as such. They count towards quorum until demoted. */
+/** Returns the swarm managers that are missing from the playbook's manager list. They count towards the quorum until demoted. */
 export function findUnlistedVoters(topology: Topology, facts: Facts): readonly Voter[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []

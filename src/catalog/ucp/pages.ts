@@ -7,7 +7,7 @@ export const ucpFindingPages: readonly RulePage[] = [
     code: 'RB0809',
     title: 'The swarm has lost its quorum, and too few managers are left to regain it',
     severity: 'error',
-    why: 'Half of the managers or more were rebuilt, or are stopped and no longer in the playbook. The others cannot elect a leader, and no node can join a swarm without a leader.',
+    why: "At least half of the swarm's managers are gone for good: they were rebuilt, or they are stopped and were removed from the playbook. The remaining managers cannot elect a leader, and no node can join a swarm without a leader.",
     fix: 'Run `runbook recover FILE`. It names the recipe that rebuilds the swarm from a surviving manager.',
   },
   {
@@ -121,7 +121,7 @@ export const ucpFindingPages: readonly RulePage[] = [
     code: 'RB0849',
     title: 'The upgrade would skip a minor version of UCP',
     severity: 'error',
-    why: 'UCP must be upgraded one minor version at a time. This upgrade needs an intermediate version, and runbook knows no release of it.',
+    why: 'UCP must be upgraded one minor version at a time. This upgrade must pass through a minor version for which runbook does not know which patch release to install.',
     fix: 'Upgrade to a release of the intermediate minor version first, then to the target version.',
     sources: [
       'https://github.com/Mirantis/launchpad/blob/04f3f63af2f13978554f9816b76f22bc46418d79/pkg/product/mke/phase/validate_facts.go',
@@ -223,7 +223,7 @@ export const ucpFindingPages: readonly RulePage[] = [
     title: "A manager's address in the swarm differs from its address in the playbook",
     severity: 'warning',
     acceptable: true,
-    why: 'A swarm manager keeps the IP address with which it joined, and the playbook now names a different one. If the host no longer has the old address, the other managers cannot reach it. runbook then reports an error instead of a warning.',
+    why: 'A swarm manager keeps the IP address with which it joined, and the playbook now names a different one. This is a warning while the host still has the old address. Otherwise it is an error, because the other managers cannot reach the host.',
     fix: 'If the host has both addresses, accept the finding. To change the address, let the manager leave and join again, while all others are reachable: move it from `managers` to `absent.nodes` and apply, then move it back and apply again. Change one manager at a time. The only manager must keep its address until others have joined.',
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
   },

@@ -37,8 +37,9 @@ export const retryableErrors = {
 } as const
 
 /**
- * Rebuilds etcd as a single-member cluster while UCP's agent is paused. Always restarts ucp-kv and the agent.
- * Arguments: IMAGE, retryable error pattern. Stdin: the swarm's unlock key, or an empty line.
+ * Rebuilds UCP's etcd as a single-member cluster. Stops etcd and UCP's agent meanwhile, and restarts both even after a
+ * failure.
+ * Arguments: IMAGE, then a pattern of errors worth a retry. Stdin: the swarm's unlock key, or an empty line.
  */
 export const REBUILD_ETCD_SCRIPT = `set -u
 IFS= read -r key

@@ -3,7 +3,11 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { extraFlagPages, checkExtraFlags } from '../extraFlags.ts'
-import { checkManagerCount, checkManagerSites, sizingPages as managerPages } from '../swarm/sizing.ts'
+import {
+  checkManagerCount,
+  checkSwarmSurvivesSiteLoss,
+  sizingPages as managerPages,
+} from '../swarm/sizing.ts'
 import { checkUcpVersion, versionPages } from '../versions.ts'
 import { networkPages, checkUcpNetwork } from './networkRules.ts'
 
@@ -11,7 +15,7 @@ const sizingPages: readonly RulePage[] = [
   {
     code: 'RB0325',
     severity: 'warning',
-    title: 'Either UCP or the registry is highly available, but not both',
+    title: 'Only one of UCP and the registry is highly available',
     why: 'The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
     fix: 'Use three managers and three registry replicas, or accept the finding with a reason.',
     acceptable: true,
@@ -36,14 +40,14 @@ export function checkUcpSpec(topology: Topology): readonly Finding[] {
   const { ucp } = topology
   if (ucp === undefined) return []
   return applyAcceptances(topology, ucpRulePages, [
-    ...checkClusterSize(topology, ucp),
+    ...checkManagerAndReplicaRedundancy(topology, ucp),
     ...checkUcpNetwork(topology, ucp),
     ...checkUcpVersion(topology),
     ...checkExtraFlags('ucp', ucp.extraFlags),
   ])
 }
 
-function checkClusterSize(topology: Topology, { managers }: UcpSpec): readonly Finding[] {
+function checkManagerAndReplicaRedundancy(topology: Topology, { managers }: UcpSpec): readonly Finding[] {
   const path = ['ucp', 'managers']
   const count = managers.length
   const findings = [...checkManagerCount(path, count)]
@@ -56,5 +60,5 @@ function checkClusterSize(topology: Topology, { managers }: UcpSpec): readonly F
     const message = `${count} managers, but ${replicas} registry ${replicas === 1 ? 'replica' : 'replicas'}`
     findings.push(createFinding('RB0325', ['dtr', 'replicas'], message, 'use 3 replicas'))
   }
-  return [...findings, ...checkManagerSites(topology, path, managers)]
+  return [...findings, ...checkSwarmSurvivesSiteLoss(topology, path, managers)]
 }

@@ -89,7 +89,7 @@ for name in ca.pem cert.pem; do if [ -f "$name" ]; then echo "$name=$(sha256sum 
 if [ -s key.pem ]; then echo key.pem=yes; fi
 echo end=1`
 
-/** Removes the upgrade-hold label from node $1. Checks first, because docker fails on a missing label. */
+/** Lets UCP upgrade swarm node $1 by removing the node's upgrade-hold label. Does nothing if the label is already gone. */
 export const RELEASE_WORKER_SCRIPT = `labels=$(docker node inspect --format '{{json .Spec.Labels}}' "$1") || exit
 case $labels in *'"com.docker.ucp.upgrade-hold"'*) docker node update --label-rm com.docker.ucp.upgrade-hold "$1" ;; esac`
 
@@ -110,7 +110,6 @@ export const COUNT_RUNNING_SCRIPT = `running=$(docker ps --quiet --filter 'name=
 echo "running=$(printf '%s' "$running" | grep -c .)"
 echo end=1`
 
-/** Counts the containers and volumes that UCP left on a host. */
 export const COUNT_LEFTOVERS_SCRIPT = `containers=$(docker ps --all --quiet --filter 'name=^/?(ucp-|k8s_)') || exit
 volumes=$(docker volume ls --quiet --filter name=ucp-) || exit
 echo "containers=$(printf '%s' "$containers" | grep -c .)"
@@ -129,7 +128,6 @@ case $text in
 esac
 echo end=1`
 
-/** Prints the name and published ports of the UCP controller container. */
 export const CONTROLLER_PORTS_SCRIPT = `docker ps --all --no-trunc --filter name=ucp-controller --format '{{.Names}}|{{.Ports}}' || exit
 echo end`
 

@@ -63,7 +63,7 @@ export const licenseShortcut = createEngineApiShortcut([configsPath('com.docker.
 })
 
 /** Reads all requested sections of UCP's configuration with one login, because UCP limits the sessions per user. */
-export function configSectionShortcut(port: string, section: string): Shortcut {
+export function readUcpConfigSectionViaApi(port: string, section: string): Shortcut {
   return {
     curl: ['sh', '-c', CURL_AS_ADMIN_SCRIPT, 'runbook-ucp-api', port, '-H', 'Accept: application/toml'],
     urls: [`https://127.0.0.1:${port}/api/ucp/config-toml`],

@@ -14,7 +14,7 @@ export interface SimulatedUcp {
   /** Id of the simulated swarm in which UCP is installed. */
   swarm: string
   version: string
-  /** Installer image without its tag, e.g. 'docker/ucp'. */
+  /** Name of UCP's installer image, without the version tag. */
   repository: string
   controllerPort: number
   adminUsername: string
@@ -26,7 +26,6 @@ export interface SimulatedUcp {
   toml: string
   /** The CA certificate that UCP generated at installation, in PEM format. */
   ca: string
-  /** Simulated time of UCP's last backup, if any. */
   backedUpMs?: number
   /** Expiry of the web certificate in openssl's format. Defaults to 2031. */
   certificateEnds?: string
@@ -90,7 +89,7 @@ function findNewestLicenseNumber({ configs }: SimulatedSwarm): number {
   return Math.max(-1, ...numbers)
 }
 
-/** Returns the newest UCP licence. Licences are stored as numbered swarm configs (docker/licensing, storage.go). */
+/** Returns the newest UCP licence. UCP stores licences as numbered swarm configs (see storage.go in Docker's licensing library). */
 export function getStoredLicense(swarm: SimulatedSwarm | undefined): string | undefined {
   return swarm?.configs[`${LICENSE_CONFIG_PREFIX}${findNewestLicenseNumber(swarm)}`]
 }

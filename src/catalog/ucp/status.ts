@@ -3,7 +3,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { getSwarmOutage } from '../docker/preflight.ts'
 import type { StatusRow } from '../product.ts'
-import { swarmOutageLabels, lookUpUnlessSwarmDown, buildNodeStatusRow } from '../swarm/status.ts'
+import { swarmOutageLabels, lookUpAnswerUnlessSwarmDown, buildNodeStatusRow } from '../swarm/status.ts'
 import { pickPrimaryManager, buildLicenseStoredCheck } from './cluster.ts'
 import { licenseQuery, ucpNodeQuery, ucpPingQuery, ucpWebCertificateQuery } from './facts.ts'
 
@@ -61,7 +61,7 @@ function buildWorkerStatusRow(
 
 function buildLicenseStatusRow(primaryManager: HostName, facts: Facts): StatusRow {
   const item = 'UCP licence'
-  const stored = lookUpUnlessSwarmDown(buildLicenseStoredCheck(primaryManager), facts)
+  const stored = lookUpAnswerUnlessSwarmDown(buildLicenseStoredCheck(primaryManager), facts)
   if (stored === undefined) return { item, state: 'unknown', detail: 'could not be determined' }
   if (stored === null) return { item, state: 'absent', detail: 'none is stored in the swarm' }
   const endsAt = lookUpAnswer(licenseQuery(primaryManager), facts)?.expires
@@ -75,7 +75,8 @@ function buildCertificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts):
   if (!certificate) return []
   const { expires, missing } = certificate
   const lacksNames = missing.length > 0
-  // `apply` reissues only UCP's own certificates.
+  // `runbook apply` can add host names only to certificates that UCP generated, so tell the user how to fix a custom
+  // certificate.
   const advice = ucp.certificates
     ? ": put a certificate with these names into 'ucp.certificates', or remove them from 'ucp.sans'"
     : ''

@@ -14,7 +14,7 @@ export function getContentTrustSetting(ucp: UcpSpec, manager: HostName, facts: F
   return typeof value === 'boolean' ? value : undefined
 }
 
-/** Checks that content trust is off, since it would reject the images of an upgrade. */
+/** Returns a check that UCP's content trust is off, because content trust would reject the images of an upgrade. */
 export function buildContentTrustOffCheck(ucp: UcpSpec, manager: HostName, facts: Facts): Check {
   const isSet = getContentTrustSetting(ucp, manager, facts) !== undefined
   return {

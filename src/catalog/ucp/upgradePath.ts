@@ -20,7 +20,6 @@ const INTERMEDIATE_RELEASES: { readonly [line: string]: string } = {
 /** Upgrading to UCP (now MKE) 3.9 requires at least 3.8.11, or 3.8.12 with MetalLB, according to its release notes. */
 const MIN_VERSION_BEFORE = { '3.9': { least: '3.8.11', stop: '3.8.12' } }
 
-/** Returns the UCP versions to install in order, including the target version. */
 export function findUcpUpgradePath(from: string, to: string, newestRunning?: string): UpgradePath {
   const releases = { lines: MINOR_VERSIONS, stations: INTERMEDIATE_RELEASES, entries: MIN_VERSION_BEFORE }
   return findUpgradePath(releases, from, to, newestRunning)

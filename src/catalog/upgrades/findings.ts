@@ -26,7 +26,7 @@ export const upgradeOrderPages: readonly RulePage[] = [
     code: 'RB0814',
     title: 'The cluster is not healthy enough for a multi-stage upgrade',
     severity: 'error',
-    why: 'This upgrade has several stages, which upgrade Docker Engine, UCP and DTR in turns. All managers and DTR replicas must be healthy before it starts. Repair them first, with the running versions in the playbook.',
+    why: 'This upgrade has several stages, which upgrade Docker Engine, UCP and DTR in turns. All managers and DTR replicas must be healthy before it starts. To repair them first, set the playbook back to the versions that are running now.',
     fix: 'Set the playbook to the running versions and run `runbook apply` to repair the cluster. Then set the new versions again.',
     sources: ['https://github.com/docker/docs/blob/master/ee/ucp/admin/install/upgrade.md'],
   },

@@ -27,8 +27,9 @@ const MSR_29 = 'https://docs.mirantis.com/msr/2.9/ops/upgrade.html'
 const MSR_210 = 'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibility-matrix/'
 
 /**
- * The minimum versions that Docker Engine, UCP and DTR require of each other. Where the vendor documents no minimum, the
- * previous release is assumed to work, because the vendor's upgrade procedure passes through that combination.
+ * The minimum versions that Docker Engine, UCP and DTR require of each other.
+ * If the vendor documents no minimum, a component is assumed to work with the previous release of its dependency, because
+ * the vendor's upgrade procedure passes through that combination.
  */
 export const compatibilityRules: readonly CompatibilityRule[] = [
   { since: ['ucp', '3.0'], requires: ['engine', '17.06.2'], source: DOCKER_LEAST },
@@ -83,7 +84,6 @@ const componentNames: { readonly [component in UpgradeComponent]: string } = {
   dtr: 'DTR',
 }
 
-/** Formats a rule, such as 'UCP 3.9 requires Docker Engine 25.0.12 or later'. */
 export function formatCompatibilityRule(rule: CompatibilityRule): string {
   const [component, sinceVersion] = rule.since
   const [dependency, minVersion] = rule.requires

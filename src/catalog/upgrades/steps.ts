@@ -109,7 +109,7 @@ const upgradeDtrStage: UpgradeStage = (topology, facts, { to }, needs, otherHops
   return planDtrUpgrade(context, needs, memberIds, otherHops)
 }
 
-/** Backs up the cluster, without images, before each UCP or DTR upgrade, because a backup can only be restored to the same version. */
+/** Backs up the cluster (without images) before each UCP or DTR upgrade. Each needs a new backup, because backups are version-specific. */
 function buildBackupBeforeUpgradeSteps(
   topology: Topology,
   facts: Facts,

@@ -23,10 +23,10 @@ import { buildJoinReplicaStep } from './join.ts'
 import { buildMoveLoginsStep } from './login.ts'
 import { planObjectStorage } from './objectStorage.ts'
 import { buildMigrateStorageStep } from './migrate.ts'
-import { planPortChanges, planReconfiguration } from './reconfigure.ts'
+import { planPortChanges, planDtrReconfiguration } from './reconfigure.ts'
 import { planUcpTrustChange } from './ucpTrustChange.ts'
 import { buildRemoveHelperStep } from './clear.ts'
-import { allowReplicaToRecoverByItself } from '../selfRecovery.ts'
+import { markStepOptionalIfReplicaMayRecover } from '../selfRecovery.ts'
 import { buildStartReplicaStep } from './start.ts'
 import { buildDestroyLeftoverReplicaStep, buildRemoveReplicaStep } from './remove.ts'
 import { planInterleavedUpgrade } from '../../upgrades/interleaved.ts'
@@ -57,11 +57,11 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   for (const host of usedHosts(topology).sort())
     if (lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
       steps.push(buildRemoveHelperStep(context, { host }, needs()))
-  const toStart = replicas.filter(replica => needsStartStep(context, replica))
+  const toStart = replicas.filter(replica => mustStartOrWaitForReplica(context, replica))
   const loginsFail = database === 'no-login'
   for (const replica of toStart) {
-    // The last start step waits for all started DTR replicas to be healthy, unless logins fail: the health check needs a
-    // login.
+    // The step that starts the last DTR replica waits until all are healthy. It cannot while logins fail, as the health
+    // check logs in.
     const awaitedReplicas = replica === toStart.at(-1) && !loginsFail ? toStart : []
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
@@ -82,8 +82,7 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
     steps.push(buildMigrateStorageStep(withCurrentMembersOnly(joinContext))(needs()))
   for (const leftover of changes.leftoversToDestroy)
     steps.push(buildDestroyLeftoverReplicaStep(joinContext, leftover, needs()))
-  // New DTR replicas need a running replica to join through. Start that replica, or install it if it is the playbook's
-  // first.
+  // New DTR replicas join through a running one, the "contact replica". Add a step that starts or installs that replica.
   if (contactReplica !== replicas[0] && !toStart.includes(contactReplica))
     steps.push(buildStartReplicaStep(context, contactReplica, needs()))
   else if (!toStart.includes(contactReplica) && !changes.idsWithoutStorage.includes(contactReplica.id))
@@ -91,7 +90,7 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
   if (changes.migrationOrder === undefined) steps.push(...planObjectStorage(context, needs()))
   const isHostOccupied = ({ host }: ReplicaSpec) =>
     changes.blockingMembers.some(member => member.host === host)
-  // Old DTR replicas are replaced one at a time, because removing them all first could leave a single replica.
+  // Join the DTR replicas with a free host first. The others then replace old replicas one at a time, to keep redundancy.
   for (const replica of [
     ...replicas.filter(replica => !isHostOccupied(replica)),
     ...replicas.filter(isHostOccupied),
@@ -100,16 +99,16 @@ export const convergeDtr: StepPlanner = ({ topology, facts: observedFacts, after
       if (member.host === replica.host) removeMember(joinContext, member)
     if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id))
       steps.push(
-        buildJoinReplicaStep(joinContext, replica, needs(), replacesRemovedReplica(changes, replica)),
+        buildJoinReplicaStep(joinContext, replica, needs(), reusesRemovedIdOrAddress(changes, replica)),
       )
     memberIds.add(replica.id)
   }
   for (const member of changes.healthyToRemove) removeMember(joinContext, member)
   if (!upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
-  for (const buildStep of [...planReconfiguration(context), ...planUcpTrustChange(context)])
+  for (const buildStep of [...planDtrReconfiguration(context), ...planUcpTrustChange(context)])
     steps.push(buildStep(needs()))
   return [
-    ...steps.map(step => allowReplicaToRecoverByItself(step, dtrTopology, facts)),
+    ...steps.map(step => markStepOptionalIfReplicaMayRecover(step, dtrTopology, facts)),
     buildVerifyClusterStep(context, needs()),
   ]
 }
@@ -118,8 +117,8 @@ function hasId(replicas: readonly { readonly id: string }[], id: string): boolea
   return replicas.some(replica => replica.id === id)
 }
 
-/** True if a DTR replica is stopped, or is running but must become healthy before other replicas can join. */
-function needsStartStep({ topology, changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
+/** True if the plan must start a DTR replica, or wait for it to become healthy, before other replicas can join. */
+function mustStartOrWaitForReplica({ topology, changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
   const { database, members, leftovers, installed } = changes.membership
   if (hasId([...changes.unhealthyToRemove, ...leftovers, ...changes.portChanges], replica.id)) return false
   // Starting a DTR replica does not help if it cannot reach the object store.
@@ -135,7 +134,7 @@ function needsStartStep({ topology, changes, facts }: DtrContext, replica: Repli
   return runState === 'running' && (member?.state === 'failed' || !['listed', 'silent'].includes(database))
 }
 
-function replacesRemovedReplica(changes: DtrChanges, { id, host, httpsPort }: ReplicaSpec): boolean {
+function reusesRemovedIdOrAddress(changes: DtrChanges, { id, host, httpsPort }: ReplicaSpec): boolean {
   const removedReplicas = [...changes.unhealthyToRemove, ...changes.blockingMembers]
   const reusesAddress = removedReplicas.some(
     removed => removed.host === host && removed.httpsPort === httpsPort,
@@ -144,7 +143,7 @@ function replacesRemovedReplica(changes: DtrChanges, { id, host, httpsPort }: Re
 }
 
 export interface DtrContext extends DtrTopology {
-  /** The settings with the DTR version that the playbook asks for. In contrast, the field `dtr` has the version that runs now. */
+  /** The playbook's settings, with the target DTR version. The field `dtr` has the version that is running now instead. */
   readonly requested: DtrTopology
   readonly changes: DtrChanges
   readonly facts: Facts
@@ -164,7 +163,7 @@ export function createDtrContext(
   const contactReplica = preferredReplica ?? chooseContactReplica(requested, facts, brokenIds)
   const otherReplicas = requested.dtr.replicas.filter(replica => replica !== contactReplica)
   // DTR's installer must have the same version as the replica that it connects to.
-  const runningVersion = getRunningReplicaVersion(changes, contactReplica) ?? changes.membership.version
+  const runningVersion = getInstalledReplicaVersion(changes, contactReplica) ?? changes.membership.version
   const dtr = withDtrVersion(requested.dtr, runningVersion ?? requested.dtr.version)
   // While UCP changes its CA, DTR's installer keeps using the manager whose certificate DTR trusts.
   const { caRotation } = changes
@@ -194,17 +193,19 @@ function withCurrentMembersOnly(context: DtrContext): DtrContext {
   }
 }
 
-/** Returns the checks that a DTR replica is up. If the plan upgrades DTR later, newer versions pass too. */
-export function buildReplicaGoalChecks(context: DtrContext, replica: ReplicaSpec): readonly Check[] {
+export function buildReplicaUpChecksAllowingUpgrade(
+  context: DtrContext,
+  replica: ReplicaSpec,
+): readonly Check[] {
   const { upgradePath } = context.changes
   const willUpgrade = upgradePath?.kind === 'hops' && upgradePath.versions.length > 0
   if (!willUpgrade) return buildReplicaUpChecks(context, replica)
-  const minVersion = getRunningReplicaVersion(context.changes, replica) ?? context.dtr.version
+  const minVersion = getInstalledReplicaVersion(context.changes, replica) ?? context.dtr.version
   return buildReplicaMinVersionChecks(context, replica, minVersion)
 }
 
-/** Returns a DTR replica's version. For a stopped replica that cannot be read, returns the oldest in the cluster. */
-function getRunningReplicaVersion({ membership }: DtrChanges, { id }: ReplicaSpec): string | undefined {
+/** Returns a DTR replica's installed version. If the replica is stopped and unreadable, assumes the cluster's oldest version. */
+function getInstalledReplicaVersion({ membership }: DtrChanges, { id }: ReplicaSpec): string | undefined {
   const { installed, members, leftovers, version: clusterVersion } = membership
   if (hasId(leftovers, id)) return undefined
   const containerVersion = installed.find(replica => replica.id === id && replica.version !== '')?.version

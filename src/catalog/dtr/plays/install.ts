@@ -1,7 +1,7 @@
 import type { Step, StepId } from '../../../plan/step.ts'
 import { buildInstallCommand, installerOpDefaults } from '../commands.ts'
 import { dtrReplicaQuery, buildClusterHealthyCheck, buildReplicaUpChecks } from '../queries.ts'
-import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
 import {
   buildPullInstallerImageOp,
   buildNodeReadyCheck,
@@ -37,7 +37,7 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
         withinSeconds: 600,
       },
     ],
-    goal: buildReplicaGoalChecks(context, contactReplica),
+    goal: buildReplicaUpChecksAllowingUpgrade(context, contactReplica),
     withinSeconds: 300,
     risk: 'none',
     // Repeating a DTR install is safe: it deletes only what an interrupted install of the same replica left behind.

@@ -1,27 +1,27 @@
 import type { Change, Check, Step, StepId, Op } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
-import { buildBackInBalancerChecks } from '../../docker/inService.ts'
+import { buildBackInLoadBalancerChecks } from '../../docker/inService.ts'
 import { buildJoinCommand, buildRemoveCommand, installerOpDefaults } from '../commands.ts'
 import {
   interruptedRunQuery,
   dtrMemberQuery,
   dtrReplicaQuery,
   buildClusterHealthyCheck,
-  buildHealthyOrAbsentCheck,
+  buildReplicaHealthyOrAbsentCheck,
   buildReplicaUpChecks,
   buildMemberHealthyCheck,
   HEALTHY_MEMBER,
 } from '../queries.ts'
 import { removeFailedJoinScript, removeIfMemberScript, wipeScript } from '../scripts.ts'
-import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
 import {
   buildPullInstallerImageOp,
   buildNodeReadyCheck,
   BOOTSTRAPPER_LANE,
   listInstallerPreconditions,
   DTR_SECTION,
-  wrapInAdminScript,
+  wrapCommandInScriptWithAdminLogin,
 } from './preconditions.ts'
 
 /** Adds a DTR replica through an existing one, and waits until both report a healthy cluster. */
@@ -38,7 +38,7 @@ export function buildJoinReplicaStep(
   const rejoinChecks: readonly Check[] = isReplacement
     ? [
         { ...dtrMemberQuery(context, contactReplica, replica.id), is: { ...HEALTHY_MEMBER, copies: true } },
-        ...buildBackInBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
+        ...buildBackInLoadBalancerChecks(context.topology, context.facts, replica.host, ['dtr']),
       ]
     : []
   const marker = { fact: interruptedRunQuery(replica), pick: 'left' } as const
@@ -49,7 +49,7 @@ export function buildJoinReplicaStep(
     String(contactReplica.httpsPort),
     replica.id,
   ]
-  const removeFailedJoin = wrapInAdminScript(
+  const removeFailedJoin = wrapCommandInScriptWithAdminLogin(
     context,
     guard,
     buildRemoveCommand(installer, contactReplica, replica.id),
@@ -61,13 +61,13 @@ export function buildJoinReplicaStep(
     section: DTR_SECTION,
     host: replica.host,
     needs,
-    // DTR replicas that will be removed later must still be healthy, or gone. A failed replica has to be removed before any
-    // join.
+    // An unhealthy DTR replica blocks joins. So the replicas that the plan removes later must still be healthy, or already
+    // gone.
     requires: [
       ...listInstallerPreconditions(context),
       buildNodeReadyCheck(context, replica),
       ...context.changes.healthyToRemove.map(member =>
-        buildHealthyOrAbsentCheck(context, contactReplica, member.id),
+        buildReplicaHealthyOrAbsentCheck(context, contactReplica, member.id),
       ),
     ],
     during: [],
@@ -90,7 +90,7 @@ export function buildJoinReplicaStep(
       // Removing the old replica took this host out of the load balancer, so put it back.
       ...(isReplacement ? putBackIntoBalancers(context.topology, context.facts, replica.host) : []),
     ],
-    goal: [...buildReplicaGoalChecks(context, replica), ...rejoinChecks],
+    goal: [...buildReplicaUpChecksAllowingUpgrade(context, replica), ...rejoinChecks],
     withinSeconds: 300,
     risk: 'none',
     // Repeating a DTR join is safe, because the step first cleans up after an interrupted attempt.
@@ -106,7 +106,7 @@ function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
   const { contactReplica, installer, topology, facts } = context
   const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, replica.id), is: null }
   const guard = [removeIfMemberScript, 'runbook-dtr-leave', String(contactReplica.httpsPort), replica.id]
-  const removeIfMember = wrapInAdminScript(
+  const removeIfMember = wrapCommandInScriptWithAdminLogin(
     context,
     guard,
     buildRemoveCommand(installer, contactReplica, replica.id),

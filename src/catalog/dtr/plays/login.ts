@@ -4,7 +4,11 @@ import { buildReconfigureCommand, buildRemoveCommand, BOOTSTRAPPER_TIMEOUT_SECON
 import { dtrClusterQuery, dtrPingQuery, getReplicaRunState } from '../queries.ts'
 import { ignoreFailureScript, unlessLoginWorksScript } from '../scripts.ts'
 import type { DtrContext } from './converge.ts'
-import { buildPullInstallerImageOp, listInstallerPreconditions, wrapInAdminScript } from './preconditions.ts'
+import {
+  buildPullInstallerImageOp,
+  listInstallerPreconditions,
+  wrapCommandInScriptWithAdminLogin,
+} from './preconditions.ts'
 import { reconfigureStepDefaults, buildReconfigureOp } from './reconfigure.ts'
 
 /** Builds the step that points DTR at a healthy UCP manager. DTR verifies all logins with a single manager. */
@@ -18,7 +22,7 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
     ...runningReplicas.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
   ]
   const hasFailingManagers = context.changes.membership.failingManagers.length > 0
-  const deadIds = findDeadReplicas(context)
+  const deadIds = listAbsentReplicaIdsNotRunning(context)
   const removal = deadIds.length === 0 ? '' : `Remove replica ${deadIds.join(', ')} for good, then make`
   return {
     ...reconfigureStepDefaults(context, needs),
@@ -35,7 +39,7 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
       buildReconfigureIfLoginFailsOp(context, contactReplica),
     ],
     goal,
-    // This timeout is long enough for a UCP manager that has just been started to respond.
+    // Wait up to two minutes for DTR's logins to work, because the UCP manager may have just been started.
     withinSeconds: 120,
     ...(deadIds.length > 0 && { risk: 'irreversible' }),
     ...(deadIds.length === 0 && hasFailingManagers && { mayFollow: { checks: goal, hosts: ucp.managers } }),
@@ -46,17 +50,17 @@ export function buildMoveLoginsStep(context: DtrContext, needs: readonly StepId[
 export function buildReconfigureIfLoginFailsOp(context: DtrContext, replica: ReplicaSpec): Op {
   const guard = [unlessLoginWorksScript, 'runbook-dtr-login', String(replica.httpsPort)]
   const command = buildReconfigureCommand(context.installer, replica, [])
-  return buildReconfigureOp(context.installer, wrapInAdminScript(context, guard, command))
+  return buildReconfigureOp(context.installer, wrapCommandInScriptWithAdminLogin(context, guard, command))
 }
 
-/** Returns the DTR replicas that the playbook marks absent and that run nowhere. They would make `reconfigure` fail. */
-function findDeadReplicas({ topology, changes }: DtrContext): readonly string[] {
+/** Returns the ids of the DTR replicas that the playbook marks absent and that are down. DTR's `reconfigure` would fail on them. */
+function listAbsentReplicaIdsNotRunning({ topology, changes }: DtrContext): readonly string[] {
   const isRunning = (id: string): boolean =>
     changes.membership.installed.some(replica => replica.id === id && replica.running)
   return (topology.absent?.replicas ?? []).filter(id => !isRunning(id))
 }
 
-/** Removes a DTR replica and ignores errors: while logins fail, nobody can tell whether it is still listed. */
+/** Removes a DTR replica and ignores errors, because runbook cannot check whether DTR still lists the replica while logins fail. */
 function buildBestEffortRemoveOp({ installer, contactReplica }: DtrContext, id: string): Op {
   const command = buildRemoveCommand(installer, contactReplica, id)
   return {

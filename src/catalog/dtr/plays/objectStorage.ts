@@ -23,8 +23,8 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
   }
   const path = '/api/v0/admin/settings/registry/simple'
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), context.facts)
-  // Require a healthy DTR only while it holds no images. Otherwise a storage outage would make this step reconfigure the
-  // storage.
+  // Once DTR holds images, leave its health out of this step's success checks. Otherwise a storage outage would rerun the
+  // step.
   const isInUse = settings?.empty === false
   const healthChecks = isInUse ? [] : [buildPingHealthyCheck(contactReplica)]
   const port = String(contactReplica.httpsPort)

@@ -41,7 +41,7 @@ export function buildNodeReadyCheck({ installer, ucp }: DtrContext, { host }: Re
 }
 
 /** Wraps a command in a shell script that first queries DTR's API as the administrator, to decide whether to run the command. */
-export function wrapInAdminScript(
+export function wrapCommandInScriptWithAdminLogin(
   { ucp }: DtrContext,
   scriptAndArgs: readonly Value[],
   command: Command,

@@ -19,13 +19,19 @@ export function buildReadOnlyModeStep(
     kind: isReadOnly ? 'dtr.close' : 'dtr.open',
     host,
     needs,
-    ...setReadOnlyMode(dtrTopology, replica, isReadOnly),
+    ...buildReadOnlyModeChange(dtrTopology, replica, isReadOnly),
     // A rollback allows pushes again, but never switches DTR back to read-only.
-    undo: isReadOnly ? setReadOnlyMode(dtrTopology, replica, false) : { run: [], goal: [], withinSeconds: 0 },
+    undo: isReadOnly
+      ? buildReadOnlyModeChange(dtrTopology, replica, false)
+      : { run: [], goal: [], withinSeconds: 0 },
   }
 }
 
-function setReadOnlyMode(dtrTopology: DtrTopology, replica: ReplicaSpec, isReadOnly: boolean): Change {
+function buildReadOnlyModeChange(
+  dtrTopology: DtrTopology,
+  replica: ReplicaSpec,
+  isReadOnly: boolean,
+): Change {
   return {
     run: [{ exec: buildSetReadOnlyCommand(dtrTopology.ucp, replica, isReadOnly), timeoutSeconds: 90 }],
     goal: [{ ...dtrSettingsQuery(dtrTopology, replica), is: { readOnly: isReadOnly } }],

@@ -1,7 +1,7 @@
 import type { Check, HostName, Op, Step, StepId, Value, Command } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { FATAL_LINE } from '../../docker/api.ts'
-import { buildBackInBalancerChecks, waitForPeers } from '../../docker/inService.ts'
+import { buildBackInLoadBalancerChecks, waitForPeers } from '../../docker/inService.ts'
 import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
 import {
   buildReloadAndEnableOps,
@@ -22,7 +22,7 @@ import {
   buildClusterHealthyCheck,
   type DtrTopology,
 } from '../queries.ts'
-import { type DtrContext, buildReplicaGoalChecks, withTargetVersion } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade, withTargetVersion } from './converge.ts'
 import { buildMigrateStorageStep, planRemounts } from './migrate.ts'
 import {
   buildPullInstallerImageOp,
@@ -34,7 +34,7 @@ import {
 export type StepFactory = (needs: readonly StepId[]) => Step
 
 /** Plans the changes of DTR's host name, certificate, storage and mount options. They run after any upgrade. */
-export function planReconfiguration(currentContext: DtrContext): readonly StepFactory[] {
+export function planDtrReconfiguration(currentContext: DtrContext): readonly StepFactory[] {
   const context = withTargetVersion(currentContext)
   const { changes, dtr, topology } = context
   const needsRemount = changes.changesMountOptions && canMigrateStorage(dtr.version, topology.storage)
@@ -110,8 +110,8 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
       ],
       // The load balancer has its final configuration only after the last port change, so only that step checks it.
       goal: [
-        ...buildReplicaGoalChecks(context, replica),
-        ...buildBackInBalancerChecks(topology, facts, replica.host, ['dtr']),
+        ...buildReplicaUpChecksAllowingUpgrade(context, replica),
+        ...buildBackInLoadBalancerChecks(topology, facts, replica.host, ['dtr']),
         ...(oldPortsById.size === 0 ? buildRunningBalancersLoadedConfigChecks(interimTopology, facts) : []),
       ],
     })
@@ -161,7 +161,7 @@ export function buildRollingReconfigureOps(context: DtrContext, command: Command
   ]
 }
 
-/** Guesses which DTR replica restarts last. The one that the installer connects to probably restarts first. */
+/** Guesses which DTR host `reconfigure` restarts last, assuming that it begins with the replica that it connects to. */
 export function guessHostRestartedLast({ dtr, contactReplica }: DtrContext): HostName {
   return dtr.replicas.findLast(replica => replica.id !== contactReplica.id)?.host ?? contactReplica.host
 }

@@ -9,7 +9,7 @@ import { incompleteReplicaFact, curlLoginConfig } from '../facts.ts'
 import {
   dtrMemberQuery,
   dtrReplicaQuery,
-  buildHealthyOrAbsentCheck,
+  buildReplicaHealthyOrAbsentCheck,
   buildMemberHealthyCheck,
 } from '../queries.ts'
 import { assertNotMemberScript } from '../scripts.ts'
@@ -52,12 +52,12 @@ export function buildRemoveReplicaStep(
       { exec: buildRemoveCommand(installer, contactReplica, member.id), ...installerOpDefaults },
       { await: [notMemberCheck, ...healthyChecks], withinSeconds: 600 },
     ],
-    // If the DTR replica rejoins later, the goal is "healthy or absent", because all goals are checked again at the end of
-    // the run.
+    // This step's success checks are repeated at the end of the run. So if the removed DTR replica rejoins later, the checks
+    // must accept it as either absent or healthy.
     goal: willRejoin
       ? [
-          buildHealthyOrAbsentCheck(context, contactReplica, member.id),
-          ...buildNoPartialReplicaChecks(member),
+          buildReplicaHealthyOrAbsentCheck(context, contactReplica, member.id),
+          ...buildReplicaNoLongerIncompleteChecks(member),
         ]
       : [notMemberCheck, ...buildReplicaRemovedChecks(context, member)],
     withinSeconds: 120,
@@ -120,7 +120,7 @@ export function buildDestroyLeftoverReplicaStep(
   }
 }
 
-function buildNoPartialReplicaChecks({ id, host, state }: ObservedMember): readonly Check[] {
+function buildReplicaNoLongerIncompleteChecks({ id, host, state }: ObservedMember): readonly Check[] {
   const isIncomplete = state === 'half'
   if (host === undefined || !isIncomplete) return []
   return [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]

@@ -2,7 +2,7 @@ import type { Op, Step, StepId } from '../../../plan/step.ts'
 import { buildEmergencyRepairCommand, installerOpDefaults } from '../commands.ts'
 import { dtrMajorityQuery, databaseWorksQuery } from '../lossFacts.ts'
 import { dtrReplicaQuery, buildClusterHealthyCheck, buildReplicaUpChecks } from '../queries.ts'
-import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
 import { buildReconfigureIfLoginFailsOp, buildMoveLoginsStep } from './login.ts'
 import {
   buildPullInstallerImageOp,
@@ -52,13 +52,14 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
       ...listInstallerPreconditions(context),
       { ...dtrReplicaQuery(survivor), is: { [survivor.id]: {} } },
       { ...databaseWorksQuery(context, survivor), is: { works: false } },
-      // Check DTR's quorum separately, because a failing login causes the same server error as a lost quorum.
+      // Require that no DTR replica sees a majority. A server error alone proves no quorum loss, as failing logins cause one
+      // too.
       ...installer.dtr.replicas.map(replica => ({ ...dtrMajorityQuery(replica), is: { seen: false } })),
     ],
     during: [],
     run: [...buildEmergencyRepairOps(context), ...buildRestoreLoginOps(context)],
     goal: [
-      ...buildReplicaGoalChecks(context, survivor),
+      ...buildReplicaUpChecksAllowingUpgrade(context, survivor),
       { ...databaseWorksQuery(context, survivor), is: { works: true } },
     ],
     withinSeconds: 300,

@@ -2,7 +2,7 @@ import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { dtrReplicaQuery } from '../queries.ts'
 import { startScript } from '../scripts.ts'
-import { type DtrContext, buildReplicaGoalChecks } from './converge.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './converge.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 export function buildStartReplicaStep(
@@ -15,10 +15,12 @@ export function buildStartReplicaStep(
   const step = buildStartContainersStep(replica, needs)
   return awaitedReplicas.length === 0
     ? step
-    : { ...step, goal: awaitedReplicas.flatMap(replica => buildReplicaGoalChecks(context, replica)) }
+    : {
+        ...step,
+        goal: awaitedReplicas.flatMap(replica => buildReplicaUpChecksAllowingUpgrade(context, replica)),
+      }
 }
 
-/** Starts a DTR replica's containers without waiting for the replica to become healthy. */
 export function buildStartContainersStep(
   replica: Pick<ReplicaSpec, 'id' | 'host'>,
   needs: readonly StepId[],

@@ -65,8 +65,8 @@ function buildSwitchLoginManagerStep(
     id: `dtr.reconfigure@${contactReplica.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
     title: `Make the registry check logins with UCP on ${manager}${previousManager === undefined ? '' : ', and trust the authority of its new certificate'}`,
     run: buildSwitchOps(manager),
-    // When DTR is first pointed directly at a UCP manager, any manager meets the goal, because a later step may choose
-    // another.
+    // If this step only moves DTR off UCP's load balancer address, accept any manager, because a later step may switch
+    // managers.
     goal: [
       previousManager === undefined
         ? { ...loginManagerQuery(context, contactReplica), is: { direct: true } }

@@ -5,7 +5,7 @@ import { steerDtrTraffic } from '../../loadBalancer/steering.ts'
 import { buildContentTrustOffCheck } from '../../ucp/trust.ts'
 import { parseMaxWaitSeconds, BOOTSTRAPPER_TIMEOUT_SECONDS, buildUpgradeCommand } from '../commands.ts'
 import { noSurroundingHops, type SurroundingHops, minorVersionOf } from '../../hops.ts'
-import { buildBlobLinksDoneCheck } from '../blobLinks.ts'
+import { buildMetadataMigrationDoneCheck } from '../blobLinks.ts'
 import { withDtrVersion } from '../upgradePath.ts'
 import {
   dtrMemberQuery,
@@ -71,7 +71,7 @@ function buildUpgradeStep(
     timeoutSeconds + 600 * count,
   )
   const followsUpgradeTo26 = hopNumber > 1 && minorVersionOf(from) === '2.6'
-  const metadataMigrated = buildBlobLinksDoneCheck(stepContext, contactReplica)
+  const metadataMigrated = buildMetadataMigrationDoneCheck(stepContext, contactReplica)
   const hopSuffix = hopCount === 1 ? '' : ` (hop ${hopNumber} of ${hopCount})`
   return {
     id: `dtr.upgrade@${contactReplica.host}:${version}`,
@@ -88,8 +88,8 @@ function buildUpgradeStep(
         is: { ok: true, fresh: true },
       })),
     ],
-    // Expect one DTR replica at a time to be down. Skip this quorum check below three replicas, where an outage is
-    // unavoidable.
+    // Declare that one DTR replica is down during the upgrade, so that the planner can check the quorum.
+    // With fewer than three replicas an outage is unavoidable, so declare nothing.
     during:
       count < 3
         ? []

@@ -20,10 +20,10 @@ import {
   prependCancelOfStuckJoin,
   buildJoinSwarmStep,
   SWARM_LISTEN_ADDRESS,
-  withoutUnavailableNodes,
-  buildNodeRequestFields,
+  dropUnavailableNodesIfSafe,
+  buildSwarmInitOrJoinRequestFields,
 } from './join.ts'
-import { buildDemoteToWorkerStep, mapNodesByHostname, buildPromoteWorkerStep } from './roles.ts'
+import { buildDemoteToWorkerStep, indexCurrentSwarmNodesByHostname, buildPromoteWorkerStep } from './roles.ts'
 
 const MANAGERS = 'Swarm managers'
 const WORKERS = 'Swarm workers'
@@ -31,10 +31,10 @@ const NODES = 'Swarm nodes'
 
 /** Builds the swarm in this order: first manager, other managers one by one, demotions, workers, settings. */
 export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
-  const swarm = topology.swarm && withoutUnavailableNodes(topology.swarm, facts)
+  const swarm = topology.swarm && dropUnavailableNodesIfSafe(topology.swarm, facts)
   if (!swarm) return []
   const primary = pickPrimaryManager(swarm, facts)
-  const nodes = mapNodesByHostname(swarm, facts)
+  const nodes = indexCurrentSwarmNodesByHostname(swarm, facts)
   const removalSteps = buildRemoveDeadNodeSteps({ topology, facts }, after)
   const afterRemovals = removalSteps.length > 0 ? removalSteps.slice(-1).map(step => step.id) : after
   const memberSteps = [buildInitSwarmStep(topology, swarm, primary, afterRemovals)]
@@ -55,7 +55,7 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
   const configureSteps = buildConfigureNodeSteps(swarm, primary, memberSteps, nodes)
   const rejoining = configureSteps.filter(({ host }) => !nodes.has(host))
   return [
-    ...markNodeSettingsLost(removalSteps, rejoining),
+    ...declareThatRemovalErasesNodeSettings(removalSteps, rejoining),
     ...memberSteps,
     ...configureSteps,
     ...autolockSteps,
@@ -64,8 +64,11 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     .map(step => markIfAlreadyMember(step, topology, swarm, primary, facts))
 }
 
-/** Records on the last removal step that the node's labels and availability are lost, so that the plan shows them being set again. */
-function markNodeSettingsLost(
+/**
+ * Removing a swarm node erases its labels and availability. This function declares that effect on the last removal step, so
+ * that the plan includes setting them again.
+ */
+function declareThatRemovalErasesNodeSettings(
   removalSteps: readonly Step[],
   configureSteps: readonly Step[],
 ): readonly Step[] {
@@ -92,7 +95,7 @@ function buildJoinStep(
   })
 }
 
-/** Uses the engine API because `docker swarm init` would print a join token. */
+/** Creates the swarm through the Docker Engine API, because `docker swarm init` would print the secret join token. */
 function buildInitSwarmStep(
   topology: Topology,
   spec: SwarmSpec,
@@ -102,7 +105,7 @@ function buildInitSwarmStep(
   const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: maskLength } = spec
   const body = {
     ListenAddr: SWARM_LISTEN_ADDRESS,
-    ...buildNodeRequestFields(topology, host),
+    ...buildSwarmInitOrJoinRequestFields(topology, host),
     ...(dataPathPort !== undefined && { DataPathPort: dataPathPort }),
     ...(defaultAddrPool && { DefaultAddrPool: defaultAddrPool }),
     // Docker rejects an address pool without a subnet size.
@@ -153,10 +156,11 @@ function buildConfigureNodeSteps(
   { nodes: settingsByHost = {} }: SwarmSpec,
   primaryManager: HostName,
   joinSteps: readonly Step[],
-  existingNodes: ReturnType<typeof mapNodesByHostname>,
+  existingNodes: ReturnType<typeof indexCurrentSwarmNodesByHostname>,
 ): readonly Step[] {
   return joinSteps.flatMap(joinStep => {
-    // Read the node's host from the step's goal, because the step itself may run on another host, as a demotion does.
+    // Find the node's host in the step's success checks. `joinStep.host` can be another host: a demotion runs on another
+    // manager.
     const host = joinStep.goal.find(({ fact }) => fact === 'docker.swarm')?.host
     if (host === undefined || !settingsByHost[host]) return []
     const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])

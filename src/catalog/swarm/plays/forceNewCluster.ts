@@ -43,8 +43,8 @@ export function buildForceNewClusterStep(
     section: SURVIVOR_SECTION,
     host,
     needs,
-    // Require only that the host is a manager. Its swarm state may be 'pending' if it was restarted alone. The script itself
-    // polls for a missing leader, because a single check could coincide with a leader election.
+    // Do not require an active swarm: a manager that was restarted alone stays 'pending'.
+    // The script checks repeatedly that there is no leader, because a single check could fall into a leader election.
     requires: [
       { fact: 'docker.swarm', host, is: { manager: true } },
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
@@ -110,13 +110,15 @@ export function buildRejoinManagerStep(
       buildRemoveDeadNodesOp(primary, host),
       buildJoinSwarmOp(topology, host, primary, 'manager'),
     ],
-    // The goal is first checked while Docker is still stopped on the rejoining host, so each check must work in that state.
+    // These success checks also run before the step, while Docker is still stopped on the host, so they must work without
+    // Docker.
     goal: [
       engineRunningCheck(topology.docker, host),
       buildNodeByNameCheck(primary, host, readyManager),
       ...healthChecks(host),
     ],
-    // When resuming after a timeout, a host that has joined but is slow to become healthy is not wiped again.
+    // If a run resumes after a timeout, do not wipe a manager again that has rejoined the swarm but is slow to become
+    // healthy.
     ...(ucp && { mayFollow: { checks: healthChecks(host), hosts: [host] } }),
     // A join can take five minutes, even after the engine has reported a timeout.
     withinSeconds: 900,

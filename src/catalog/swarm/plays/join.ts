@@ -20,7 +20,7 @@ type Role = 'manager' | 'worker'
  * Returns the cluster without its locked, failed or pending nodes. Returns undefined if a manager is in such a state and no
  * manager sees a leader, because the plan would then create a second swarm.
  */
-export function withoutUnavailableNodes<Spec extends ClusterSpec>(
+export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   cluster: Spec,
   facts: Facts,
 ): Spec | undefined {
@@ -38,7 +38,7 @@ export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
   return /^(ucp|swarm)\.join(Manager|Worker)$/.test(kind)
 }
 
-export function buildNodeRequestFields(
+export function buildSwarmInitOrJoinRequestFields(
   { hosts, ucp, swarm }: Topology,
   host: HostName,
 ): { readonly [field: string]: string } {
@@ -53,7 +53,7 @@ export function buildNodeRequestFields(
   }
 }
 
-/** Joins through the engine API, which keeps the join token out of process arguments. */
+/** Joins a host to the swarm through the Docker Engine API, which keeps the join token out of process arguments. */
 export function buildJoinSwarmOp(
   topology: Topology,
   host: HostName,
@@ -64,7 +64,7 @@ export function buildJoinSwarmOp(
   const isIpv6 = topology.hosts[primaryManager]?.address.includes(':') === true
   const body = buildJsonBody({
     ListenAddr: SWARM_LISTEN_ADDRESS,
-    ...buildNodeRequestFields(topology, host),
+    ...buildSwarmInitOrJoinRequestFields(topology, host),
     RemoteAddrs: [{ join: isIpv6 ? ['[', managerAddress, ']:2377'] : [managerAddress, ':2377'] }],
     JoinToken: buildJoinTokenRef(primaryManager, role),
   })
@@ -129,7 +129,7 @@ case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
   exec docker swarm leave --force ;;
 esac`
 
-/** Makes a join step cancel the host's timed-out join first, since the engine refuses a second join. */
+/** Adds a first command to a swarm join step that cancels the host's timed-out join, because Docker refuses a second join. */
 export function prependCancelOfStuckJoin(step: Step): Step {
   if (!isJoinStep(step)) return step
   const cancelJoinOp = execOp(['sh', '-c', CANCEL_JOIN_SCRIPT, 'runbook-docker-give-up-join'], 120)

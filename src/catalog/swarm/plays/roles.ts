@@ -10,8 +10,10 @@ import { buildHasQuorumCheck } from '../../docker/swarmFacts.ts'
 
 const SECTION = 'Swarm managers'
 
-/** Returns the swarm's nodes by hostname, without the stale entries of rebuilt hosts. */
-export function mapNodesByHostname(spec: ClusterSpec, facts: Facts): ReadonlyMap<HostName, Node> {
+export function indexCurrentSwarmNodesByHostname(
+  spec: ClusterSpec,
+  facts: Facts,
+): ReadonlyMap<HostName, Node> {
   const current = listSwarmNodes(spec, facts).filter(
     ({ hostname, id }) => !isNodeIdStaleForHost(facts, hostname, id),
   )

@@ -2,7 +2,7 @@ import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../docker/engine.ts'
-import { partitionImageSteps } from '../../images/ownImages.ts'
+import { groupImagePullStepIdsByHost } from '../../images/ownImages.ts'
 import { hasStuckJoin, getSwarmField } from '../../docker/preflight.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { StepPlanner } from '../../product.ts'
@@ -11,7 +11,7 @@ import {
   prependCancelOfStuckJoin,
   isJoinStep,
   buildJoinSwarmStep,
-  withoutUnavailableNodes,
+  dropUnavailableNodesIfSafe,
 } from '../../swarm/plays/join.ts'
 import { markIfAlreadyMember } from '../../swarm/returning.ts'
 import { buildReplaceCertificateSteps, isUcpInstalled } from './recertify.ts'
@@ -27,7 +27,7 @@ import {
   pickPrimaryManager,
   buildLicenseStoredCheck,
   buildUcpManagerChecks,
-  getRenewedLicenseExpiry,
+  getPlaybookLicenseExpiryIfLater,
   buildAdminSchedulingCheck,
   buildUcpWorkerChecks,
   buildUcpHealthyCheck,
@@ -53,9 +53,9 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
   const interleavedUpgrade = planInterleavedUpgrade(topology, observed)
   const facts = interleavedUpgrade?.facts ?? observed
   const primary = pickPrimaryManager(topology.ucp, facts)
-  const ucp = withoutUnavailableNodes(topology.ucp, facts)
+  const ucp = dropUnavailableNodesIfSafe(topology.ucp, facts)
   if (!ucp) return []
-  const imagePulls = partitionImageSteps(after, 'ucp')
+  const imagePulls = groupImagePullStepIdsByHost(after, 'ucp')
   const afterPrimaryImages = [...imagePulls.remainingIds, ...(imagePulls.ownPullsByHost.get(primary) ?? [])]
   const certificateHost = findManagerWithCertificate(ucp, facts) ?? primary
   const certificates =
@@ -73,13 +73,13 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
     isUpgrade || interleavedUpgrade
       ? buildDisableContentTrustSteps(ucp, primary, facts, afterPreparation)
       : []
-  // Skip these steps if Docker Engine, UCP and DTR are upgraded in turns, because that upgrade turns content trust off
-  // itself.
+  // An upgrade that alternates between Docker Engine, UCP and DTR turns UCP's content trust off itself, so do not do it
+  // twice.
   if (!interleavedUpgrade) steps.push(...trustSteps)
   const afterTrust = interleavedUpgrade ? afterPreparation : stepIdsOrElse(trustSteps, afterPreparation)
   const upgrades = buildUpgradeUcpSteps(topology, topology.ucp, facts, primary, afterTrust)
-  // Returns the image downloads that a host's join must wait for. None if an earlier node removal or upgrade has waited for
-  // them.
+  // Returns the image downloads that must finish before a host joins UCP. An earlier upgrade or node removal already waits
+  // for them.
   const imagePullsOf = (host: HostName): readonly StepId[] =>
     upgrades.length > 0 || removalSteps.length > 0 ? [] : (imagePulls.ownPullsByHost.get(host) ?? [])
   const installOrUpgrade =
@@ -182,7 +182,8 @@ function buildInstallUcpStep(
     requires: [
       engineRunningCheck(topology.docker, host),
       { fact: 'docker.swarm', host, is: { worker: false } },
-      // An interrupted run may have left a UCP installation running. Wait for it, since it may complete this step.
+      // An interrupted run may have left a UCP installation running. Wait until it ends, because it may make this step
+      // unnecessary.
       { fact: 'ucp.deploying', host, is: { atWork: false }, withinSeconds: 900 },
       { fact: 'ucp.node', host, is: null },
       // A container left by a failed run of UCP's installer blocks the install; the operator must look at it first.
@@ -190,7 +191,7 @@ function buildInstallUcpStep(
     ],
     goal: buildUcpManagerChecks(ucp, host, host),
     run: [...license, runInstallerOp(buildInstallCommand(topology, ucp, host))],
-    // UCP's agents are still starting when the installer exits.
+    // Allow ten minutes for UCP to become healthy, because its agents are still starting when the installer exits.
     withinSeconds: 600,
     takes: { p50Seconds: 60, p90Seconds: 300 },
   }
@@ -235,7 +236,7 @@ function buildEnsureLicenseStep(
   needs: readonly StepId[],
   facts: Facts,
 ): Step {
-  const renewedExpiry = getRenewedLicenseExpiry(ucp, facts, host)
+  const renewedExpiry = getPlaybookLicenseExpiryIfLater(ucp, facts, host)
   const expiry = renewedExpiry ?? lookUpAnswer(licenseQuery(host), facts)?.expires
   const upload = buildUploadLicenseCommand(ucp, { file: license.file, sha256: license.sha256 })
   return {
@@ -250,8 +251,8 @@ function buildEnsureLicenseStep(
     host,
     needs,
     requires: [buildUcpHealthyCheck(ucp, host)],
-    // The goal is the new licence's expiry date, if known. Checking only that a licence exists would also accept the old
-    // licence.
+    // Verify the upload by the new licence's expiry date, if known. Checking only that UCP has a licence would accept the
+    // old one too.
     goal: [
       expiry !== undefined
         ? { ...licenseQuery(host), is: { expires: expiry } }

@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
-import { buildBackInBalancerChecks, waitForPeers } from '../../docker/inService.ts'
+import { buildBackInLoadBalancerChecks, waitForPeers } from '../../docker/inService.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { buildUcpHealthyCheck } from '../cluster.ts'
@@ -35,8 +35,8 @@ export function findManagersWithOtherCa(ucp: UcpSpec, facts: Facts): readonly Ho
 }
 
 /**
- * Replaces UCP's certificate on one manager at a time. If the CA changes too and DTR is present, DTR's planner does
- * this instead, because DTR must be told to trust the new CA.
+ * Replaces UCP's certificate on one manager at a time. Returns no steps if the CA changes and the playbook has DTR:
+ * DTR's planner then replaces the certificates, because DTR must learn to trust the new CA.
  */
 export function buildReplaceCertificateSteps(
   topology: Topology,
@@ -66,17 +66,17 @@ export function buildReplaceCertificateStep(
   const drainOps = takeOutOfBalancers(topology, facts, host, ['ucp'])
   const enableOps = putBackIntoBalancers(topology, facts, host, ['ucp'])
   const renewed = [buildCertificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
-  // If the manager already serves the new certificate, ignore its load balancer state, so that being drained causes no
-  // restart.
+  // Check the load balancer only if the UCP certificate must be replaced. Otherwise a manager that is merely drained would
+  // be restarted.
   const isDone = renewed.every(check => checkHolds(check, facts))
-  const goal = [...renewed, ...(isDone ? [] : buildBackInBalancerChecks(topology, facts, host, ['ucp']))]
+  const goal = [...renewed, ...(isDone ? [] : buildBackInLoadBalancerChecks(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [
     ...drainOps,
     { exec: restartControllerCommand, timeoutSeconds: 120 },
     { await: [buildUcpHealthyCheck(ucp, host)], withinSeconds: 600 },
     ...enableOps,
   ]
-  const undo = buildCertificateUndo(ucp, facts, host, backupTag, restart)
+  const undo = buildRestoreOldCertificateChange(ucp, facts, host, backupTag, restart)
   return {
     ...stepDefaults,
     id: `ucp.recertify@${host}`,
@@ -101,7 +101,7 @@ export function buildReplaceCertificateStep(
 }
 
 /** Returns the rollback to UCP's previous certificate; undefined unless the manager was serving it at planning time. */
-function buildCertificateUndo(
+function buildRestoreOldCertificateChange(
   ucp: UcpSpec,
   facts: Facts,
   host: HostName,

@@ -65,8 +65,8 @@ export function buildDisableContentTrustSteps(
 }
 
 /**
- * Adds missing host names (SANs) to the certificates that UCP generates, one manager at a time. Managers that join in
- * this run are included, because UCP may give them only the names from the original installation.
+ * Adds missing host names (SANs) to the certificates that UCP generates, one manager at a time.
+ * This includes newly joined managers, whose certificates may have only the names given when UCP was installed.
  */
 export function buildAddCertificateNamesSteps(
   ucp: UcpSpec,

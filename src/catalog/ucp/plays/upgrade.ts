@@ -36,7 +36,6 @@ function listUcpVersions(ucp: UcpSpec, facts: Facts): readonly string[] {
     .sort(compareVersions)
 }
 
-/** Returns the upgrade path to the playbook's version, or undefined if UCP is not installed. */
 export function planUcpUpgradePath(ucp: UcpSpec, facts: Facts): UpgradePath | undefined {
   const versions = listUcpVersions(ucp, facts)
   const [from] = versions
@@ -221,8 +220,8 @@ function buildUpgradeToVersionStep(
       ]),
       ...workers.map(host => buildNodeByNameCheck(primaryManager, host, { state: 'ready' })),
     ],
-    // Expect UCP's databases to be down on one manager at a time. Skip this quorum check below three managers, where an
-    // outage is unavoidable.
+    // Declare that UCP's databases are down on one manager during the upgrade, so that the planner can check the quorum.
+    // With fewer than three managers an outage is unavoidable, so declare nothing.
     during: voterCount < 3 || lastManager === undefined ? [] : [buildDatabasesDownCheck(lastManager)],
     goal: [
       ...nodes.map(host => buildMinVersionCheck(host, version)),
