@@ -21,7 +21,7 @@ export const stepDescriber: StepDescriber = {
   playbookCommands: step =>
     isUserDefinedStep(step)
       ? listPlaybookStepCommands(step)
-      : listUserCommandsInBuiltInStep(step).map(command => ({ label: '$', command })),
+      : listSnapshotAndBalancerCommands(step).map(command => ({ label: '$', command })),
   factCommands: listFactCommands,
   goalLines: (step, facts, diffed) =>
     isUserDefinedStep(step) || KINDS_WITH_VISIBLE_GOAL.includes(step.kind)
@@ -34,7 +34,7 @@ function isUserDefinedStep({ kind }: Step): boolean {
 }
 
 /** Returns the user-written commands that a built-in step runs: those for snapshots and for an external load balancer. */
-function listUserCommandsInBuiltInStep({ kind, run }: Step): readonly Command[] {
+function listSnapshotAndBalancerCommands({ kind, run }: Step): readonly Command[] {
   const commands = run.flatMap(op => ('exec' in op ? [op.exec] : []))
   return SNAPSHOT_KINDS.includes(kind)
     ? commands.slice(0, 1)

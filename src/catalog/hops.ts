@@ -1,13 +1,13 @@
 import { compareVersions, parseVersionNumbers } from '../plan/version.ts'
 
-/** The sequence of versions that an upgrade passes, or the reason why none exists. */
+/** The versions that an upgrade installs in turn, or the reason why the upgrade is impossible. */
 export type UpgradePath =
   | { readonly kind: 'hops'; readonly versions: readonly string[] }
   | { readonly kind: 'downgrade' }
   /** The upgrade must pass through a minor version for which runbook knows no release to install. */
   | { readonly kind: 'no-station'; readonly line: string }
 
-/** Position within a multi-version upgrade: the number of upgrades before and after those being planned. */
+/** In an upgrade through several versions, the number of version changes that come before and after the ones in this plan. */
 export interface SurroundingHops {
   readonly before: number
   readonly after: number
@@ -19,7 +19,7 @@ export const noSurroundingHops: SurroundingHops = { before: 0, after: 0 }
 export interface ReleaseLines {
   readonly lines: readonly string[]
   readonly stations: { readonly [line: string]: string }
-  /** Prerequisites by minor version: upgrading to it needs at least release `least`, so older installations first upgrade to `stop`. */
+  /** For each minor version, the oldest release that can upgrade to it (`least`), and the release to install first if too old (`stop`). */
   readonly entries?: { readonly [line: string]: { readonly least: string; readonly stop: string } }
 }
 

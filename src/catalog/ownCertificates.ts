@@ -9,7 +9,7 @@ interface SuppliedCertificate {
   readonly path: readonly string[]
   readonly ca: string
   readonly cert: string
-  /** The private key; absent if its secret cannot be read on this machine. */
+  /** The certificate's private key; absent if runbook cannot read the secret that holds it. */
   readonly key?: string
   /** Host names and IP addresses that the certificate must be valid for. */
   readonly names: readonly string[]
@@ -86,7 +86,6 @@ function hostnameOf(url: string): string {
   }
 }
 
-/** Parses all certificates in a PEM text. Returns an error message if a certificate is damaged. */
 function parseCertificatesOrError(pem: string): readonly X509Certificate[] | string {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []
   const certificates: X509Certificate[] = []

@@ -2,7 +2,7 @@ import { isVersionAtLeast } from '../plan/version.ts'
 
 type PortPurposes = { readonly [port: number]: string }
 
-/** Ports that a newer UCP version added, on all nodes and on managers only. */
+/** The additional ports that UCP needs from version `from` on, split into ports of all nodes and ports of managers. */
 interface AddedPorts {
   readonly from: string
   readonly nodes: PortPurposes

@@ -13,7 +13,7 @@ export interface Context {
   readonly after: readonly StepId[]
 }
 
-/** A pure function that returns all steps of a procedure, including those already done. Those are skipped when the plan runs. */
+/** A pure function that plans all steps of a procedure. Steps that are already done are included, and skipped when the plan runs. */
 export type StepPlanner = (context: Context, args?: Json) => readonly Step[]
 
 export interface StatusRow {
@@ -72,7 +72,7 @@ export interface Product {
   readonly model: CommandModel
   /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
-  /** Lists the `onChange` handlers that a step selected with `--only` could trigger, but that are not selected themselves. */
+  /** Lists the `onChange` handlers that `--only` leaves out although a selected step could trigger them. */
   readonly listUnselectedHandlers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 

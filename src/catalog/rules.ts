@@ -35,14 +35,14 @@ const acceptPages: readonly RulePage[] = [
     code: 'RB0209',
     severity: 'error',
     title: 'This finding cannot be waived with `accept`',
-    why: "The playbook's `accept` list can only waive risks that you may choose to take. This finding reports a setup that cannot work at all, so it must be fixed.",
+    why: "The playbook's `accept` list can only waive risks that you may choose to take. The listed error reports a setup that cannot work at all, so it must be fixed.",
     fix: 'Delete the entry and fix what the finding says. `runbook explain CODE` says whether a finding can be accepted.',
   },
   {
     code: 'RB0210',
     severity: 'warning',
-    title: 'A finding listed under `accept` no longer occurs',
-    why: "The playbook's `accept` list waives a finding that no longer occurs. The unused entry would hide that finding if it came back later.",
+    title: 'A warning or error listed under `accept` in the playbook no longer occurs',
+    why: "The playbook's `accept` list waives a warning or error that no longer occurs. The unused entry would hide that problem if it came back later.",
     fix: 'Delete the entry.',
   },
 ]
@@ -74,7 +74,7 @@ export const rulePages: readonly RulePage[] = [
   ...new Map([...productPages.flat(), ...acceptPages].map(page => [page.code, page])).values(),
 ].sort((a, b) => (a.code < b.code ? -1 : 1))
 
-/** Help pages of the findings that depend on the state of the hosts, and so cannot be predicted by offline validation. */
+/** Help pages of the errors and warnings that depend on the state of the hosts, which offline validation cannot predict. */
 const hostFindingPages = [
   certificateRulePages,
   osFindingPages,

@@ -15,7 +15,7 @@ export const supportLines: { readonly [product in SupportedProduct]: readonly Su
 }
 
 export interface SupportEnd extends SupportLine {
-  /** If this release line has no published end of support: the next newer line that has one. Support ends no later than that. */
+  /** Set if this release has no published end of support: the next newer release that has such a date, as an upper limit. */
   readonly later?: Required<SupportLine>
 }
 
@@ -25,7 +25,7 @@ export function findEndOfSupport(
   version: string,
   overrides: readonly SupportOverride[] = [],
 ): SupportEnd {
-  const lines = listSupportLines(product, overrides)
+  const lines = listReleaseLinesWithSupportDates(product, overrides)
   const releaseLine = lines.find(({ line }) => coversVersion(line, version)) ?? {
     line: minorVersionOf(version),
   }
@@ -37,14 +37,14 @@ export function findEndOfSupport(
   return nextDatedLine ? { ...releaseLine, later: nextDatedLine } : releaseLine
 }
 
-/** Lists the later release lines that are still supported after `day` ('YYYY-MM-DD'), oldest first. */
+/** Lists the product's newer release series (such as '3.7') that are still supported after `day` ('YYYY-MM-DD'), oldest first. */
 export function listLinesSupportedAfter(
   product: SupportedProduct,
   version: string,
   day: string,
   overrides: readonly SupportOverride[] = [],
 ): readonly string[] {
-  return listSupportLines(product, overrides)
+  return listReleaseLinesWithSupportDates(product, overrides)
     .filter(({ line }) => compareVersions(line, version) > 0)
     .filter(({ line }) => {
       const { ends, later } = findEndOfSupport(product, line, overrides)
@@ -54,7 +54,7 @@ export function listLinesSupportedAfter(
     .map(({ line }) => line)
 }
 
-function listSupportLines(
+function listReleaseLinesWithSupportDates(
   product: SupportedProduct,
   overrides: readonly SupportOverride[],
 ): readonly SupportLine[] {
@@ -73,7 +73,7 @@ export const supportPages: readonly RulePage[] = [
     code: 'RB0818',
     severity: 'warning',
     title: 'Vendor support for an installed version has ended or ends soon',
-    why: 'After the end of support, the vendor publishes no more fixes for this version, not even security fixes. `runbook status` shows a note 180 days before that date, and a warning 30 days before. Its exit code is not affected.',
+    why: 'After the end of support, the vendor publishes no more fixes for this version, not even security fixes. `runbook status` shows a note 180 days before that date, and a warning 30 days before. Neither affects the exit code of the command.',
     fix: 'Write a later version into the playbook; `runbook plan` shows the upgrade. If the vendor has moved the date, write it under `support`. docs/reference/support.md has all dates with their sources.',
     acceptable: true,
   },

@@ -37,9 +37,9 @@ export function draftBalancerSection(
     return undefined
   }
   const fronts = texts.map(text => ({
-    ucp: parseFrontend(text, 'ucp_https'),
-    dtr: parseFrontend(text, 'dtr_https'),
-    registry: parseFrontend(text, 'registry'),
+    ucp: parseHaproxyFrontend(text, 'ucp_https'),
+    dtr: parseHaproxyFrontend(text, 'dtr_https'),
+    registry: parseHaproxyFrontend(text, 'registry'),
   }))
   const [first] = fronts
   if (first === undefined) return undefined
@@ -62,7 +62,7 @@ export function draftBalancerSection(
 }
 
 /** Returns a pool's servers and their addresses, from the first load balancer that has the pool. */
-export function readPoolServers(
+export function readHaproxyPoolServerAddresses(
   balancerHosts: readonly HostName[],
   pool: string,
   facts: Facts,
@@ -77,7 +77,6 @@ export function readPoolServers(
   return {}
 }
 
-/** Reads the virtual IP address from a keepalived configuration written by runbook. */
 function parseVirtualAddress(keepalivedConfigs: readonly string[]): ManagedBalancer['address'] {
   const config = keepalivedConfigs.find(text => text.startsWith(GENERATED_CONFIG_HEADER)) ?? ''
   const ip = /virtual_ipaddress \{\s+(\S+)/.exec(config)?.[1]
@@ -87,8 +86,7 @@ function parseVirtualAddress(keepalivedConfigs: readonly string[]): ManagedBalan
   return isDefaultRouterId ? ip : { ip, routerId }
 }
 
-/** Reads a pool's bind address, port and health-check host name from a configuration written by runbook. */
-function parseFrontend(haproxyConfig: string, pool: string): FrontendSpec | undefined {
+function parseHaproxyFrontend(haproxyConfig: string, pool: string): FrontendSpec | undefined {
   // The suffix `_in` is optional, because older versions of runbook gave an HAProxy frontend the same name as its backend.
   const frontendBind = new RegExp(`^frontend ${pool}(?:_in)?\\n\\s+bind (\\S+):(\\d+)$`, 'm')
   const healthCheckHost = new RegExp(`^backend ${pool}\\n(?:.*\\n)*?.*Host:\\\\ ([^\\s\\\\]+)`, 'm')

@@ -39,7 +39,7 @@ export interface DiscoveredCluster {
   readonly head: readonly string[]
 }
 
-/** Drafts a playbook for the discovered cluster. Every guessed or missing value gets a remark. */
+/** Drafts a playbook for the discovered cluster. Every guessed or missing value gets a YAML comment. */
 export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   const { nodes, facts, unreachable, admin } = cluster
   const { remarks, todo, note } = createPlaybookCommentCollector()

@@ -10,7 +10,7 @@ function findManagerWithQuorum(hosts: readonly HostName[], facts: Facts): HostNa
   return hosts.find(host => lookUpAnswer(swarmQuery(host), facts)?.quorum === true)
 }
 
-/** Returns the queries for the settings and node labels of a swarm without UCP; none if any node runs UCP. */
+/** Returns the queries for the settings and node labels of a swarm without UCP. Empty if any node runs UCP. */
 export function listQueriesForSwarmWithoutUcp(hosts: readonly HostName[], facts: Facts): readonly FactRef[] {
   const manager = findManagerWithQuorum(hosts, facts)
   if (manager === undefined || hosts.some(host => lookUpAnswer(ucpNodeQuery(host), facts))) return []

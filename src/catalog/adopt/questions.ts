@@ -61,7 +61,7 @@ export function findControllerPort(hosts: readonly HostName[], facts: Facts): nu
   return ports.find(port => port) ?? undefined
 }
 
-/** Returns the queries for the names in UCP's certificate. With `admin`, also those for the Kubernetes pod range and DTR's settings. */
+/** Returns queries for the names in UCP's certificate and, given an admin login, for the Kubernetes pod range and DTR's settings. */
 export function listProductQueries(
   hosts: readonly HostName[],
   facts: Facts,

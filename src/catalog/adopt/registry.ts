@@ -7,7 +7,7 @@ import { getProperty, objectOrEmpty, stringOrEmpty } from '../os/text.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { registrySettingsQuery, type RegistrySettings } from '../registry/settings.ts'
 import { mountFact } from '../../steps/kinds/mount.ts'
-import { draftBalancerSection, readPoolServers } from './balancer.ts'
+import { draftBalancerSection, readHaproxyPoolServerAddresses } from './balancer.ts'
 import { draftStorageSection } from './storage.ts'
 import { type AddPlaybookComment, createPlaybookCommentCollector } from './remarks.ts'
 
@@ -46,7 +46,7 @@ export function draftRegistryPlaybook(discovered: DiscoveredRegistry): Draft {
   addNote(['name'], discovered.nameFrom)
   const balancerHosts = Object.keys(balancers)
   const loadBalancer = draftBalancerSection(balancerHosts, facts, addTodo)
-  const servers = Object.entries(readPoolServers(balancerHosts, 'registry', facts))
+  const servers = Object.entries(readHaproxyPoolServerAddresses(balancerHosts, 'registry', facts))
   const ownHostname = lookUpAnswer(machineQuery(address), facts)?.hostname ?? address
   const members = servers.some(([, hostAddress]) => hostAddress === address)
     ? servers

@@ -29,7 +29,7 @@ export const backupRequiredPages: readonly RulePage[] = [
   ...lossPages,
 ]
 
-/** Steps that the general "backup required" check skips, because the upgrade rules of UCP and DTR demand a backup themselves. */
+/** The upgrade steps of UCP and DTR. They have their own check for a recent backup, so the general check skips them. */
 const UPGRADE_KINDS = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
@@ -48,11 +48,11 @@ export function describeNewestBackup(
   return {
     is: freshness.is,
     isFresh: freshness.is === 'fresh',
-    summary: formatFreshness(freshness, topology.backup.maxAgeSeconds, hostRole),
+    summary: describeBackupAge(freshness, topology.backup.maxAgeSeconds, hostRole),
   }
 }
 
-function formatFreshness(freshness: BackupFreshness, maxAgeSeconds: number, hostRole: string): string {
+function describeBackupAge(freshness: BackupFreshness, maxAgeSeconds: number, hostRole: string): string {
   const hours = (seconds: number): string => `${(seconds / 3600).toFixed(1)} h old`
   switch (freshness.is) {
     case 'fresh':

@@ -18,7 +18,7 @@ import { type CreateBackupArgs, buildBackupSteps } from './plays/create.ts'
 import { archiveFileName } from './set.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
 
-/** Products whose quorum must be checked, because a backup briefly stops Docker on one swarm manager. */
+/** The products whose quorum is checked before a backup, because the backup briefly stops Docker on one swarm manager. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr']
 
 /** Adapts the product plugins (Docker, UCP, DTR…) for `runbook backup create`: they install nothing, but still check their quorums. */
@@ -69,7 +69,7 @@ function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
 
 const createFinding = createFindingFactory(restorePages)
 
-/** Reports that no swarm exists to back up, but only if every manager confirms that. */
+/** Reports that there is nothing to back up if every manager says that it belongs to no swarm. */
 function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] {
   const managers = getClusterSpec(topology)?.managers ?? []
   if (managers.length === 0 || !managers.every(host => getSwarmField(facts, host, 'state') === 'inactive'))

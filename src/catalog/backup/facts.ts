@@ -65,7 +65,7 @@ export type BackupRecord = {
   readonly versions?: { readonly [product: string]: string }
   /** The id of the swarm that was backed up. */
   readonly swarm?: string
-  /** The manager and the DTR replica that were archived. A restore needs both in the playbook. */
+  /** The swarm manager and the DTR replica that were backed up. The playbook must still list both to restore the backup. */
   readonly manager?: string
   readonly replica?: string
 }
@@ -92,7 +92,7 @@ export const backupSetsFact: Fact<readonly BackupRecord[]> = {
   },
 }
 
-/** Lists the names of all backups ever started. Marked `volatile`, so that a new backup does not invalidate a saved plan. */
+/** Queries the names of all backups ever started. The answer is left out of a plan's checksum, so new backups keep saved plans valid. */
 export const backupNamesFact: Fact<readonly string[]> = {
   name: 'backup.names',
   about: 'The names of all backup sets that were ever begun from here, sorted: a new set takes another.',

@@ -78,7 +78,7 @@ function findOutdatedVersion(
   return undefined
 }
 
-/** Returns the archived manager or replica, such as 'manager m1', if it has left both the playbook and the cluster. */
+/** Names the backed-up swarm manager or DTR replica, such as 'manager m1', if it has since left both the playbook and the cluster. */
 function findDepartedMember(
   topology: Topology,
   facts: Facts,

@@ -17,10 +17,10 @@ import { listSwarmIds } from './freshness.ts'
 import { storedImagesQuery } from './plays/openImages.ts'
 import type { BackupSet } from './set.ts'
 
-/** A component (swarm, UCP, DTR or images) that is missing on the hosts. Only a backup shows that it was ever installed. */
+/** A component (swarm, UCP, DTR or images) that is missing on the hosts and may have to be restored from a backup. */
 export interface Loss {
   readonly recipe: RecipeName
-  /** The diagnostic code to report. RB1122 (storage was wiped, but has new images since) is a warning; the others are errors. */
+  /** The error code to report for the lost component. RB1122 (new images were pushed to a wiped storage) is only a warning. */
   readonly code: 'RB0806' | 'RB1120' | 'RB1122'
   /** What is missing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
@@ -40,8 +40,8 @@ export function findLostComponents(
   excludedHosts: readonly HostName[],
 ): readonly Loss[] {
   return [
-    findSwarmLoss(topology, planWithFacts, excludedHosts),
-    findUcpLoss(topology, planWithFacts),
+    findLostSwarmToRestore(topology, planWithFacts, excludedHosts),
+    findLostUcpToRestore(topology, planWithFacts),
     findDtrLoss(topology, planWithFacts),
     findImageLoss(topology, planWithFacts),
   ].filter(loss => loss !== undefined)
@@ -49,7 +49,7 @@ export function findLostComponents(
 
 /** Returns the extra host queries needed to detect that the registry's images were lost. Empty if the registry is healthy. */
 export function listLossQueries(topology: Topology, planWithFacts: PlanWithFacts): readonly FactRef[] {
-  const registry = findRegistryMissingTestImages(topology, planWithFacts)
+  const registry = findPossiblyWipedRegistry(topology, planWithFacts)
   return registry?.hosts.flatMap(host => storedImagesQuery(topology, '', host) ?? []) ?? []
 }
 
@@ -59,7 +59,7 @@ function wouldRunStepOfKind({ plan, facts }: PlanWithFacts, kindPattern: RegExp)
   return stepsToRun.some(step => kindPattern.test(step.kind))
 }
 
-function findSwarmLoss(
+function findLostSwarmToRestore(
   topology: Topology,
   planWithFacts: PlanWithFacts,
   excludedHosts: readonly HostName[],
@@ -78,7 +78,7 @@ function findSwarmLoss(
 }
 
 /** Detects a restored swarm without UCP, as left by a restore that stopped after its first step. */
-function findUcpLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
+function findLostUcpToRestore(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
   const { facts } = planWithFacts
   const swarmIds = listSwarmIds(topology, facts)
   const isGone =
@@ -117,8 +117,8 @@ function findDtrLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | u
   }
 }
 
-/** Returns the registry's settings if its storage may be lost: no host finds runbook's test image, and the plan would change it or back it up. */
-function findRegistryMissingTestImages(
+/** Returns the registry if the plan would change it or back it up although runbook's test images have vanished from its storage. */
+function findPossiblyWipedRegistry(
   topology: Topology,
   planWithFacts: PlanWithFacts,
 ): RegistrySpec | undefined {
@@ -131,7 +131,7 @@ function findRegistryMissingTestImages(
 }
 
 function findImageLoss(topology: Topology, planWithFacts: PlanWithFacts): Loss | undefined {
-  const registry = findRegistryMissingTestImages(topology, planWithFacts)
+  const registry = findPossiblyWipedRegistry(topology, planWithFacts)
   const storage = registry && classifyStorage(topology, registry, planWithFacts)
   if (storage === undefined) return undefined
   return {

@@ -7,13 +7,13 @@ export const lossPages: readonly RulePage[] = [
     severity: 'error',
     title: 'The cluster or its images are lost, but can be restored from a backup',
     acceptable: true,
-    why: 'The cluster or its images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That cluster would block a later restore, and its backups would replace the good ones.',
+    why: 'The cluster or its registry images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That cluster would block a later restore, and its backups would replace the good ones.',
     fix: 'Run the `runbook restore` command that the finding names. If the images are only not mounted, mount them first. To start empty, accept the finding with the reason, and delete that entry after the install: it would hide the next loss.',
   },
   {
     code: 'RB1121',
     severity: 'error',
-    title: 'Nothing is installed, and the backup store cannot be read',
+    title: 'The hosts are empty, and runbook cannot read the backup store to look for a backup',
     acceptable: true,
     why: 'The hosts are empty, which means either a first installation or the loss of the whole cluster. runbook tells the two apart by looking for backups, but it could not read the backup store.',
     fix: 'Make the store readable from this machine; `runbook backup list FILE` tries it. For a first install, accept the finding with the reason, and delete that entry afterwards.',
@@ -37,7 +37,7 @@ export function warnOfWipedStorage({ code, symptom }: Loss, set: string): Findin
   }
 }
 
-/** Builds the error that tells the user to restore a backup instead of reinstalling. `mismatches` must first be fixed in the playbook. */
+/** Builds the error that tells the user to restore a backup instead of reinstalling, after fixing any `mismatches` in the playbook. */
 export function reportRestorableBackup(
   { code, symptom, part }: Loss,
   set: { readonly name: string; readonly keptAt?: string },

@@ -20,7 +20,7 @@ import {
   buildSwarmArchive,
   buildUcpArchive,
   writeConfigArchive,
-  writePrivateFile,
+  simulateFileWrite,
 } from './modelArchives.ts'
 import { simulateRemovingStaleUcpState, simulateSwarmRestore, simulateUcpRestore } from './modelRestore.ts'
 import { simulateRegistryBackupScript } from './modelOpen.ts'
@@ -46,7 +46,7 @@ function simulateFileScript(
   const files = simulation.hosts[host]?.files ?? {}
   switch (scriptName) {
     case 'runbook-backup-part': {
-      // On a real host the "restored" marker file is a symbolic link into a DTR volume, so ignore it once that volume is gone.
+      // The file that marks the images as restored links into a DTR volume, so treat the file as missing once that volume is gone.
       const { content: volume = '' } = files[`${folder}/${file}.kept`] ?? {}
       if (volume !== '' && !readEngineState(simulation, host).volumes[volume]?.files[folder])
         return exit(0, 'end=1\n')
@@ -80,7 +80,7 @@ function simulateFileScript(
     case 'runbook-restore-room':
       return exit(0)
     case 'runbook-restore-wanted':
-      return writePrivateFile(simulation, host, `${folder}/images.wanted.kept`, '')
+      return simulateFileWrite(simulation, host, `${folder}/images.wanted.kept`, '')
   }
   return undefined
 }
@@ -108,7 +108,7 @@ function simulateDockerScript(
       const archive = packTextTar({
         'docker/registry/v2/tags': JSON.stringify(getSimulatedDtr(simulation)?.tags ?? {}),
       })
-      return writePrivateFile(simulation, host, `${folder}/images.tar`, archive)
+      return simulateFileWrite(simulation, host, `${folder}/images.tar`, archive)
     }
     case 'runbook-restore-swarm':
       return simulateSwarmRestore(folder, subject, host, simulation)
@@ -121,21 +121,26 @@ function simulateDockerScript(
       if (!unpackTextTar(files[`${folder}/images.tar`]?.content ?? ''))
         return exit(2, '', 'tar: not a tar archive\n')
       Reflect.deleteProperty(files, `${folder}/images.tar`)
-      return markImagesRestored(folder, subject, simulation, host)
+      return markDtrImagesRestored(folder, subject, simulation, host)
     }
     case 'runbook-restore-mark':
       Reflect.deleteProperty(files, `${folder}/images.wanted.kept`)
-      return markImagesRestored(folder, subject, simulation, host)
+      return markDtrImagesRestored(folder, subject, simulation, host)
   }
   return undefined
 }
 
 /** Writes the "images restored" marker into a volume of the simulated DTR replica, so that it vanishes with the replica. */
-function markImagesRestored(folder: string, replicaId: string, simulation: Simulation, host: string): Exit {
+function markDtrImagesRestored(
+  folder: string,
+  replicaId: string,
+  simulation: Simulation,
+  host: string,
+): Exit {
   const volumes = Object.entries(ensureEngineState(simulation, host).volumes)
   const [volumeName = '', replicaVolume] = volumes.find(([name]) => name.endsWith(`-${replicaId}`)) ?? []
   if (replicaVolume) replicaVolume.files[folder] = 'restored'
-  return writePrivateFile(simulation, host, `${folder}/images.restored.kept`, volumeName)
+  return simulateFileWrite(simulation, host, `${folder}/images.restored.kept`, volumeName)
 }
 
 function simulateListBackupSets(folder: string, simulation: Simulation, host: string): Exit {
@@ -172,7 +177,7 @@ function simulateSwarmBackup(folder: string, host: string, simulation: Simulatio
     finish(laterSimulation) {
       const stoppedService = getOsState(laterSimulation, host).services['docker']
       if (stoppedService) stoppedService.active = true
-      return writePrivateFile(laterSimulation, host, `${folder}/swarm.tar`, archive)
+      return simulateFileWrite(laterSimulation, host, `${folder}/swarm.tar`, archive)
     },
   }
 }
@@ -202,7 +207,7 @@ function simulateUcpApiBackup(
     finish: laterSimulation => {
       const ucp = getSimulatedUcp(laterSimulation)
       if (ucp) ucp.backedUpMs = laterSimulation.clockMs
-      return writePrivateFile(laterSimulation, host, `${folder}/ucp.tar`, buildUcpArchive(laterSimulation))
+      return simulateFileWrite(laterSimulation, host, `${folder}/ucp.tar`, buildUcpArchive(laterSimulation))
     },
   }
 }
@@ -235,6 +240,6 @@ function simulateStreamedBackup(
   }
   return {
     tookMs: 60_000,
-    finish: laterSimulation => writePrivateFile(laterSimulation, host, `${folder}/${file}`, archive),
+    finish: laterSimulation => simulateFileWrite(laterSimulation, host, `${folder}/${file}`, archive),
   }
 }

@@ -37,7 +37,7 @@ export function buildSwarmArchive(simulation: Simulation, host: string): string 
     'swarm/docker-state.json': '{"LocalAddr":""}',
     'swarm/state.json': JSON.stringify([{ addr: `${state.address}:2377` }]),
     'swarm/certificates/swarm-node.crt': 'certificate\n',
-    'swarm/raft/snap-v3-encrypted/1.snap': toAsciiJsonWithoutTimes(state),
+    'swarm/raft/snap-v3-encrypted/1.snap': toAsciiJsonWithoutMillisecondFields(state),
     'swarm/raft/wal-v3-encrypted/0.wal': 'wal\n',
   })
 }
@@ -57,10 +57,10 @@ export function buildUcpArchive(simulation: Simulation): string {
   )
   return packTextTar({
     ...Object.fromEntries(containers.map(name => [`./ucp-${name}.json`, '{}'])),
-    './ucp-backup/1/etcd.backup.db': toAsciiJsonWithoutTimes(ucp ?? {}),
+    './ucp-backup/1/etcd.backup.db': toAsciiJsonWithoutMillisecondFields(ucp ?? {}),
     './ucp-backup/1/auth-store.tar.gz': 'auth\n',
     ...Object.fromEntries([...caFiles, ...serverFiles].map(name => [`./${name}`, 'pem\n'])),
-    // Add a key and filler files, since the manuals of UCP 3.1 and earlier say that a valid backup has this key and over 100 files.
+    // According to the manuals of UCP 3.1 and earlier, a valid backup has key.pem and over 100 files, so add that key and filler files.
     ...(/^3\.[01]\./.test(ucp?.version ?? '') && {
       './ucp-node-certs/key.pem': 'pem\n',
       ...Object.fromEntries(Array.from({ length: 90 }, (_, i) => [`./ucp-kv/${String(i)}`, ''])),
@@ -91,19 +91,19 @@ export function buildDtrArchive(
   const state: DtrState = { version, externalHost, repositories, tags, storage, ca }
   const root = `dtr-backup-v${version}-online/rethink`
   return packTextTar({
-    [`${root}/properties/0`]: toAsciiJsonWithoutTimes(state),
+    [`${root}/properties/0`]: toAsciiJsonWithoutMillisecondFields(state),
     ...Object.fromEntries(repositories.map((name, i) => [`${root}/repositories/${String(i)}`, name])),
   })
 }
 
 /** Serializes to ASCII-only JSON without timestamps, so that equal runs produce equal archives. */
-function toAsciiJsonWithoutTimes(value: unknown): string {
+function toAsciiJsonWithoutMillisecondFields(value: unknown): string {
   const json = JSON.stringify(value, (key, member: unknown) => (key.endsWith('Ms') ? undefined : member))
   const nonAscii = /[^ -~]/g
   return json.replaceAll(nonAscii, char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
-export function writePrivateFile(simulation: Simulation, host: string, path: string, content: string): Exit {
+export function simulateFileWrite(simulation: Simulation, host: string, path: string, content: string): Exit {
   const files = simulation.hosts[host]?.files ?? {}
   files[path] = { content, mode: '0600' }
   return exit(0)
@@ -121,7 +121,7 @@ export function writeConfigArchive(
   Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
   const entries = Object.entries({ 'playbook.yml': playbook, ...otherFiles })
   const asciiEntries = entries.map(([name, text]) => [name, text.replaceAll(/[^\n -~]/g, '?')] as const)
-  return writePrivateFile(
+  return simulateFileWrite(
     simulation,
     host,
     `${folder}/papers.tar`,

@@ -4,7 +4,7 @@ import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { resolveFolderStore } from '../registry/state.ts'
 import { setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
-import { writeConfigArchive, writePrivateFile } from './modelArchives.ts'
+import { writeConfigArchive, simulateFileWrite } from './modelArchives.ts'
 import { packTextTar, unpackTextTar } from './textTar.ts'
 
 /** Returns the files of a simulated storage that represent users' images. Each such file contains just a digest. */
@@ -12,7 +12,7 @@ function filterImageFiles(files: { readonly [name: string]: string }): { readonl
   return Object.fromEntries(Object.entries(files).filter(([, content]) => content.startsWith('sha256:')))
 }
 
-/** Simulates the backup and restore scripts of the open registry. Returns undefined for other scripts. */
+/** Simulates the backup and restore scripts of the open-source registry. Returns undefined for other scripts. */
 export function simulateRegistryBackupScript(
   scriptName: string,
   args: readonly string[],
@@ -34,7 +34,7 @@ export function simulateRegistryBackupScript(
     const archive = packTextTar({ state: JSON.stringify(images) })
     return {
       tookMs: 1000 * (30 + Number(waitSeconds)),
-      finish: laterSimulation => writePrivateFile(laterSimulation, host, `${folder}/images.tar`, archive),
+      finish: laterSimulation => simulateFileWrite(laterSimulation, host, `${folder}/images.tar`, archive),
     }
   }
   if (scriptName === 'runbook-backup-stored') {

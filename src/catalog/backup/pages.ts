@@ -15,7 +15,7 @@ export const backupPages: readonly RulePage[] = [
     code: 'RB0521',
     title: 'Images stored in an object storage bucket cannot be copied into a backup',
     severity: 'error',
-    why: "runbook backs up images by copying them from a host's disk, which is impossible for images in a bucket. They are protected only by the bucket itself, or by a snapshot that you make.",
+    why: "runbook backs up images by copying them from a host's disk, which is impossible for images in a bucket. Such images are protected only by the bucket itself, or by a snapshot that you make.",
     fix: 'Write backup.images with `snapshot` or `elsewhere`.',
   },
   {
@@ -67,7 +67,7 @@ export const restorePages: readonly RulePage[] = [
   },
   {
     code: 'RB0532',
-    title: 'The backup was made for a different host, IP address or DTR replica id than the playbook names',
+    title: "The backup's host, IP address or DTR replica id does not match the playbook",
     severity: 'error',
     why: 'A swarm backup can only be restored on a manager with the same IP address. A DTR backup can only be restored with the same replica id, because the id is part of the volume names.',
     fix: 'In the playbook, use the host name, address and replica id from the time of the backup.',
@@ -107,12 +107,12 @@ export const restorePages: readonly RulePage[] = [
     code: 'RB0537',
     title: 'There is nothing to back up',
     severity: 'error',
-    why: "The backup would be empty: none of the playbook's managers is in a swarm, or the open registry is not installed on any host.",
+    why: "The backup would be empty: none of the playbook's managers is in a swarm, or the open-source registry is not installed on any host.",
     fix: 'If the cluster was never made, `runbook apply FILE` makes it. If it was lost, `runbook restore FILE` brings it back.',
   },
   {
     code: 'RB0538',
-    title: 'The DTR replica for the backup does not work',
+    title: 'The DTR replica chosen for the backup is not working',
     severity: 'error',
     why: "DTR's metadata is read through one replica: the one in `backup.replica`, or else a healthy one. That replica is stopped or has no working database, so the backup could not complete.",
     fix: 'Repair DTR as `runbook status FILE` advises, then make a new backup.',

@@ -55,7 +55,7 @@ export function createBackupContext(
     }
   }
   const manager = pickPrimaryManager(cluster, facts)
-  const swarmHost = spec.swarmHost ?? pickNonLeaderManager(cluster, manager, facts)
+  const swarmHost = spec.swarmHost ?? pickManagerPreferringNonLeader(cluster, manager, facts)
   const dtrSource = pickDtrReplicaForBackup(topology, facts)
   const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
@@ -116,21 +116,24 @@ function buildRegistryOnlyBackupSet(name: string, topology: Topology, registry: 
   }
 }
 
-/** Returns the swarm's settings without the managers that have not joined or been promoted yet. */
 function getClusterSpecWithJoinedManagersOnly(topology: Topology, facts: Facts): ClusterSpec | undefined {
   const cluster = getClusterSpec(topology)
-  const listed = cluster ? listSwarmNodes(cluster, facts).map(({ hostname }) => hostname) : []
+  const swarmHostnames = cluster ? listSwarmNodes(cluster, facts).map(({ hostname }) => hostname) : []
   const managers = (cluster?.managers ?? []).filter(
     host =>
       getSwarmField(facts, host, 'state') !== 'inactive' &&
       getSwarmField(facts, host, 'worker') !== true &&
-      (listed.length === 0 || listed.includes(host)),
+      (swarmHostnames.length === 0 || swarmHostnames.includes(host)),
   )
   return cluster && managers.length > 0 ? { ...cluster, managers } : cluster
 }
 
 /** Picks a manager that is not the leader, as the Docker manual advises, unless only one manager exists. */
-function pickNonLeaderManager({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
+function pickManagerPreferringNonLeader(
+  { managers }: ClusterSpec,
+  manager: HostName,
+  facts: Facts,
+): HostName {
   const nodes = lookUpAnswer(swarmNodesQuery(manager), facts) ?? []
   const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
   return (

@@ -102,7 +102,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
     if (state === undefined) {
       // Skip the host that is being restored, because the restore script checks its swarm state before changing anything.
       if (survivors.length === 0 && host !== set.swarm.host)
-        findings.push(...checkManagerWithUnknownSwarm(topology, host, facts))
+        findings.push(...reportUnresponsiveManager(topology, host, facts))
     } else if (state !== 'inactive') {
       const message = `${host} is in a swarm (${state}), so a restore would create a second swarm`
       const help =
@@ -119,7 +119,7 @@ function checkRunningCluster(topology: Topology, set: BackupSet, facts: Facts): 
 }
 
 /** Reports a manager whose Docker Engine is not answering and might still be in the old swarm. Skips unreachable and lost hosts. */
-function checkManagerWithUnknownSwarm(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
+function reportUnresponsiveManager(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
   if (!lookUpAnswer(machineQuery(host), facts)) return []
   const isStopped = lookUpAnswer(engineQuery(topology, host), facts)?.running === false
   const dataFolder = lookUpAnswer(stoppedEngineQuery(host), facts)

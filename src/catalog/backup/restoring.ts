@@ -10,7 +10,7 @@ import { diagnoseRegistry } from '../dtr/verdict.ts'
 import { products } from '../index.ts'
 import type { Context, StepPlanner, Product } from '../product.ts'
 import { getClusterSpec } from '../swarm/clusterSpec.ts'
-import { listImageRestoreQueries, checkRegistryRestore, withImageRestore } from './plays/openImages.ts'
+import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './plays/openImages.ts'
 import { checkSwarmRestore, createFinding, listRestoreQueries } from './restoreFindings.ts'
 import { checkRestoreStorage } from './restoreStorage.ts'
 import {
@@ -38,7 +38,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
         ...withPlanner(replaceSteps(source, converge, replaceClusterInstall)),
         findings: (topology, facts) =>
           product
-            .findings(putBackupHostsFirst(topology, source), facts)
+            .findings(putBackedUpManagerAndReplicaFirst(topology, source), facts)
             .filter(finding => !isClusterFindingResolvedByRestore(finding, source, facts)),
       }
     if (product.name === 'dtr')
@@ -50,7 +50,7 @@ export function productsForRestore(source: RestoreSource): readonly Product[] {
             .filter(finding => !isDtrFindingResolvedByRestore(finding, source, facts)),
       }
     if (product.name === 'registry' && source.set.registry)
-      return { ...product, plays: { converge: withImageRestore(source, converge) } }
+      return { ...product, plays: { converge: withImageRestoreStep(source, converge) } }
     if (product.name === 'acceptance') return withPlanner(markStepsAsPossiblyDoneByRestore(source, converge))
     if (product.name !== 'backup') return product
     return {
@@ -77,7 +77,7 @@ function isClusterFindingResolvedByRestore({ code, host }: Finding, source: Rest
   // RB0829 (the Kubernetes pod range differs from the playbook) does not matter, because a restore takes that range from the backup.
   const isPodRangeMismatch = code === 'RB0829'
   const isHostInOtherSwarm = code === 'RB0840' && host !== undefined
-  return isPodRangeMismatch || (isHostInOtherSwarm && isWaitingForOldManager(host, source, facts))
+  return isPodRangeMismatch || (isHostInOtherSwarm && isWorkerOfBackedUpManager(host, source, facts))
 }
 
 /** True for DTR errors that the restore will fix. For example, DTR refuses logins and seems to lack a quorum until UCP is restored. */
@@ -86,7 +86,7 @@ function isDtrFindingResolvedByRestore({ code }: Finding, { set }: RestoreSource
   return code === 'RB0806' || (isUcpMissing && ['RB0854', 'RB0891'].includes(code))
 }
 
-/** True if restoring the snapshot would delete newer images: DTR runs, and this is not a resumed restore. */
+/** True if DTR is running, so that restoring its image snapshot would delete newer images. False when an interrupted restore resumes. */
 function mustSkipImageSnapshotRestore(topology: Topology, facts: Facts, source: RestoreSource): boolean {
   const dtrTopology = asDtrTopology(topology)
   const { dtr, images } = source.set
@@ -105,8 +105,8 @@ function warnOfSkippedSnapshot(topology: Topology, facts: Facts, source: Restore
   return [createFinding('RB0535', ['dtr'], message, help)]
 }
 
-/** True for a surviving worker that still contacts the old manager address and will rejoin automatically. */
-function isWaitingForOldManager(host: HostName, { set }: RestoreSource, facts: Facts): boolean {
+/** True for a swarm worker that still contacts the backed-up manager's address, and so rejoins by itself after the restore. */
+function isWorkerOfBackedUpManager(host: HostName, { set }: RestoreSource, facts: Facts): boolean {
   const membership = lookUpAnswer(swarmQuery(host), facts)
   return (
     membership?.worker === true &&
@@ -118,7 +118,7 @@ function isWaitingForOldManager(host: HostName, { set }: RestoreSource, facts: F
 const RESTORED_SETTING_KINDS =
   /^(ucp\.(license|scheduling|config|sans)|swarm\.(node|autolock)|dtr\.(storage|reconfigure|settings|certificate))/
 
-/** Marks the planned steps as possibly unnecessary, because the restored backup may already contain their result (the test image). */
+/** Marks the steps that push a test image as possibly unnecessary, because the restored backup may already contain that image. */
 function markStepsAsPossiblyDoneByRestore({ set }: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context =>
     planSteps(context).map(step => ({ ...step, mayFollow: { checks: step.goal, hosts: [set.swarm.host] } }))
@@ -129,7 +129,7 @@ type StepReplacer = (context: Context, source: RestoreSource, step: Step) => rea
 /** Wraps a step planner so that installation steps are replaced by restore steps, and updates the dependencies between the steps. */
 function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepReplacer): StepPlanner {
   return original => {
-    const context = { ...original, topology: putBackupHostsFirst(original.topology, source) }
+    const context = { ...original, topology: putBackedUpManagerAndReplicaFirst(original.topology, source) }
     const replacementIds = new Map<StepId, StepId>()
     const steps = play(context).flatMap(step => {
       const replacements = replace(context, source, step)
@@ -142,7 +142,7 @@ function replaceSteps(source: RestoreSource, play: StepPlanner, replace: StepRep
     return steps.map(step => ({
       ...step,
       needs: step.needs.map(id => replacementIds.get(id) ?? id),
-      // Show a settings step as possibly unnecessary, since the restored backup may already contain that setting.
+      // Mark a step that changes a setting as possibly unnecessary, since the restored backup may already contain that setting.
       ...(restored.length > 0 &&
         !restored.includes(step.id) &&
         RESTORED_SETTING_KINDS.test(step.kind) && {
@@ -157,7 +157,7 @@ const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) 
   if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
     return undefined
   const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(host =>
-    isWaitingForOldManager(host, source, facts),
+    isWorkerOfBackedUpManager(host, source, facts),
   )
   const swarm = buildRestoreSwarmStep(topology, source, step.needs, survivingWorkers)
   return [swarm, ...(ucp ? [buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)] : [])]
@@ -177,7 +177,7 @@ const replaceDtrInstall: StepReplacer = (context, source, step) => {
 }
 
 /** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
-function putBackupHostsFirst(topology: Topology, { set }: RestoreSource): Topology {
+function putBackedUpManagerAndReplicaFirst(topology: Topology, { set }: RestoreSource): Topology {
   const { ucp, swarm, dtr } = topology
   const isBackupHost = (host: HostName): boolean => host === set.swarm.host
   const replicas = moveToFront(dtr?.replicas ?? [], ({ id }) => id === set.dtr?.replicaId)

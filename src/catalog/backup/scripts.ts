@@ -137,7 +137,7 @@ export const ARCHIVE_SWARM_CONFIG = buildConfigArchiveScript('')
 export const MARK_UPLOADED = `umask 077
 : >"$1/$2.kept" && rm -f "$1/$2"`
 
-/** Prints whether an archive is uploaded and whether it is staged locally. Arguments: FOLDER FILE. */
+/** Prints whether a backup archive was uploaded, and whether it is still on this host. Arguments: FOLDER FILE. */
 export const PRINT_ARCHIVE_STATE = `[ ! -e "$1/$2.kept" ] || echo kept=1
 [ ! -e "$1/$2" ] || echo staged=1
 echo end=1`
@@ -229,7 +229,7 @@ shift
 "$@" <"$file" || exit
 rm -f "$file"`
 
-/** Shell code that sets `$own` to the file that records a finished image restore. It is in a DTR volume, so it vanishes with the replica. */
+/** Shell code that sets `$own` to the file that marks DTR's images as restored. The file is in a replica's volume and is lost with it. */
 const FIND_RESTORE_MARKER = `own=$(docker volume inspect --format '{{.Mountpoint}}' "dtr-ca-$id" 2>/dev/null)
 [ -d "$own" ] || own=$folder
 own=$own/.runbook-\${folder##*/}`
@@ -257,7 +257,7 @@ free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
 [ "$free" -gt "$(($2 + ${String(SPARE_MB)}))" ] ||
   { echo "runbook: the archive takes $2 MB, and $free MB are free in $1: name a larger disk as backup.spool" >&2; exit 3; }`
 
-/** Script that notes on the host that the image snapshot still has to be restored, so that any machine can resume the restore. */
+/** Script that records on the host that the image snapshot is not restored yet, so that the restore can be resumed from any computer. */
 export const MARK_IMAGES_PENDING = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
 
 /** Records that the image snapshot was restored for a replica. Arguments: FOLDER ID. */

@@ -18,7 +18,7 @@ export interface BackupSet {
   readonly versions: { readonly engine: string; readonly ucp: string; readonly dtr: string }
   /** The manager that was backed up; a restore needs the same address. All fields are '' without a swarm. */
   readonly swarm: { readonly host: string; readonly address: string; readonly clusterId: string }
-  /** Whether UCP encrypted its own archive. */
+  /** Whether UCP encrypted its backup archive with a passphrase. */
   readonly ucp: { readonly encrypted: boolean }
   readonly dtr?: {
     readonly host: string

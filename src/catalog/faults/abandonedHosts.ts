@@ -7,7 +7,7 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 const listManagers = (topology: Topology) => getClusterSpec(topology)?.managers ?? []
 const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
 
-/** The kinds of steps that rebuild a cluster from one member. `marker` is an argument by which the step's rebuild command is found. */
+/** The kinds of steps that rebuild a cluster from one member. `marker` is a word that identifies the step's rebuild command. */
 const newClusterSteps: Record<string, { marker: string; listMembers: typeof listManagers }> = {
   'docker.refound': { marker: 'runbook-docker-refound', listMembers: listManagers },
   'restore.swarm': { marker: 'runbook-restore-swarm', listMembers: listManagers },

@@ -6,7 +6,7 @@ import { normalizeHostName } from '../dtr/settings.ts'
 import { simulatePing, getBlobStoreId, getSimulatedDtr } from '../dtr/simulatedState.ts'
 import { exit } from '../os/model.ts'
 import { getOsState } from '../os/bareHost.ts'
-import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
+import { CLIENT_TIMEOUT_MS, pickBalancerBackend, REQUEST_MS } from './clientRouting.ts'
 import { CURL_CANNOT_CONNECT } from '../os/text.ts'
 
 /** With less free disk space than this, the simulated registry rejects pushes. */
@@ -20,7 +20,7 @@ export function simulateDtrCanary(
 ): Exit | PendingCommand {
   if (simulation.hosts[host]?.up !== true) return exit(CURL_CANNOT_CONNECT)
   return {
-    tookMs: findServingReplicaId(simulation) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
+    tookMs: findDtrReplicaServingClients(simulation) === undefined ? CLIENT_TIMEOUT_MS : REQUEST_MS,
     finish: laterSimulation => answerCanaryRequest(laterSimulation, args, curlConfig),
   }
 }
@@ -31,7 +31,7 @@ function answerCanaryRequest(
   curlConfig: string,
 ): Exit {
   const dtr = getSimulatedDtr(simulation)
-  const replicaId = findServingReplicaId(simulation)
+  const replicaId = findDtrReplicaServingClients(simulation)
   if (!dtr || replicaId === undefined || normalizeHostName(dtr.externalHost) !== registry)
     return exit(CURL_CANNOT_CONNECT, '', `curl: (7) Failed to connect to ${registry}\n`)
   if (!isAdminLogin(simulation, curlConfig)) return exit(22, '', 'status 401\n')
@@ -69,12 +69,12 @@ function answerCanaryRequest(
   return exit(64)
 }
 
-function findServingReplicaId(simulation: Simulation): string | undefined {
+function findDtrReplicaServingClients(simulation: Simulation): string | undefined {
   const healthyReplicas = Object.entries(getSimulatedDtr(simulation)?.members ?? {}).filter(
     ([, { host, httpsPort }]) => simulatePing(simulation, host, httpsPort)?.code === 200,
   )
   const healthyHosts = healthyReplicas.map(([, { host }]) => host)
-  const chosenHost = pickBackendHost(simulation, 'dtr_https', healthyHosts)
+  const chosenHost = pickBalancerBackend(simulation, 'dtr_https', healthyHosts)
   const [replicaId] = healthyReplicas.find(([, { host }]) => host === chosenHost) ?? []
   return replicaId
 }

@@ -8,7 +8,7 @@ export const CLIENT_TIMEOUT_MS = 3_000
 export const REQUEST_MS = 200
 
 /** Returns the healthy server that a simulated load balancer would send a request to, or the first one if there is no balancer. */
-export function pickBackendHost(
+export function pickBalancerBackend(
   simulation: Simulation,
   pool: string,
   healthyHosts: readonly string[],

@@ -75,7 +75,7 @@ export function buildFaultSteps(
         withinSeconds: 10,
         risk: 'interrupts',
         takes: { p50Seconds: 3, p90Seconds: 60 },
-        undo: buildFaultUndo(host, id),
+        undo: buildChangeThatUndoesFault(host, id),
       })
     }
   }
@@ -83,7 +83,7 @@ export function buildFaultSteps(
 }
 
 /** Builds the rollback of an injected fault. It does nothing if the host's timer has already undone the fault. */
-function buildFaultUndo(host: HostName, faultId: string, undoneBy = 'drill'): Change {
+function buildChangeThatUndoesFault(host: HostName, faultId: string, undoneBy = 'drill'): Change {
   return {
     goal: [buildFaultStateCheck(host, faultId, 'undone')],
     run: [execOp(['sh', '-c', undoScript, 'runbook-drill-undo', faultId, undoneBy], 300)],
@@ -101,7 +101,7 @@ export function buildUndoFaultStep(host: HostName, faultId: string, undoneBy: st
     host,
     needs: [],
     takes: { p50Seconds: 2, p90Seconds: 30 },
-    ...buildFaultUndo(host, faultId, undoneBy),
+    ...buildChangeThatUndoesFault(host, faultId, undoneBy),
   }
 }
 
@@ -144,7 +144,7 @@ function buildFaultArgs(fault: FaultSpec, host: HostName, topology: Topology): r
   }
 }
 
-/** Returns the folder that holds the images, or the name of the storage server. */
+/** Returns the folder that holds the registry's images, or the name of the storage server. */
 function getStorageLocation({ storage }: Topology): string {
   switch (storage.kind) {
     case 'path':

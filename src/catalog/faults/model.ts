@@ -25,9 +25,9 @@ interface SimulatedFault {
   by?: string
   /** Virtual time at which the host's timer undoes the fault. */
   undoMs: number
-  /** State to restore when the fault is undone. */
+  /** The simulated state from before the drill's fault, restored when the fault is undone. */
   kept: MutableJson
-  /** True if a recovery has given this host up as lost. */
+  /** True if the cluster is being recovered without this host, which counts as lost. */
   givenUp?: true
   /** True if the fault was undone but the services it stopped were left off. */
   off?: true
@@ -36,7 +36,7 @@ interface SimulatedFault {
 /** Simulates the commands of a failure drill. The timers that undo faults run on simulated time, even while runbook is disconnected. */
 export const drillModel: CommandModel = (line, host, simulation) => {
   const [program, flag, , scriptName = '', ...args] = line.argv
-  undoFaultsWithExpiredTimers(simulation)
+  undoExpiredFaults(simulation)
   if (program !== 'sh' || flag !== '-c') return undefined
   if (scriptName === 'runbook-drill-canary')
     return simulateDtrCanary(simulation, host, args, line.stdin ?? '')
@@ -53,7 +53,7 @@ function getHostFaults(simulation: Simulation, host: string): { [id: string]: Si
   return (simulation.hosts[host]?.state['drill'] ?? {}) as unknown as { [id: string]: SimulatedFault }
 }
 
-function undoFaultsWithExpiredTimers(simulation: Simulation): void {
+function undoExpiredFaults(simulation: Simulation): void {
   for (const host of Object.keys(simulation.hosts))
     for (const fault of Object.values(getHostFaults(simulation, host)))
       if (fault.state === 'on' && fault.undoMs <= simulation.clockMs)
@@ -163,7 +163,7 @@ function injectFault(
       return [args[0] ?? '']
     }
     case 'partition':
-      setPartitioned(simulation, host, true)
+      setHostNetworkPartitioned(simulation, host, true)
       markHostUnresponsive(simulation, host)
       return []
     case 'cut-storage':
@@ -227,7 +227,7 @@ function removeImagesAndReturnUndoState(simulation: Simulation, host: string, fo
   return [storeName, Object.fromEntries(allFiles.filter(isImageFile))]
 }
 
-/** Undoes a fault on a host that a recovery has given up as lost. Returns true if the host's services stay off. */
+/** Ends a drill's fault without restarting services, for a host that was declared lost. Returns true if the services stay off. */
 function keepServicesOff(simulation: Simulation, host: string, { kind, kept }: SimulatedFault): boolean {
   const { docker } = getOsState(simulation, host).services
   const { swarm, containers } = readEngineState(simulation, host)
@@ -244,7 +244,7 @@ function keepServicesOff(simulation: Simulation, host: string, { kind, kept }: S
     case 'partition':
       // The network partition did not stop Docker on the abandoned host, so stop it before the host is reconnected.
       if (docker) docker.active = false
-      setPartitioned(simulation, host, false)
+      setHostNetworkPartitioned(simulation, host, false)
       markHostUnresponsive(simulation, host)
       return true
     default:
@@ -275,7 +275,7 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
       for (const name of saved.map(String)) Object.assign(os.services[name] ?? {}, { active: true })
       break
     case 'partition':
-      setPartitioned(simulation, host, false)
+      setHostNetworkPartitioned(simulation, host, false)
       break
     case 'cut-storage':
       updateStorageHost(simulation, host, { cutOff: false })
@@ -319,7 +319,7 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
   updateAddressHeldSince(simulation)
 }
 
-function setPartitioned(simulation: Simulation, host: string, isPartitioned: boolean): void {
+function setHostNetworkPartitioned(simulation: Simulation, host: string, isPartitioned: boolean): void {
   const state = simulation.hosts[host]?.state
   if (!state) return
   if (isPartitioned) state['cutOff'] = true

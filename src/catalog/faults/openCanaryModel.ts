@@ -3,9 +3,9 @@ import type { Exit } from '../../plan/fact.ts'
 import type { Simulation, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../os/model.ts'
 import { registryPaths } from '../registry/paths.ts'
-import { simulateHttpStatus, getFilesLoadedByRegistry, resolveStoreName } from '../registry/state.ts'
+import { simulateHttpStatus, getFilesLoadedByRegistry, resolveStorageName } from '../registry/state.ts'
 import { setSimulatedStore, getSimulatedStore } from '../storage/state.ts'
-import { CLIENT_TIMEOUT_MS, pickBackendHost, REQUEST_MS } from './clientRouting.ts'
+import { CLIENT_TIMEOUT_MS, pickBalancerBackend, REQUEST_MS } from './clientRouting.ts'
 import { CURL_CANNOT_CONNECT } from '../os/text.ts'
 
 export function simulateRegistryCanary(
@@ -33,7 +33,7 @@ function answerCanaryRequest(
   const registryConfig = getFilesLoadedByRegistry(simulation, registryHost)?.[registryPaths.config] ?? ''
   if (registryConfig.includes('\nauth:\n') && !curlConfig.startsWith('user = '))
     return exit(22, '', 'status 401\n')
-  const storeName = resolveStoreName(simulation, registryHost, registryConfig)
+  const storeName = resolveStorageName(simulation, registryHost, registryConfig)
   const store = getSimulatedStore(simulation, storeName)
   const markerTag = `${repository.split('/')[0] ?? ''}/${target}:made`
   const push = (tag: string): Exit => {
@@ -67,5 +67,5 @@ function findServingRegistryHost(simulation: Simulation): string | undefined {
     const [, port] = /^ {2}addr: ':(\d+)'$/m.exec(registryConfig) ?? []
     return port !== undefined && [200, 401].includes(simulateHttpStatus(simulation, host, Number(port)))
   }
-  return pickBackendHost(simulation, 'registry', Object.keys(simulation.hosts).filter(isHealthy))
+  return pickBalancerBackend(simulation, 'registry', Object.keys(simulation.hosts).filter(isHealthy))
 }

@@ -18,7 +18,7 @@ export const drillPages: readonly RulePage[] = [
   {
     code: 'RB0952',
     severity: 'error',
-    title: 'The drill names a site that is not in its playbook',
+    title: 'The drill names a site (data centre) that is not in its playbook',
     why: 'A drill can only name a site (data centre) that at least one host in the playbook has as its `site`.',
     fix: "Give the hosts their 'site', or name hosts.",
   },
@@ -33,14 +33,14 @@ export const drillPages: readonly RulePage[] = [
     code: 'RB0954',
     severity: 'error',
     title: 'Two phases of the drill have the same name',
-    why: 'Phase names must be unique, because a drill stores its answers and measurements by phase name.',
+    why: 'Phase names must be unique, because a drill stores its results by phase name.',
     fix: "Give one of them another 'id'.",
   },
   {
     code: 'RB0955',
     severity: 'error',
-    title: 'The drill names an unknown recovery recipe',
-    why: 'The drill names a recovery recipe that does not exist. `runbook recover` lists the valid names.',
+    title: 'The drill names an unknown recovery procedure',
+    why: 'The drill names a recovery procedure (recipe) that does not exist. `runbook recover` lists the valid names.',
     fix: '`runbook recover FILE` lists the recipes. `apply` means applying the playbook.',
   },
   {
@@ -60,7 +60,7 @@ export const drillPages: readonly RulePage[] = [
   {
     code: 'RB0958',
     severity: 'error',
-    title: "A drill's `abortWhen` rule must have exactly one of the keys `quorum` and `canary`",
+    title: "A drill's `abortWhen` rule has both `quorum` and `canary`, or neither",
     why: 'An `abortWhen` rule stops a drill early, and watches exactly one thing. `quorum` watches how many cluster members are up. `canary` watches whether a test client fails.',
     fix: 'Write { canary: pull, for: 10m } or { quorum: swarm raft, below: 2 }.',
   },

@@ -4,7 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { scriptOp } from '../../steps/kinds/scripts.ts'
 import { stepDefaults } from '../os/steps.ts'
 import type { Context } from '../product.ts'
-import { buildMemberListedCheck, buildExternalCommandOp } from './facts.ts'
+import { buildMemberListedCheck, buildAddOrRemoveServerOp } from './facts.ts'
 import { planManagedBalancer } from './plays/managed.ts'
 import { formatEndpoint, type ExternalSpec, isMainPool, type Pool, listPools, type Server } from './pools.ts'
 import { type RenderedConfig, renderBalancerConfig } from './renderConfig.ts'
@@ -38,7 +38,7 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
   const spec = to.loadBalancer
   if (spec === undefined) return { before: [], then: () => [] }
   const [before, after] = [listPools(from), listPools(to)]
-  const newServers = listServersOfNewPools(before, after)
+  const newServers = listServersOfAddedPools(before, after)
   if (spec.kind === 'external')
     return {
       before: [],
@@ -65,7 +65,7 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
       const finalStepIds = changed
         .map(({ id }) => id)
         .filter(id => !changed.some(step => step.needs.includes(id)))
-      const oldServers = listServersOfNewPools(after, before)
+      const oldServers = listServersOfAddedPools(after, before)
       const closeSteps = spec.hosts.map(host =>
         buildCloseOldConnectionsStep(host, spec.kind, oldServers, finalStepIds),
       )
@@ -74,7 +74,7 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
   }
 }
 
-function listServersOfNewPools(oldPools: readonly Pool[], newPools: readonly Pool[]): readonly Server[] {
+function listServersOfAddedPools(oldPools: readonly Pool[], newPools: readonly Pool[]): readonly Server[] {
   const oldNames = oldPools.map(({ name }) => name)
   return newPools
     .filter(pool => isMainPool(pool) && !oldNames.includes(pool.name))
@@ -167,7 +167,7 @@ function buildExternalServerSteps(
           section,
           host: spec.host,
           needs: [],
-          run: [buildExternalCommandOp(spec, verb, product, server)],
+          run: [buildAddOrRemoveServerOp(spec, verb, product, server)],
           ...(isRemoved ? { ...removedGoal, opaque: true as const } : addedGoal),
           takes: { p50Seconds: 2, p90Seconds: 20 },
         }

@@ -6,7 +6,7 @@ import {
   externalMembersQuery,
   buildMemberListedCheck,
   serversInStateCheck,
-  buildExternalCommandOp,
+  buildAddOrRemoveServerOp,
 } from './facts.ts'
 import { activateConfigOps } from './plays/managed.ts'
 import {
@@ -34,7 +34,7 @@ function listPoolsOfHost(topology: Topology, host: HostName): readonly Pool[] {
   return listPools(topology).filter(pool => pool.servers.some(server => server.host === host))
 }
 
-/** Returns checks that the load balancers have drained the host. Empty for NGINX and external ones, which report no server states. */
+/** Returns checks that the load balancers have drained the host. Empty for NGINX and external balancers, which report no server states. */
 export function hostDrainedChecks(topology: Topology, host: HostName): readonly Check[] {
   const spec = topology.loadBalancer
   const runtime = spec && findRuntimeApi(spec)
@@ -89,13 +89,13 @@ export function takeOutOfBalancers(
   const spec = topology.loadBalancer
   if (spec === undefined) return []
   if (spec.kind === 'external')
-    return listExternalMemberships(topology, spec, facts, host, products).map(member =>
+    return listExternalBalancerMemberships(topology, spec, facts, host, products).map(member =>
       buildExternalBalancerOp(spec, 'remove', member),
     )
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isHostInPoolAccordingToPlaybook(topology, spec, facts, balancerHost, host, products)
+      return isHostExpectedInBalancerPools(topology, spec, facts, balancerHost, host, products)
         ? activateConfigOps(renderBalancerConfig(topology, spec, [host]), balancerHost)
         : []
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
@@ -117,21 +117,21 @@ export function putBackIntoBalancers(
   const spec = topology.loadBalancer
   if (spec === undefined) return []
   if (spec.kind === 'external')
-    return listExternalMemberships(topology, spec, facts, host, products).flatMap(member =>
+    return listExternalBalancerMemberships(topology, spec, facts, host, products).flatMap(member =>
       buildAddAndAwaitOps(spec, member),
     )
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isHostInPoolAccordingToPlaybook(topology, spec, facts, balancerHost, host, products)
+      return isHostExpectedInBalancerPools(topology, spec, facts, balancerHost, host, products)
         ? activateConfigOps(renderBalancerConfig(topology, spec), balancerHost)
         : []
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
     if (servers.length === 0) return []
-    // Do not wait for servers that were already down before the drain.
+    // After re-enabling the host, wait only for the pools in which it was not already down before it was drained.
     const serverStates = lookUpAnswer(factQuery(runtime.fact, balancerHost), facts)?.servers
     const pools = servers.map(getPoolName).filter(pool => serverStates?.[pool]?.[host] !== 'down')
-    const upChecks = buildHostUpChecks(runtime, balancerHost, pools, host)
+    const upChecks = buildHostUpInPoolsChecks(runtime, balancerHost, pools, host)
     return [
       { ...runtime.setState('ready', servers), on: balancerHost },
       ...(upChecks.length === 0 ? [] : [{ await: upChecks, withinSeconds: 120 }]),
@@ -141,7 +141,7 @@ export function putBackIntoBalancers(
 
 const getPoolName = (poolSlashHost: string): string => poolSlashHost.split('/')[0] ?? ''
 
-function buildHostUpChecks(
+function buildHostUpInPoolsChecks(
   runtime: RuntimeApi,
   balancerHost: HostName,
   pools: readonly string[],
@@ -175,7 +175,7 @@ export function buildInServiceChecks(
     const pools = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
       .map(getPoolName)
       .filter(pool => !isBalancerCutOffFromPool(runtime, spec.hosts, facts, balancerHost, pool))
-    return buildHostUpChecks(runtime, balancerHost, pools, host)
+    return buildHostUpInPoolsChecks(runtime, balancerHost, pools, host)
   })
 }
 
@@ -209,7 +209,7 @@ function listPoolEntriesOfHost(
 }
 
 /** NGINX does not report its servers, so guess from the playbook whether it sends clients to this host. */
-function isHostInPoolAccordingToPlaybook(
+function isHostExpectedInBalancerPools(
   topology: Topology,
   spec: ManagedSpec,
   facts: Facts,
@@ -222,7 +222,7 @@ function isHostInPoolAccordingToPlaybook(
   return listPoolsOfHost(topology, host).some(pool => products.includes(pool.product))
 }
 
-function listExternalMemberships(
+function listExternalBalancerMemberships(
   topology: Topology,
   spec: ExternalSpec,
   facts: Facts,
@@ -240,7 +240,7 @@ export function buildExternalBalancerOp(
   verb: 'add' | 'remove',
   member: ExternalMember,
 ): Op {
-  return { ...buildExternalCommandOp(spec, verb, member.product, member), on: spec.host }
+  return { ...buildAddOrRemoveServerOp(spec, verb, member.product, member), on: spec.host }
 }
 
 function buildAddAndAwaitOps(spec: ExternalSpec, member: ExternalMember): readonly Op[] {
@@ -276,7 +276,7 @@ export function buildRunningBalancersLoadedConfigChecks(topology: Topology, fact
     .flatMap(balancerHost => configLoadedChecks(balancerHost, spec, renderBalancerConfig(topology, spec)))
 }
 
-/** Time allowed for open transfers to finish before a replica is stopped. */
+/** Time allowed for running pushes and pulls to finish before a replica is stopped. */
 const TRANSFERS_SECONDS = 120
 
 function findServerPort({ dtr, registry, ucp }: Topology, product: PoolProduct, host: HostName): number {

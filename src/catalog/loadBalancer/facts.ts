@@ -48,7 +48,7 @@ export function balancerQuery(kind: ProgramName, host: HostName): TypedQuery<Loa
   return factQuery(balancerPrograms[kind].fact, host)
 }
 
-export function otherBalancerProgramQueries(
+export function queriesForUnchosenBalancerPrograms(
   { kind }: ManagedSpec,
   host: HostName,
 ): readonly TypedQuery<LoadedConfig>[] {
@@ -56,7 +56,7 @@ export function otherBalancerProgramQueries(
 }
 
 /** Returns the load balancer program (HAProxy or NGINX) that still runs on the host although the playbook has switched to the other. */
-export function findOtherBalancerProgram(
+export function findUnchosenBalancerProgramOnHost(
   { kind }: ManagedSpec,
   facts: Facts,
   host: HostName,
@@ -115,7 +115,7 @@ function fillPlaceholders(
   )
 }
 
-export function buildExternalCommandOp(
+export function buildAddOrRemoveServerOp(
   spec: ExternalSpec,
   verb: 'add' | 'remove',
   product: string,

@@ -4,7 +4,7 @@ import type { Finding, RulePage } from '../../plan/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { applyAcceptances } from '../accept.ts'
 import { machineQuery, fileFact, packageFact, serviceFact } from '../os/facts.ts'
-import { listAddressFindings, addressFindingPages } from './address/findings.ts'
+import { checkSharedAddress, addressFindingPages } from './address/findings.ts'
 import { balancerQuery, haproxyQuery } from './facts.ts'
 import { findLineRejectedByHaproxy, findOutdatedPackagedHaproxy } from './haproxyReleases.ts'
 import { nginxFact } from './nginx.ts'
@@ -31,7 +31,7 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
   return applyAcceptances(topology, balancerFindingPages, [
     ...findOverwrittenConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
-    ...listAddressFindings(topology, facts),
+    ...checkSharedAddress(topology, facts),
     ...CHECKS_BY_PROGRAM[spec.kind].flatMap(check => check(topology, spec, facts)),
     ...findCutOffClients(topology, spec, facts),
   ])
@@ -57,7 +57,7 @@ function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Fa
         message: isForeign
           ? `${unit} runs on ${host} with a configuration that runbook has not written: all of ${config} is replaced`
           : `${config} on ${host} was changed by hand, and apply will overwrite the change`,
-        help: `apply removes the configuration lines that the plan shows${backupHint}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`,
+        help: `\`runbook apply\` removes the configuration lines that the plan shows${backupHint}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`,
       },
     ]
   })
@@ -114,7 +114,7 @@ function findCutOffClients(topology: Topology, spec: ManagedSpec, facts: Facts):
           help: 'to stay on the open registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`',
         },
       ]
-    const replicas = upstreams['dtr_https'] ?? listServingReplicas(servers)
+    const replicas = upstreams['dtr_https'] ?? listDtrHostsUpInBalancer(servers)
     if (topology.dtr || replicas.length === 0) return []
     return [
       {
@@ -147,13 +147,13 @@ function findDrainedServers(topology: Topology, spec: ManagedSpec, facts: Facts)
         path: ['loadBalancer'],
         host,
         message: `these servers are drained in the load balancer on ${host}: ${drainedList}`,
-        help: 'apply re-enables every drained server, so do not run it while these hosts are under maintenance',
+        help: '`runbook apply` re-enables every drained server, so do not run it while these hosts are under maintenance',
       },
     ]
   })
 }
 
-function listServingReplicas(servers: ServerStates): readonly string[] {
+function listDtrHostsUpInBalancer(servers: ServerStates): readonly string[] {
   const dtrPools = Object.entries(servers).filter(([poolName]) => poolName.startsWith('dtr_'))
   const hostStates = dtrPools.flatMap(([, stateByHost]) => Object.entries(stateByHost))
   const upHosts = hostStates.filter(([, state]) => state === 'up').map(([host]) => host)
@@ -172,7 +172,7 @@ export const balancerFindingPages: readonly RulePage[] = [
   },
   {
     code: 'RB0816',
-    title: 'HAProxy is too old for the configuration',
+    title: 'HAProxy is too old for the configuration that runbook generates',
     severity: 'error',
     acceptable: true,
     why: 'HAProxy before 1.8 cannot reload without closing its listening sockets, and rejects the generated configuration. CentOS and RHEL 7 ship HAProxy 1.5, and Ubuntu 16.04 ships 1.6.',
@@ -183,15 +183,16 @@ export const balancerFindingPages: readonly RulePage[] = [
     title: 'The load balancer serves a registry that is not in the playbook',
     severity: 'error',
     acceptable: true,
-    why: "The playbook has no `dtr:` section, so apply would remove the registry from the load balancer's configuration. The registry would keep running, but no client could reach it.",
+    why: "The playbook has no `dtr:` section, so `runbook apply` would remove the registry from the load balancer's configuration. The registry would keep running, but no client could reach it.",
     fix: 'Keep the `dtr:` section. If clients should no longer reach the registry, accept the finding with the reason.',
   },
   {
     code: 'RB1061',
-    title: 'Clients were migrated from DTR to the open registry, but the playbook still routes them to DTR',
+    title:
+      'Clients were migrated from DTR to the open-source registry, but the playbook still routes them to DTR',
     severity: 'error',
     acceptable: true,
-    why: 'The clients of DTR were switched to the open registry by the cutover of a migration. Without `loadBalancer.dtr.servedBy` in the playbook, apply would send them back to DTR, which lacks every image pushed since then.',
+    why: 'A migration has switched the clients of DTR to the open-source registry. Without `loadBalancer.dtr.servedBy` in the playbook, `runbook apply` would send them back to DTR, which lacks every image pushed since then.',
     fix: 'Write `servedBy` under `loadBalancer.dtr` with the members of the open registry, or go back with `runbook migrate FILE --to NEW --back`, which copies those images first.',
   },
   {
@@ -199,14 +200,14 @@ export const balancerFindingPages: readonly RulePage[] = [
     title: "The load balancer's configuration has lines that runbook did not write",
     severity: 'warning',
     acceptable: true,
-    why: "runbook replaces the load balancer's whole configuration file. The next apply removes manual changes, including any other services that were configured there.",
+    why: "runbook replaces the load balancer's whole configuration file. The next `runbook apply` removes manual changes, including any other services that were configured there.",
     fix: 'Look at the difference in the plan. Move what has to stay to another balancer, or keep this one and write `kind: external`.',
   },
   {
     code: 'RB0875',
     title: 'A server is drained in the load balancer',
     severity: 'warning',
-    why: 'The server was drained by hand or by an interrupted upgrade, so it gets no new connections. apply re-enables it.',
+    why: 'The server was drained by hand or by an interrupted upgrade, so the load balancer sends it no new connections. `runbook apply` re-enables it.',
     fix: 'Finish the work on that host first, then run apply.',
   },
 ]

@@ -43,7 +43,7 @@ export function parseHaproxyState(text: string): RuntimeState | undefined {
     const cells = line.split(',')
     const [pool, server] = cells
     if (!pool || !server || cells.length <= status) return undefined
-    servers[pool] = { ...servers[pool], [server]: parseServerStatus(cells[status] ?? '') }
+    servers[pool] = { ...servers[pool], [server]: parseHaproxyServerStatus(cells[status] ?? '') }
     const [, address, port] = /^\[?(.+?)\]?:(\d+)$/.exec(cells[columns.indexOf('addr')] ?? '') ?? []
     if (address !== undefined)
       endpoints[pool] = { ...endpoints[pool], [server]: { address, port: Number(port) } }
@@ -52,7 +52,7 @@ export function parseHaproxyState(text: string): RuntimeState | undefined {
 }
 
 /** Maps a status from HAProxy's `show stat`, such as 'UP 1/3', 'MAINT (via x/y)' or 'no check', to a server state. */
-function parseServerStatus(status: string): ServerState {
+function parseHaproxyServerStatus(status: string): ServerState {
   const state = status.split(' ')[0]?.toLowerCase() ?? ''
   if (state === 'up' || state === 'down' || state === 'drain' || state === 'maint') return state
   const isExcludedFromBalancing = state === 'nolb'
@@ -70,21 +70,21 @@ export const haproxyProgram: BalancerProgram = {
   fact: haproxyFact,
   runtime: {
     fact: haproxyFact,
-    setState: (state, servers) => buildScriptOp(haproxySetStateScript, 'set', [state, ...servers], 30),
+    setState: (state, servers) => buildHaproxyScriptOp(haproxySetStateScript, 'set', [state, ...servers], 30),
     waitUntilIdle: (servers, seconds) =>
-      buildScriptOp(haproxyWaitIdleScript, 'idle', [String(seconds), ...servers], seconds + 30),
+      buildHaproxyScriptOp(haproxyWaitIdleScript, 'idle', [String(seconds), ...servers], seconds + 30),
     startSteering(servers, first, seconds) {
-      const op = buildScriptOp(startSteeringScript, 'steer', [String(seconds), first, ...servers], 60)
+      const op = buildHaproxyScriptOp(startSteeringScript, 'steer', [String(seconds), first, ...servers], 60)
       return { ...op, exec: { ...op.exec, stdin: steeringLoopScript } }
     },
-    stopSteering: servers => buildScriptOp(stopSteeringScript, 'steer-end', servers, 60),
+    stopSteering: servers => buildHaproxyScriptOp(stopSteeringScript, 'steer-end', servers, 60),
   },
   alwaysUsesStatusPort: false,
   serverCheckScript: 'answers "/$1"',
-  simulateConfigTest,
+  simulateConfigTest: simulateHaproxyConfigTest,
 }
 
-function buildScriptOp(
+function buildHaproxyScriptOp(
   script: string,
   name: string,
   args: readonly string[],
@@ -94,7 +94,7 @@ function buildScriptOp(
 }
 
 /** Simulates `haproxy -c`. Detects only directives that this HAProxy release rejects, and addresses without a port. */
-function simulateConfigTest(text: string, path: string, release: string): Exit {
+function simulateHaproxyConfigTest(text: string, path: string, release: string): Exit {
   const rejected = findLineRejectedByHaproxy(text, release)
   if (rejected)
     return exit(1, '', `[ALERT] (1) : config : parsing [${path}:${rejected.number}] : ${rejected.why}\n`)

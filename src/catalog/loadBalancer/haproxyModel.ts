@@ -33,7 +33,7 @@ export const haproxyModel: ProgramModel = {
       ? '<html><body><h1>200 OK</h1>\nService ready.\n</body></html>\n'
       : undefined,
   listUpServers: (simulation, host, pool) =>
-    (parseConfiguredServers(getSimulatedBalancer(simulation, host)?.config ?? '')[pool] ?? [])
+    (parseHaproxyServersByPool(getSimulatedBalancer(simulation, host)?.config ?? '')[pool] ?? [])
       .filter(server => simulateServerStatus(simulation, host, pool, server) === 'UP')
       .map(server => server.host),
 }
@@ -42,14 +42,14 @@ export const haproxyModel: ProgramModel = {
 interface ConfiguredServer {
   readonly host: string
   readonly port: number
-  /** Address and port to which clients are sent. */
+  /** Address and port to which HAProxy forwards clients. */
   readonly endpoint: string
   readonly checksOverTls: boolean
 }
 
 type CheckedServer = Pick<ConfiguredServer, 'host' | 'port'> & Partial<ConfiguredServer>
 
-function parseConfiguredServers(config: string): Record<string, readonly ConfiguredServer[]> {
+function parseHaproxyServersByPool(config: string): Record<string, readonly ConfiguredServer[]> {
   const pools: Record<string, ConfiguredServer[]> = {}
   let pool = ''
   for (const line of config.split('\n')) {
@@ -99,7 +99,7 @@ function simulateHaproxyShowStat(simulation: Simulation, host: string): Exit {
   const balancer = getSimulatedBalancer(simulation, host)
   if (balancer?.kind !== 'haproxy' || !isProgramRunning(simulation, host, 'haproxy')) return exit(3)
   const description = /^ {4}description (.*)$/m.exec(balancer.config)?.[1] ?? ''
-  const rows = Object.entries(parseConfiguredServers(balancer.config)).flatMap(([pool, servers]) =>
+  const rows = Object.entries(parseHaproxyServersByPool(balancer.config)).flatMap(([pool, servers]) =>
     servers.map(
       server =>
         `${pool},${server.host},0,0,0,0,,0,0,0,,0,,0,0,0,0,${simulateServerStatus(simulation, host, pool, server)},1,1,0,${server.endpoint},\n`,
@@ -121,7 +121,7 @@ function simulateSetState(
     const stderr = 'socat[1] E connect(5, AF=1 "/var/lib/haproxy/runbook.sock", 31): Connection refused\n'
     return exit(1, '', stderr)
   }
-  const configured = Object.entries(parseConfiguredServers(balancer.config)).flatMap(([pool, list]) =>
+  const configured = Object.entries(parseHaproxyServersByPool(balancer.config)).flatMap(([pool, list]) =>
     list.map(server => `${pool}/${server.host}`),
   )
   const admin: { [server: string]: string } = { ...balancer.admin }

@@ -3,9 +3,9 @@ import { isVersionAtLeast } from '../../plan/version.ts'
 /** A directive of haproxy.cfg that only some releases accept. */
 interface VersionedDirective {
   readonly line: RegExp
-  /** The first release that accepts the directive. */
+  /** The first HAProxy release that accepts the directive. */
   readonly from?: string
-  /** The first release that no longer accepts the directive. */
+  /** The first HAProxy release that no longer accepts the directive. */
   readonly until?: string
   /** HAProxy's error message when it rejects the directive. */
   readonly refusal: string
@@ -61,7 +61,6 @@ const OUTDATED_PACKAGES = [
   { distributions: ['ubuntu'], release: /^16\.04$/, haproxy: '1.6.3' },
 ]
 
-/** Returns the version of the HAProxy that a distribution ships, if that version is too old. */
 export function findOutdatedPackagedHaproxy(distribution: string, release: string): string | undefined {
   return OUTDATED_PACKAGES.find(
     entry => entry.distributions.includes(distribution) && entry.release.test(release),

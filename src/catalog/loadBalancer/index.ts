@@ -5,7 +5,7 @@ import { deliveryFact } from './address/delivery.ts'
 import { keepalivedQuery, sharedAddressFacts } from './address/facts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from './address/plan.ts'
 import {
-  otherBalancerProgramQueries,
+  queriesForUnchosenBalancerPrograms,
   balancerFacts,
   buildMemberListedCheck,
   serversInStateCheck,
@@ -31,7 +31,7 @@ export const loadBalancer: Product = {
     if (!spec || spec.kind === 'external') return []
     const pruneQuestions = topology.prune ? spec.hosts.map(keepalivedQuery) : []
     return [
-      ...spec.hosts.flatMap(host => otherBalancerProgramQueries(spec, host)),
+      ...spec.hosts.flatMap(host => queriesForUnchosenBalancerPrograms(spec, host)),
       ...listPortListenerQueries(topology, spec),
       ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : pruneQuestions),
     ]

@@ -5,7 +5,7 @@ export const balancerStepKinds: readonly KindPage[] = [
     kind: 'loadBalancer.install',
     title: 'Install the load balancer on a host',
     when: 'The playbook has a balancer that runbook manages, HAProxy or NGINX.',
-    does: 'Installs the packages of HAProxy or NGINX.',
+    does: 'Installs the HAProxy or NGINX packages on a load balancer host.',
     care: 'Interrupts nobody.',
   },
   {

@@ -52,12 +52,12 @@ export const balancerModel: CommandModel = (line, host, simulation) => {
   // The scripts that test or close network connections always succeed, because the simulator has no connections.
   if (scriptName === 'runbook-balancer-end-old' || scriptName === 'runbook-balancer-reaches') return exit(0)
   if (scriptName.startsWith('runbook-balancer-'))
-    return simulateExternalCommand(simulation, scriptName, firstArg, secondArg)
-  if (scriptName === 'runbook-nginx-status') return simulateStatusRequest(simulation, host)
+    return simulateExternalBalancerCommand(simulation, scriptName, firstArg, secondArg)
+  if (scriptName === 'runbook-nginx-status') return simulateBalancerStatusRequest(simulation, host)
   return undefined
 }
 
-/** Returns the servers of a pool that pass the balancer's health checks, or undefined if its program has no health checks. */
+/** Returns the servers of a pool that pass the balancer's health checks, or undefined for NGINX, which has no such checks. */
 export function listUpServers(
   simulation: Simulation,
   host: string,
@@ -67,7 +67,7 @@ export function listUpServers(
   return balancer && programModels[balancer.kind].listUpServers?.(simulation, host, pool)
 }
 
-function simulateStatusRequest(simulation: Simulation, host: string): Exit {
+function simulateBalancerStatusRequest(simulation: Simulation, host: string): Exit {
   const balancer = findRunningBalancer(simulation, host)
   const page = balancer && programModels[balancer.kind].renderStatusPage(balancer.config)
   return page === undefined
@@ -75,7 +75,7 @@ function simulateStatusRequest(simulation: Simulation, host: string): Exit {
     : exit(0, page)
 }
 
-function simulateExternalCommand(
+function simulateExternalBalancerCommand(
   simulation: Simulation,
   scriptName: string,
   product: string,
@@ -94,7 +94,7 @@ function simulateBalancerPackageInstall(
   packageLists: readonly string[],
   host: string,
 ): ReturnType<CommandModel> {
-  // Use Debian's package names, which fill the first half of the arguments. The rest are for Red Hat and, in newer plans, SUSE.
+  // Simulated hosts install Debian's packages, which come first in the arguments. The rest are for Red Hat and, in newer plans, SUSE.
   const debianPackages = packageLists.slice(0, packageLists.length / 2).flatMap(list => list.split(' '))
   return {
     tookMs: 15_000,

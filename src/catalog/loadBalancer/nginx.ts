@@ -74,11 +74,11 @@ export const nginxProgram: BalancerProgram = {
   runtime: null,
   alwaysUsesStatusPort: true,
   serverCheckScript: CONNECT_TO_UPSTREAM,
-  simulateConfigTest,
+  simulateConfigTest: simulateNginxConfigTest,
 }
 
 /** Simulates `nginx -t`. Detects only unbalanced braces. */
-function simulateConfigTest(text: string, path: string): Exit {
+function simulateNginxConfigTest(text: string, path: string): Exit {
   const hasMatchingBraces = text.split('{').length === text.split('}').length
   const detail = hasMatchingBraces
     ? `the configuration file ${path} syntax is ok`

@@ -19,13 +19,13 @@ export function renderNginxConfig(
   drainedHosts: readonly HostName[] = [],
 ): { readonly text: string; readonly description: string } {
   const body = pools.map(pool => renderUpstream(pool, drainedHosts)).join('\n')
-  const configDigest = digest({ version: 1, cluster, body, head: renderPreamble('') })
+  const configDigest = digest({ version: 1, cluster, body, head: renderNginxPreamble('') })
   const description = `runbook ${configDigest.slice(0, 16)}`
-  const text = `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${renderPreamble(description)}\nstream {\n${body}}\n`
+  const text = `# Written by runbook for ${cluster}. Changes made here are replaced by the next apply.\n${renderNginxPreamble(description)}\nstream {\n${body}}\n`
   return { text, description }
 }
 
-function renderPreamble(description: string): string {
+function renderNginxPreamble(description: string): string {
   return `worker_processes auto;
 pid /run/nginx.pid;
 include /etc/nginx/modules-enabled/*.conf;
@@ -55,7 +55,7 @@ function renderUpstream(
   { name, bind, port, servers, isSticky }: Pool,
   drainedHosts: readonly HostName[],
 ): string {
-  // NGINX never marks a pool's only server as failed. A server with a DNS name gets a dummy sibling, so it needs max_fails=0 for that.
+  // A pool's only server must never be marked as failed. NGINX ensures that itself, except next to the dummy server added for DNS names.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${drainedHosts.includes(host) ? ' down' : ''}`

@@ -59,22 +59,22 @@ export function listPools(topology: Topology): readonly Pool[] {
     const servers = (port: number) =>
       ucp.managers.map(host => buildServer(topology, host, port, controllerPort))
     pools.push(
-      buildPool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)),
+      buildBalancerPool('ucp_https', 'ucp', loadBalancer.ucp, loadBalancer.ucp.port, servers(controllerPort)),
     )
     const kubePort = Number(findFlagValue(ucp.extraFlags, '--kube-apiserver-port')?.value ?? KUBE_PORT)
-    pools.push(buildPool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
+    pools.push(buildBalancerPool('ucp_kube', 'ucp', loadBalancer.ucp, kubePort, servers(kubePort)))
   }
   const frontend = loadBalancer.dtr
-  if (frontend?.servedBy) pools.push(buildMigratedRegistryPool(frontend, frontend.servedBy))
+  if (frontend?.servedBy) pools.push(buildPoolOfRegistryReplacingDtr(frontend, frontend.servedBy))
   else if (frontend && dtr) {
     const https = dtr.replicas.map(entry =>
       buildServer(topology, entry.host, entry.httpsPort, entry.httpsPort),
     )
     const http = dtr.replicas.map(entry => buildServer(topology, entry.host, entry.httpPort, entry.httpsPort))
-    pools.push(buildPool('dtr_https', 'dtr', frontend, frontend.port, https))
+    pools.push(buildBalancerPool('dtr_https', 'dtr', frontend, frontend.port, https))
     // Skip DTR's port 80 if another pool already uses it. DTR needs that port only to redirect to HTTPS.
     const isPort80Taken = pools.some(entry => entry.port === 80 && bindsOverlap(entry.bind, frontend.bind))
-    if (!isPort80Taken) pools.push(buildPool('dtr_http', 'dtr', frontend, 80, http))
+    if (!isPort80Taken) pools.push(buildBalancerPool('dtr_http', 'dtr', frontend, 80, http))
   }
   return [...pools, ...registryPools(topology)]
 }
@@ -85,19 +85,22 @@ export function listPools(topology: Topology): readonly Pool[] {
  */
 export const MIGRATED_POOL = 'moved_https'
 
-function buildMigratedRegistryPool(frontend: Frontend, members: NonNullable<Frontend['servedBy']>): Pool {
+function buildPoolOfRegistryReplacingDtr(
+  frontend: Frontend,
+  members: NonNullable<Frontend['servedBy']>,
+): Pool {
   const servers = Object.entries(members).map(([host, addressAndPort]): Server => {
     const { hostname, port } = new URL(`tcp://${addressAndPort}`)
     return { host, address: stripIpv6Brackets(hostname), port: Number(port), checkPort: Number(port) }
   })
   const check = { path: '/v2/', answers: [200, 401], isPlain: false }
-  return { ...buildPool(MIGRATED_POOL, 'dtr', frontend, frontend.port, servers), check }
+  return { ...buildBalancerPool(MIGRATED_POOL, 'dtr', frontend, frontend.port, servers), check }
 }
 
 /** Default port of the Kubernetes API server. Client bundles use this port, so the balancer listens on it too. */
 const KUBE_PORT = 6443
 
-function buildPool(
+function buildBalancerPool(
   name: string,
   product: Pool['product'],
   frontend: Frontend,
@@ -115,7 +118,6 @@ export function stripIpv6Brackets(hostname: string): string {
   return hostname.replace(/^\[|\]$/g, '')
 }
 
-/** Formats `address:port`, with brackets around an IPv6 address. */
 export function formatEndpoint(address: string, port: number): string {
   return `${address.includes(':') && !address.startsWith('[') ? `[${address}]` : address}:${port}`
 }

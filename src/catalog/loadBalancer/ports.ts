@@ -4,7 +4,7 @@ import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listenerQuery, describeListener } from '../os/listener.ts'
 import { isWildcardBind } from './bindAddress.ts'
-import { balancerQuery, findOtherBalancerProgram } from './facts.ts'
+import { balancerQuery, findUnchosenBalancerProgramOnHost } from './facts.ts'
 import { nginxPaths } from './nginxConfig.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
 import { renderBalancerConfig } from './renderConfig.ts'
@@ -15,7 +15,7 @@ export const takenPortPage: RulePage = {
   title: 'Another program listens on a port that the load balancer needs',
   severity: 'error',
   acceptable: true,
-  why: 'The load balancer cannot start while another program uses its port. runbook only warns if the conflict may not occur: when the load balancer listens on a single address, or when this run may move the other program.',
+  why: 'The load balancer cannot start while another program uses its port. The conflict is only a warning if the load balancer listens on a single address, or if this run may move the other program.',
   fix: 'Stop that program, or give the balancer another `port` or `bind`. Accept the finding if the port will be free in time.',
 }
 
@@ -49,7 +49,7 @@ export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Fac
     if (running?.description === description) return []
     const managedPrograms: readonly (string | undefined)[] = [
       running ? spec.kind : undefined,
-      findOtherBalancerProgram(spec, facts, host),
+      findUnchosenBalancerProgramOnHost(spec, facts, host),
     ]
     const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listBalancerPorts(topology, spec).flatMap(

@@ -53,7 +53,7 @@ export interface RuntimeApi {
 
 /** A load balancer program (HAProxy or NGINX) that runbook installs and configures. Its name is also that of its systemd unit. */
 export interface BalancerProgram {
-  /** The program's name as its makers spell it, for messages. */
+  /** The load balancer's name as shown in messages: 'HAProxy' or 'NGINX'. */
   readonly label: string
   readonly packages: {
     readonly debian: readonly string[]
@@ -65,15 +65,15 @@ export interface BalancerProgram {
   /** Paths of the load balancer's live configuration file, and of the candidate file that is tested before it replaces the live one. */
   readonly paths: { readonly config: string; readonly candidate: string }
   renderConfig(input: ConfigInput): ConfigText
-  /** Command that tests a configuration, without the file name that follows as last argument. */
+  /** Command that validates a load balancer configuration. The caller appends the file name. */
   readonly testCommand: readonly string[]
-  /** Shell script that installs the tested candidate and reloads the service. */
+  /** Shell script that installs the validated configuration file and reloads the load balancer. */
   readonly activateScript: string
   /** The query for the configuration that the running load balancer has loaded. */
   readonly fact: Fact<LoadedConfig>
   /** The API for draining servers at run time. Null for NGINX, which drains a server by a reload that marks it as down. */
   readonly runtime: RuntimeApi | null
-  /** True if the program listens on the loopback status port even without a shared address. */
+  /** True if the load balancer always opens its local status port, and not only when keepalived needs that port. */
   readonly alwaysUsesStatusPort: boolean
   /** Shell code for keepalived's check script that succeeds if a server of the product `$1` is reachable. */
   readonly serverCheckScript: string

@@ -13,7 +13,7 @@ export interface RenderedConfig extends ConfigText {
   readonly service: ProgramName
   readonly config: string
   readonly candidate: string
-  /** Command that tests the candidate file. */
+  /** Command that validates the load balancer's new configuration file. */
   readonly test: readonly string[]
 }
 

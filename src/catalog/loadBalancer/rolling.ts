@@ -12,7 +12,7 @@ import { balancerPrograms } from './programs.ts'
 /** A snapshot of a balancer pool during a rolling change, with the port that each server uses at that time. */
 export interface PoolState {
   readonly pool: Pool
-  /** Servers that must get no clients. */
+  /** Servers to which the load balancer must send no clients. */
   readonly drained: readonly HostName[]
 }
 
@@ -28,7 +28,7 @@ export interface BalancerOps {
   readonly takeOut: readonly Op[]
   /** Operations that put the restarted server back into the load balancer, and drain servers that still have incompatible old settings. */
   readonly putBack: readonly Op[]
-  /** Checks that the server gets clients. */
+  /** Checks that the load balancer sends clients to the restarted server. */
   readonly inService: readonly Check[]
   /** Checks that the load balancer has loaded the interim configuration for this restart. They are valid only until the next restart. */
   readonly leaves: readonly Check[]

@@ -100,7 +100,7 @@ export function checkBalancerSpec(topology: Topology): readonly Finding[] {
     ...listAddressRuleFindings(topology),
   ]
   if (balancer !== undefined) {
-    findings.push(...checkSharedPorts(balancer), ...checkUnusedFrontends(topology, balancer))
+    findings.push(...reportFrontendPortConflicts(balancer), ...checkUnusedFrontends(topology, balancer))
     if (balancer.kind === 'external') findings.push(...checkCommandPlaceholders(balancer))
     else findings.push(...checkBalancerHosts(topology, balancer))
   }
@@ -127,7 +127,7 @@ const PRODUCT_PAIRS = [
   ['dtr', 'registry'],
 ] as const
 
-function checkSharedPorts(balancer: LoadBalancerSpec): readonly Finding[] {
+function reportFrontendPortConflicts(balancer: LoadBalancerSpec): readonly Finding[] {
   return PRODUCT_PAIRS.flatMap(([first, second]) => {
     const [a, b] = [balancer[first], balancer[second]]
     if (a === undefined || b === undefined || a.port !== b.port) return []

@@ -13,16 +13,16 @@ export interface SimulatedBalancer {
 }
 
 export interface ProgramModel {
-  /** Simulates the scripts of the program's runtime API. Returns undefined for any other script. */
+  /** Simulates the scripts that call the load balancer's runtime API. Returns undefined for any other script. */
   runScript?(
     simulation: Simulation,
     host: string,
     scriptName: string,
     args: readonly string[],
   ): Exit | undefined
-  /** Returns the response of the loopback status port, or undefined if this configuration does not listen there. */
+  /** Returns the load balancer's local status page, or undefined if this configuration has none. */
   renderStatusPage(config: string): string | undefined
-  /** Returns the servers of a pool that pass their health checks. Null if the program has no health checks. */
+  /** Returns the servers of a pool that pass their health checks. Null for NGINX, which has no health checks. */
   readonly listUpServers: ((simulation: Simulation, host: string, pool: string) => readonly string[]) | null
 }
 

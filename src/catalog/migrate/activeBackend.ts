@@ -61,13 +61,13 @@ export const activeBackendPages: readonly RulePage[] = [
   {
     code: 'RB1062',
     severity: 'error',
-    title: 'Clients do not use the registry that the migration copies from',
+    title: 'The migration would copy images from a registry that clients no longer push to',
     why: 'Images must be copied from the registry that clients currently push to. Copying in the other direction would overwrite newer images with older ones. runbook sees which registry is in use from the load balancer configuration.',
     fix: 'If clients already use the open registry, there is nothing left to copy; `--back` returns them to DTR. If a switch of the load balancers was interrupted, `runbook resume` finishes it.',
   },
 ]
 
-/** Reports an error unless clients currently use the migration's source registry. */
+/** Reports an error unless clients currently use the registry that the migration copies from. */
 export function checkActiveBackend(
   way: 'copy' | 'cutover' | 'back',
   topology: Topology,

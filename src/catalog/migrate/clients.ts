@@ -21,14 +21,14 @@ export interface ClientSearch {
 /** The clients and workloads that still use DTR's host name. */
 export interface ClientReport {
   readonly requests: readonly RegistryClient[]
-  /** Connections by client address, from the balancers. */
+  /** The number of connections to DTR per client address, from the load balancers' logs. */
   readonly connections: { readonly [address: string]: number }
   readonly workloads: readonly Workload[]
   /** The logs and workload lists that could not be read, each with the reason. */
   readonly unread: readonly string[]
 }
 
-function buildClientQueries(
+function buildQueriesToFindDtrClients(
   { topology, ucp, dtr }: DtrTopology,
   { sinceSeconds, kubectlHost }: ClientSearch,
 ) {
@@ -44,7 +44,7 @@ function buildClientQueries(
 }
 
 export function listClientQueries(dtrTopology: DtrTopology, search: ClientSearch): readonly FactRef[] {
-  return Object.values(buildClientQueries(dtrTopology, search)).flat()
+  return Object.values(buildQueriesToFindDtrClients(dtrTopology, search)).flat()
 }
 
 export function buildClientReport(
@@ -52,7 +52,7 @@ export function buildClientReport(
   search: ClientSearch,
   facts: Facts,
 ): ClientReport {
-  const queries = buildClientQueries(dtrTopology, search)
+  const queries = buildQueriesToFindDtrClients(dtrTopology, search)
   const unread: string[] = []
   const requests = new Map<string, RegistryClient>()
   for (const query of queries.registries) {
@@ -93,8 +93,10 @@ export function buildClientReport(
 /** Removes DTR's host name from an image reference. Returns undefined if the image belongs to another registry. */
 function stripDtrHostFromImage({ dtr }: DtrTopology, image: string): string | undefined {
   const { host, port } = new URL(dtr.externalUrl)
-  const start = [`${host}/`, ...(port === '' ? [`${host}:443/`] : [])].find(text => image.startsWith(text))
-  return start === undefined ? undefined : image.slice(start.length)
+  const hostPrefix = [`${host}/`, ...(port === '' ? [`${host}:443/`] : [])].find(text =>
+    image.startsWith(text),
+  )
+  return hostPrefix === undefined ? undefined : image.slice(hostPrefix.length)
 }
 
 export function describeWorkload({ kind, namespace, name, container }: Workload): string {

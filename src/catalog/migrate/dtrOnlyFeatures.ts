@@ -1,4 +1,4 @@
-/** A DTR repository feature that the open registry lacks, and how to list its entries through the DTR API. */
+/** A DTR repository feature that the open-source registry lacks, and how to list its entries through the DTR API. */
 export interface DtrOnlyFeature {
   /** The feature's name in messages, such as 'teams'. */
   readonly what: string

@@ -5,7 +5,7 @@ import { requireStringArg } from '../os/text.ts'
 /** File on DTR's hosts that records that clients have moved to the new registry. It stops a later copy from overwriting that registry's images. */
 export const CUTOVER_MARKER_PATH = '/etc/runbook-dtr-moved'
 
-/** Records whether clients last moved to the new registry or back to DTR, and the new registry's URL. */
+/** The record of the last migration: whether clients moved to the new registry or back to DTR, and the new registry's URL. */
 export type CutoverMarker = { readonly way: 'cutover' | 'back'; readonly target: string }
 
 export function formatCutoverMarker({ way, target }: CutoverMarker): string {
@@ -32,7 +32,7 @@ export const cutoverMarkerFact: Fact<CutoverMarker> = {
 export const cutoverMarkerQuery = (host: string): TypedQuery<CutoverMarker> =>
   factQuery(cutoverMarkerFact, host)
 
-/** Script that prints whether DTR or another registry answers at URL $1: only DTR's _ping says "Healthy". Tries three times, in case both do. */
+/** Script that prints whether DTR or another registry answers at URL $1: only DTR's _ping says "Healthy". Tries three times, as both may answer. */
 const answeredByScript = `for try in 1 2 3; do
   ping=$(curl -sk --max-time 4 -w ' %{http_code}' "$1/_ping")
   case $? in 126|127) exit 127 ;; esac

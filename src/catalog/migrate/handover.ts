@@ -41,14 +41,14 @@ export interface Handover {
 }
 
 /** True if runbook can switch the load balancer to the new registry. Otherwise the operator has to redirect the clients. */
-export function switchesBalancer(
+export function switchesBalancerToNewRegistry(
   { loadBalancer }: Topology,
   { servers: takeoverServers }: Handover,
 ): boolean {
   return takeoverServers !== undefined && loadBalancer?.dtr !== undefined && loadBalancer.kind !== 'external'
 }
 
-export function listHandoverQueries(
+export function listDtrMigrationQueries(
   dtrTopology: DtrTopology,
   { way, servers: takeoverServers, target }: Handover,
 ): readonly FactRef[] {
@@ -168,10 +168,7 @@ function listServiceImagesToCopyBack(
   return [...new Set(queries.flatMap(query => lookUpAnswer(query, facts) ?? []))].sort()
 }
 
-/**
- * Builds the steps that write the migration's marker file.
- * They have no undo, because clients may push to the other registry afterwards.
- */
+/** Builds the steps that record on DTR's hosts which registry clients use. There is no undo, since clients may already push there. */
 function buildMarkerSteps(
   dtrTopology: DtrTopology,
   handover: Handover,
@@ -206,7 +203,7 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
     withDtrFrontendServedBy(topology),
     withDtrFrontendServedBy(topology, takeoverServers),
   ]
-  const isManaged = switchesBalancer(topology, handover)
+  const isManaged = switchesBalancerToNewRegistry(topology, handover)
   const dtrAnswers = dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } }))
   const balancer: CutoverSteps = !isManaged
     ? { before: [], then: () => [] }
@@ -216,7 +213,7 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
           ? { from: atTarget, to: atDtr, requires: dtrAnswers }
           : { from: atDtr, to: atTarget, requires: [] },
       )
-  // Wait only for hosts that can reach DTR's host name now. Other hosts are not clients.
+  // Only hosts that can reach DTR's host name now count as registry clients, so wait only for these.
   const clients = topology.docker.hosts.filter(
     host => lookUpAnswer(answeredByQuery(dtrTopology, host), context.facts)?.by !== 'nobody',
   )
@@ -276,12 +273,12 @@ export const handoverPages: readonly RulePage[] = [
     code: 'RB1250',
     severity: 'error',
     title: 'Clients were already switched to another registry, so this migration is refused',
-    why: `Clients were already switched from DTR to another registry, as recorded in the file ${CUTOVER_MARKER_PATH} on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that cutover.`,
+    why: `Clients were already switched from DTR to another registry, as recorded in the file ${CUTOVER_MARKER_PATH} on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that earlier migration.`,
     fix: 'Return to DTR with `--back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
   },
 ]
 
-/** Refuses a migration that contradicts the marker file left by an earlier cutover. */
+/** Refuses a migration that conflicts with an earlier switch of DTR's clients, as recorded in a file on DTR's hosts. */
 export function checkCutoverMarkers(
   dtrTopology: DtrTopology,
   handover: Handover,

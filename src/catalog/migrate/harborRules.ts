@@ -6,7 +6,7 @@ import type { RepositorySettings } from './harborSettings.ts'
 const joinPatterns = (patterns: readonly string[]): string =>
   patterns.length === 1 ? patterns.join('') : `{${patterns.join(',')}}`
 
-function buildSelectors(repositories: readonly string[], exceptTags: readonly string[] = []) {
+function buildHarborRuleSelectors(repositories: readonly string[], exceptTags: readonly string[] = []) {
   const tags =
     exceptTags.length === 0
       ? { decoration: 'matches', pattern: '**' }
@@ -40,7 +40,6 @@ function summarizeRule(rule: Json | undefined): {
   return { action, repositories: isActive ? pattern.replaceAll(/^\{|\}$/g, '').split(',') : [] }
 }
 
-/** Returns the repositories of a Harbor rule that no existing rule with the same action covers yet. */
 export function listRepositoriesLackingHarborRule(rule: Json, existing: readonly Json[]): readonly string[] {
   const { action, repositories } = summarizeRule(rule)
   const covered = existing
@@ -50,7 +49,7 @@ export function listRepositoriesLackingHarborRule(rule: Json, existing: readonly
 }
 
 export function buildImmutabilityRule(repositories: readonly string[]) {
-  return { action: 'immutable', template: 'immutable_template', ...buildSelectors(repositories) }
+  return { action: 'immutable', template: 'immutable_template', ...buildHarborRuleSelectors(repositories) }
 }
 
 /**
@@ -70,6 +69,6 @@ export function buildRetentionRules(repositories: {
     action: 'retain',
     template: keepLatest === undefined ? 'always' : 'latestPushedK',
     params: keepLatest === undefined ? {} : { latestPushedK: keepLatest },
-    ...buildSelectors(names, deleteTags),
+    ...buildHarborRuleSelectors(names, deleteTags),
   }))
 }

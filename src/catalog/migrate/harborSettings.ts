@@ -21,7 +21,7 @@ export interface DtrMirror {
   readonly direction: 'pull' | 'push'
   readonly url: string
   readonly remoteRepository: string
-  /** True if the mirror filters or renames tags. */
+  /** True if DTR's mirroring policy filters or renames tags. */
   readonly isSelective: boolean
 }
 
@@ -142,7 +142,7 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
           repositories.map(entry => [entry.inProject, convertRepository(entry, reportUnmigrated)]),
         ),
         webhooks: convertWebhooks(dtr.webhooks, project, repositories, reportUnmigrated),
-        mirrors: repositories.flatMap(entry => convertMirrors(entry, reportUnmigrated)),
+        mirrors: repositories.flatMap(entry => listMirrorsThatHarborCanReplicate(entry, reportUnmigrated)),
       },
     ]
   })
@@ -233,7 +233,7 @@ function convertWebhooks(
   return [...eventsByUrl].map(([url, events]) => ({ url, events: [...events].sort(), enabled: false }))
 }
 
-function convertMirrors(
+function listMirrorsThatHarborCanReplicate(
   { name, inProject, mirrors }: ProjectRepository,
   reportUnmigrated: ReportUnmigrated,
 ): readonly Mirror[] {

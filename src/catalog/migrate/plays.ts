@@ -25,9 +25,9 @@ export const SECTIONS = {
   cutover: 'Cutover',
   afterwards: 'Afterwards',
 } as const
-/** Timeout of the first copy, during which clients can still push. */
+/** Timeout of a migration's first image copy, during which clients can still push. */
 const FIRST_COPY_TIMEOUT_SECONDS = 48 * 3600
-/** Timeout of the final copy, during which pushes are blocked. */
+/** Timeout of a migration's final image copy, during which pushes are blocked. */
 const FINAL_COPY_TIMEOUT_SECONDS = 3600
 
 /** The options of a migration. The plan is based on DTR's playbook, extended by the hosts of the new registry. */
@@ -42,7 +42,7 @@ export interface Migration extends Pick<Selection, 'except' | 'only'> {
 }
 
 /**
- * Moves clients from DTR to the open registry, or back: copies the images, makes the source read-only, copies the
+ * Moves clients from DTR to the open-source registry, or back: copies the images, makes the source read-only, copies the
  * remaining images, switches the load balancer, and makes the source writable again.
  */
 export function createMigrationPlanner(migration: Migration): StepPlanner {

@@ -15,8 +15,8 @@ import {
   buildReturnSteps,
   checkCutoverMarkers,
   type Handover,
-  listHandoverQueries,
-  switchesBalancer,
+  listDtrMigrationQueries,
+  switchesBalancerToNewRegistry,
 } from './handover.ts'
 import { checkActiveBackend } from './activeBackend.ts'
 import { createMigrationPlanner, type Migration } from './plays.ts'
@@ -28,7 +28,7 @@ import { buildRegistryEndpoint } from './registries.ts'
  */
 export function productsForOpenRegistryCutover(migration: Migration): readonly Product[] {
   const { way, registryTopology, spec } = migration
-  // This migration does not record its cutover on DTR's hosts, but like a plain copy it must respect the record of an earlier cutover.
+  // Check this migration like a plain image copy, which is refused if an earlier migration has already moved DTR's clients elsewhere.
   const asCopy = {
     way: 'copy',
     target: buildRegistryEndpoint(registryTopology, spec),
@@ -38,7 +38,7 @@ export function productsForOpenRegistryCutover(migration: Migration): readonly P
   return replaceProductsByDtrMigration({
     listQueries: dtrTopology => [
       ...listDtrQueries(dtrTopology),
-      ...listHandoverQueries(dtrTopology, asCopy),
+      ...listDtrMigrationQueries(dtrTopology, asCopy),
       ...[dtrTopology.topology, registryTopology].flatMap(playbook => listBalancerQueries(playbook)),
     ],
     play: createMigrationPlanner(migration),
@@ -55,8 +55,8 @@ export function productsForHandover(handover: Handover): readonly Product[] {
   return replaceProductsByDtrMigration({
     listQueries: dtrTopology => [
       ...listDtrQueries(dtrTopology),
-      ...listHandoverQueries(dtrTopology, handover),
-      ...(way !== 'copy' && switchesBalancer(dtrTopology.topology, handover)
+      ...listDtrMigrationQueries(dtrTopology, handover),
+      ...(way !== 'copy' && switchesBalancerToNewRegistry(dtrTopology.topology, handover)
         ? listBalancerQueries(dtrTopology.topology)
         : []),
     ],

@@ -36,7 +36,7 @@ export function buildRegistryEndpoint(topology: Topology, spec: RegistrySpec): I
   }
 }
 
-/** Maps each member of the open registry to its address and port, for DTR's load balancer. */
+/** Maps each member of the open-source registry to its address and port, for DTR's load balancer. */
 export function mapRegistryHostsToEndpoints(
   topology: Topology,
   { hosts, port }: RegistrySpec,

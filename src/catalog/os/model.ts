@@ -20,7 +20,7 @@ export const osModel: CommandModel = (line, host, simulation) => {
   const [program, ...args] = line.argv
   const os = getOsState(simulation, host)
   const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-os-machine') return exit(0, formatMachineOutput(os))
+  if (scriptName === 'runbook-os-machine') return exit(0, formatMachineQueryOutput(os))
   if (scriptName === 'runbook-os-cgroups') return exit(0, 'v1\n')
   if (scriptName === 'runbook-os-packaging') return exit(0, `${os.packaging ?? ''}end\n`)
   if (scriptName === 'runbook-os-firewall') return exit(0, `${os.firewallRules ?? ''}end\n`)
@@ -74,7 +74,7 @@ export const osModel: CommandModel = (line, host, simulation) => {
   return undefined
 }
 
-function formatMachineOutput(os: OsState): string {
+function formatMachineQueryOutput(os: OsState): string {
   return [
     `hostname=${os.hostname}`,
     `distribution=${os.distribution}`,
@@ -108,7 +108,7 @@ const UNIT_FOLDERS = [
   '/lib/systemd/system',
 ]
 
-function findSystemdUnit(
+function getSimulatedSystemdUnit(
   simulation: Simulation,
   host: string,
   name: string,
@@ -149,14 +149,14 @@ function simulateSystemctl(
   const verb = args[0] ?? ''
   if (verb === 'is-system-running') return exit(0, 'running\n')
   if (verb === 'show') {
-    const unit = findSystemdUnit(simulation, host, names[0] ?? '')
+    const unit = getSimulatedSystemdUnit(simulation, host, names[0] ?? '')
     if (!unit) return exit(0, 'LoadState=not-found\nActiveState=inactive\nUnitFileState=\n')
     const activeState = unit.active ? 'active' : 'inactive'
     const fileState = unit.fixed ?? (unit.enabled ? 'enabled' : 'disabled')
     return exit(0, `LoadState=loaded\nActiveState=${activeState}\nUnitFileState=${fileState}\n`)
   }
   for (const name of names) {
-    const unit = findSystemdUnit(simulation, host, name)
+    const unit = getSimulatedSystemdUnit(simulation, host, name)
     // Report an unknown systemd unit as "not simulated" instead of failing, because a real machine might have that unit.
     if (!unit && !Object.values(os.archive).some(offered => offered.unit === name)) return undefined
     if (!unit) return exit(5, '', `Failed to ${verb} ${name}.service: Unit ${name}.service not found.\n`)

@@ -54,10 +54,10 @@ export const packagingPages: readonly RulePage[] = [
   },
   {
     code: 'RB1233',
-    title: 'runbook cannot install the open registry or NGINX on this Linux distribution',
+    title: 'runbook cannot install the open-source registry or NGINX on this Linux distribution',
     severity: 'error',
     acceptable: true,
-    why: 'runbook can install the open registry as a package only on Debian and Ubuntu. It can set up NGINX as a load balancer only on Debian-based and Red Hat-based systems.',
+    why: 'runbook can install the open-source registry as a package only on Debian and Ubuntu. It can set up NGINX as a load balancer only on Debian-based and Red Hat-based systems.',
     fix: 'Run the registry in a container (`registry.image`). On SUSE use `loadBalancer.kind: haproxy`.',
   },
 ]

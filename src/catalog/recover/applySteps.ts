@@ -12,19 +12,19 @@ import { swarmNodesQuery } from '../docker/swarmFacts.ts'
 const IGNORED_FINDING_CODES = [
   ...['RB0822', 'RB0823', 'RB0824', 'RB0830', 'RB0831', 'RB0832', 'RB0833', 'RB0841', 'RB0846', 'RB0849'],
   ...['RB0851', 'RB0855', 'RB0858', 'RB0880', 'RB0881', 'RB0882', 'RB0883', 'RB0886', 'RB0887', 'RB0889'],
-  // A locked, failed or reconnecting node must not block a registry repair.
+  // Ignore errors about locked, failed or reconnecting swarm nodes, which must not block a registry repair.
   ...['RB0810', 'RB0811', 'RB0812'],
   // Ignore a lost swarm quorum here, because each recovery procedure checks the quorum itself.
   'RB0809',
   // Ignore stopped Docker Engines here, because each recovery procedure checks for them itself, and some must leave them stopped.
   ...['RB1101', 'RB1102'],
-  // Ignore errors about storage and settings. The step that writes to the storage still refuses one that unknown hosts use.
+  // A recovery ignores errors about settings and image storage. It still refuses to write to a storage that unknown hosts use.
   ...['RB0826', 'RB0829', 'RB0872', 'RB0879', 'RB0898', 'RB0899'],
   // Ignore the warning that a registry host has left the playbook, since a lost host would trigger it.
   'RB1054',
 ]
 
-/** Marks lost hosts as down in the node lists. Swarm still reports a dead node as ready for about 15 seconds. */
+/** Marks lost hosts as down in the swarm's node lists, because Docker still reports a dead node as ready for about 15 seconds. */
 function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts {
   if (lostHosts.length === 0) return facts
   return new Map(
@@ -77,7 +77,7 @@ export function reuseApplySteps(
   })
 }
 
-/** Step kinds that prepare a bare host for joining the cluster. */
+/** Step kinds that prepare a freshly installed host for joining the cluster. */
 export const hostSetupKinds = {
   os: [],
   docker: ['docker.install', 'docker.start'],

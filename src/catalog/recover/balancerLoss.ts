@@ -3,14 +3,14 @@ import type { Topology } from '../../playbook/topology.ts'
 import { readBalancerServerStates } from '../loadBalancer/facts.ts'
 import { listPools } from '../loadBalancer/pools.ts'
 import { balancerStatus } from '../loadBalancer/status.ts'
-import { isRolloutUnfinished } from '../registry/rollout.ts'
+import { isRegistryRolloutUnfinished } from '../registry/rollout.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe } from './recipe.ts'
-import { defineRecipe } from './products.ts'
-import { refuseRecipe } from './verdicts.ts'
+import { defineRecoveryRecipe } from './products.ts'
+import { refuseRecovery } from './verdicts.ts'
 
-export const balancerLoss: Recipe = defineRecipe({
+export const balancerLoss: Recipe = defineRecoveryRecipe({
   name: 'lb-loss',
   title: 'The load balancer is lost',
   when: 'A balancer of the playbook does not run, has another configuration, or has a member out of its pools.',
@@ -23,16 +23,17 @@ export const balancerLoss: Recipe = defineRecipe({
   source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',
   applies: ({ topology, facts, lost }) => {
     if (!topology.loadBalancer)
-      return refuseRecipe('lb-loss', 'the playbook has no balancer', ['loadBalancer'])
+      return refuseRecovery('lb-loss', 'the playbook has no balancer', ['loadBalancer'])
     const remainingTopology = withoutLostHosts(topology, lost)
     const rows = balancerStatus(remainingTopology, facts)
-    // A back end that fails its health check is not a fault of the load balancer.
-    if (rows.some(row => row.state === 'absent') || hasMissingBackends(remainingTopology, facts)) return []
+    // Allow this recovery only if a load balancer is gone or lacks a server. An unhealthy server is not the load balancer's fault.
+    if (rows.some(row => row.state === 'absent') || hasMissingOrDrainedBackends(remainingTopology, facts))
+      return []
     const areAllKnown = rows.length > 0 && rows.every(row => row.state !== 'unknown')
     const reason = areAllKnown
       ? 'every load balancer is running and excludes only back ends that fail their health checks'
       : 'no load balancer reports its state'
-    return refuseRecipe('lb-loss', reason, ['loadBalancer'])
+    return refuseRecovery('lb-loss', reason, ['loadBalancer'])
   },
   parts: lostHosts =>
     reuseApplySteps(
@@ -45,9 +46,9 @@ export const balancerLoss: Recipe = defineRecipe({
 })
 
 /** True if a load balancer lacks or has drained one of its servers. False during an unfinished registry rollout, which drains on purpose. */
-function hasMissingBackends(topology: Topology, facts: Facts): boolean {
+function hasMissingOrDrainedBackends(topology: Topology, facts: Facts): boolean {
   const spec = topology.loadBalancer
-  if (isRolloutUnfinished(topology, facts)) return false
+  if (isRegistryRolloutUnfinished(topology, facts)) return false
   if (spec?.kind === 'external') return balancerStatus(topology, facts).some(row => row.state === 'degraded')
   const isConfiguredAndUndrained = (serverState: string | undefined): boolean =>
     serverState === 'up' || serverState === 'down'

@@ -20,7 +20,7 @@ import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
 import { getSwarmHealth, assessDtr, withoutUnjoinedMembers } from './verdicts.ts'
 
-/** All recovery recipes, ordered from the smallest loss to the largest. */
+/** All recovery procedures, ordered from the smallest loss to the largest. */
 export const recipes: readonly Recipe[] = [
   powerCut,
   balancerLoss,
@@ -72,8 +72,12 @@ export function findMatchingRecipes(context: RecoveryContext): readonly Recipe[]
       recipe.restores !== true &&
       recipe.applies(contextWithoutNewHosts).every(({ severity }) => severity !== 'error'),
   )
-  const outermost = matching.filter(recipe => !matching.some(other => other.includes?.includes(recipe.name)))
-  if (!outermost.includes(quorumLoss)) return outermost
-  // DTR's recipes come last while the managers have no quorum, because DTR's installer must log in to UCP.
-  return outermost.toSorted((a, b) => Number(a.name.startsWith('dtr-')) - Number(b.name.startsWith('dtr-')))
+  const notPartOfAnother = matching.filter(
+    recipe => !matching.some(other => other.includes?.includes(recipe.name)),
+  )
+  if (!notPartOfAnother.includes(quorumLoss)) return notPartOfAnother
+  // DTR's recovery procedures come last while the managers have no quorum, because DTR's installer must log in to UCP.
+  return notPartOfAnother.toSorted(
+    (a, b) => Number(a.name.startsWith('dtr-')) - Number(b.name.startsWith('dtr-')),
+  )
 }

@@ -7,12 +7,12 @@ import { getClusterSpec } from '../swarm/clusterSpec.ts'
 import { listSwarmNodes } from '../ucp/nodesToRemove.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
-import { defineRecipe } from './products.ts'
-import { refuseRecipe, refuseOtherClusterKind } from './verdicts.ts'
+import { defineRecoveryRecipe } from './products.ts'
+import { refuseRecovery, refuseRecoveryForOtherClusterKind } from './verdicts.ts'
 
 const UNLOCK_KEY_PROMPT: Value = { join: [{ secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }, '\n'] }
 
-/** Returns the managers that Docker's autolock has locked. Skips those that the swarm does not list, as they may belong to another (RB0840). */
+/** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */
 function findLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
@@ -48,7 +48,7 @@ function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
 /** Builds the recovery procedure for swarm managers that Docker's autolock feature has locked after a restart. */
 function lockedManagersRecipe(section: ClusterSection): Recipe {
   const name = `${section}-locked` as const
-  return defineRecipe({
+  return defineRecoveryRecipe({
     name,
     title: `Managers${section === 'swarm' ? ' of a swarm without UCP' : ''} are locked because Docker was restarted`,
     when: 'Autolock is on, and a manager waits for its key: its engine was restarted by hand or by itself, or all were, as by a power cut.',
@@ -59,10 +59,10 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
     applies: context => {
-      const mismatch = refuseOtherClusterKind(context, section, name)
+      const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
       return mismatch.length > 0 || findLockedManagers(context).length > 0
         ? mismatch
-        : refuseRecipe(name, 'no manager says that it is locked', [section, 'managers'])
+        : refuseRecovery(name, 'no manager says that it is locked', [section, 'managers'])
     },
     parts: lostHosts =>
       reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part =>

@@ -6,11 +6,11 @@ import { buildDtrRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe } from './recipe.ts'
-import { type RecipePart, defineRecipe } from './products.ts'
-import { isEngineDown, getSwarmHealth, formatHostList, refuseRecipe, assessDtr } from './verdicts.ts'
+import { type RecipePart, defineRecoveryRecipe } from './products.ts'
+import { isEngineDown, getSwarmHealth, formatHostList, refuseRecovery, assessDtr } from './verdicts.ts'
 
 /** If DTR logins fail because the UCP manager that verifies them is down, plans pointing DTR at a healthy manager. */
-export function buildLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
+export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
   const { listQueries } = buildDtrRepairPart(lostHosts)
   return {
     productName: 'dtr',
@@ -27,7 +27,7 @@ export function buildLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePa
 const name = 'dtr-login-loss'
 const managersPath = ['ucp', 'managers']
 
-export const loginLoss: Recipe = defineRecipe({
+export const loginLoss: Recipe = defineRecoveryRecipe({
   name,
   title: 'The registry is running, but the UCP manager that checks its logins is down',
   when: 'Replicas report a working database and answer every login with a server error, so pushes and private pulls fail.',
@@ -41,17 +41,17 @@ export const loginLoss: Recipe = defineRecipe({
   applies: context => {
     const membership = assessDtr(context)?.membership
     if (membership?.database !== 'no-login')
-      return refuseRecipe(name, 'no replica has a working database and failing logins', ['dtr'])
+      return refuseRecovery(name, 'no replica has a working database and failing logins', ['dtr'])
     if (!['healthy', 'degraded'].includes(getSwarmHealth(context)))
-      return refuseRecipe(name, 'the managers have no leader and must be recovered first', managersPath)
+      return refuseRecovery(name, 'the managers have no leader and must be recovered first', managersPath)
     const { failingManagers } = membership
     const startable = failingManagers.filter(host => isEngineDown(context, host) === true)
     if (startable.length === 0 || startable.length < failingManagers.length) return []
     const reason = `the engine of ${formatHostList(startable)} is off, and apply starts it`
-    return refuseRecipe(name, reason, managersPath)
+    return refuseRecovery(name, reason, managersPath)
   },
   parts: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
-    { ...buildDtrRepairPart(lostHosts), ...buildLoginRecoveryPart(lostHosts) },
+    { ...buildDtrRepairPart(lostHosts), ...buildDtrLoginRecoveryPart(lostHosts) },
   ],
 })

@@ -26,8 +26,8 @@ import { withoutLostHosts } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
-import { type RecipePart, defineRecipe } from './products.ts'
-import { isEngineDown, getSwarmHealth, formatHostList, refuseRecipe, assessDtr } from './verdicts.ts'
+import { type RecipePart, defineRecoveryRecipe } from './products.ts'
+import { isEngineDown, getSwarmHealth, formatHostList, refuseRecovery, assessDtr } from './verdicts.ts'
 
 const path = ['dtr', 'replicas']
 
@@ -36,7 +36,7 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
-    // With no facts yet, this is a trial plan that only shows which secrets are needed, so assume that the first replica has survived.
+    // Before the hosts are queried, runbook plans only to learn which secrets it needs. Assume then that the first replica survived.
     const survivor =
       facts.size === 0
         ? dtrTopology.dtr.replicas[0]
@@ -89,8 +89,7 @@ export function buildDtrRepairPart(lostHosts: readonly HostName[]): RecipePart {
   }
 }
 
-/** Returns the hosts of stopped replicas if starting them would restore the quorum; otherwise an empty list. */
-function findStartableHostsRestoringQuorum(context: RecoveryContext): readonly HostName[] {
+function findHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostName[] {
   const dtrTopology = asDtrTopology(withoutLostHosts(context.topology, context.lost))
   const { topology, facts } = context
   if (!dtrTopology) return []
@@ -115,7 +114,7 @@ export function checkRepairPreconditions(
   if (!dtrTopology || !assessment)
     return topology.dtr
       ? [recoveryFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
-      : refuseRecipe(recipe, 'the playbook has no registry', ['dtr'])
+      : refuseRecovery(recipe, 'the playbook has no registry', ['dtr'])
   const responses = dtrTopology.dtr.replicas.map(replica =>
     lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts),
   )
@@ -123,22 +122,22 @@ export function checkRepairPreconditions(
   const { verdict } = assessment.diagnosis
   const candidates = rankSurvivorsByLastWrite(dtrTopology, facts)
   if (refused !== undefined)
-    return refuseRecipe(recipe, `the registry answers ${refused} to its administrator`, path)
+    return refuseRecovery(recipe, `the registry answers ${refused} to its administrator`, path)
   if (verdict === 'none' && candidates.length === 0)
-    return refuseRecipe(recipe, 'no host that answers carries a part of a registry', path)
+    return refuseRecovery(recipe, 'no host that answers carries a part of a registry', path)
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
-    return refuseRecipe(recipe, `the registry has its majority and is ${verdict}`, path)
+    return refuseRecovery(recipe, `the registry has its majority and is ${verdict}`, path)
   const connected = dtrTopology.dtr.replicas.filter(
     replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database === true,
   )
   if (verdict === 'no-login') {
     const reason = `the database has its majority (seen from ${formatHostList(connected.map(({ host }) => host))}), and only logins fail: that is dtr-login-loss`
-    return refuseRecipe(recipe, reason, path)
+    return refuseRecovery(recipe, reason, path)
   }
   if (connected.length > 0 || responses.some(response => response?.writable)) {
     const reason =
       'the database accepts writes, so it has its majority: look for another cause of the unhealthy replicas'
-    return refuseRecipe(recipe, reason, path)
+    return refuseRecovery(recipe, reason, path)
   }
   if (candidates.length === 0) {
     const message = 'no host that answers holds the database of a replica'
@@ -150,7 +149,7 @@ export function checkRepairPreconditions(
 
 function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor[]): readonly Finding[] {
   const { topology, lost } = context
-  const startable = findStartableHostsRestoringQuorum(context)
+  const startable = findHostsToStartForDtrQuorum(context)
   const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
   const findings: Finding[] = []
   if (startable.length > 0) {
@@ -173,7 +172,7 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
   return findings
 }
 
-export const majorityLoss: Recipe = defineRecipe({
+export const majorityLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-majority-loss',
   title: 'DTR has lost its quorum, but one replica and its data have survived',
   when: 'Every replica that answers does so with an error, or none does; a host that answers still holds the database of one.',
@@ -191,7 +190,7 @@ export const majorityLoss: Recipe = defineRecipe({
     const state = getSwarmHealth(context)
     if (state === 'lost' || state === 'absent') {
       const reason = `${state === 'lost' ? 'the managers have no leader' : 'there is no swarm'}: the order is swarm, UCP, registry`
-      return refuseRecipe('dtr-majority-loss', reason, ['ucp', 'managers'])
+      return refuseRecovery('dtr-majority-loss', reason, ['ucp', 'managers'])
     }
     return checkRepairPreconditions(context, 'dtr-majority-loss')
   },

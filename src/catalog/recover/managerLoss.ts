@@ -1,16 +1,16 @@
 import { getSwarmField } from '../docker/preflight.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
-import { buildLoginRecoveryPart } from './loginLoss.ts'
+import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
-import { defineRecipe } from './products.ts'
+import { defineRecoveryRecipe } from './products.ts'
 import { findRemovedManagers } from './siteRejoin.ts'
 import {
   findLostManagers,
   getSwarmHealth,
   formatHostList,
-  refuseRecipe,
-  refuseOtherClusterKind,
+  refuseRecovery,
+  refuseRecoveryForOtherClusterKind,
 } from './verdicts.ts'
 
 function managerLossRecipe(section: ClusterSection): Recipe {
@@ -18,7 +18,7 @@ function managerLossRecipe(section: ClusterSection): Recipe {
   const path = [section, 'managers']
   const stepKinds = ['demote', 'strike', 'joinManager'].map(kind => `${section}.${kind}`)
   const isUcp = section === 'ucp'
-  return defineRecipe({
+  return defineRecoveryRecipe({
     name,
     title: `A manager${isUcp ? '' : ' of a swarm without UCP'} is lost, but the remaining managers still have a quorum`,
     when: 'The managers have a leader, and one of the playbook is not reachable for them or not among them.',
@@ -30,27 +30,27 @@ function managerLossRecipe(section: ClusterSection): Recipe {
     ],
     source: `docker/docs engine/swarm/admin_guide.md${isUcp ? ', ee/ucp/admin/configure/scale-your-cluster.md' : ''}`,
     applies: context => {
-      const mismatch = refuseOtherClusterKind(context, section, name)
+      const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
       if (mismatch.length > 0) return mismatch
       const state = getSwarmHealth(context)
       if (state === 'lost')
-        return refuseRecipe(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)
-      if (state === 'absent') return refuseRecipe(name, 'there is no swarm', path)
-      if (state === 'unknown') return refuseRecipe(name, 'no manager reports its state', path)
+        return refuseRecovery(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)
+      if (state === 'absent') return refuseRecovery(name, 'there is no swarm', path)
+      if (state === 'unknown') return refuseRecovery(name, 'no manager reports its state', path)
       const removed = findRemovedManagers(context).filter(
         host => getSwarmField(context.facts, host, 'state') !== 'inactive',
       )
       if (removed.length > 0) {
         const reason = `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`
-        return refuseRecipe(name, reason, path)
+        return refuseRecovery(name, reason, path)
       }
       if (findLostManagers(context).length > 0) return []
       const outages = checkSwarmOutages(context.topology, context.facts)
-      return outages.length > 0 ? outages : refuseRecipe(name, 'every manager is there and reachable', path)
+      return outages.length > 0 ? outages : refuseRecovery(name, 'every manager is there and reachable', path)
     },
     parts: lostHosts => [
       ...reuseApplySteps({ ...hostSetupKinds, [section]: stepKinds }, lostHosts),
-      ...(isUcp ? [buildLoginRecoveryPart(lostHosts)] : []),
+      ...(isUcp ? [buildDtrLoginRecoveryPart(lostHosts)] : []),
     ],
   })
 }

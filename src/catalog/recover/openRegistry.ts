@@ -4,15 +4,15 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { objectOrEmpty } from '../os/text.ts'
 import { registryMemberQuery } from '../registry/facts.ts'
-import { hasIncompatibleSettings, listMembersInRolloutOrder } from '../registry/rollout.ts'
+import { hasIncompatibleSettings, listRegistryHostsInRestartOrder } from '../registry/rollout.ts'
 import { storageMarkersQuery } from '../storage/facts.ts'
 import { storageStatus } from '../storage/status.ts'
 import { findDirectStorageAccess, replicaHosts } from '../storage/target.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe, RecipeName, RecoveryContext } from './recipe.ts'
-import { type RecipePart, defineRecipe } from './products.ts'
-import { formatHostList, refuseRecipe } from './verdicts.ts'
+import { type RecipePart, defineRecoveryRecipe } from './products.ts'
+import { formatHostList, refuseRecovery } from './verdicts.ts'
 
 const path = ['registry', 'hosts']
 const SOURCE = 'distribution.github.io/distribution/about/deploying'
@@ -22,7 +22,7 @@ function groupHostsByState({ topology, facts, lost }: RecoveryContext) {
   const { registry } = remainingTopology
   if (!registry) return undefined
   const storageFailures = storageStatus(remainingTopology, facts).filter(({ state }) => state === 'degraded')
-  const members = listMembersInRolloutOrder(remainingTopology, registry, facts)
+  const members = listRegistryHostsInRestartOrder(remainingTopology, registry, facts)
   const usesOldEndpoint = (host: HostName) =>
     members.some(member => member.host === host && member.oldEndpoint)
   const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(registry, host), facts)
@@ -61,7 +61,7 @@ export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts
   })
   const isUninstalled = (host: HostName): boolean => {
     const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
-    // A stopped registry without a marker file in the storage also counts as not installed, because `--prune` leaves a host that way.
+    // `--prune` stops a host's registry and deletes the host's marker file from the storage, so such a host counts as not installed too.
     return (
       (member === null || (member?.code === 0 && hostsWithMarker.length > 0)) &&
       !hostsWithMarker.includes(host)
@@ -73,11 +73,11 @@ export function withoutUninstalledRegistryHosts(topology: Topology, facts: Facts
   }
 }
 
-function refuseForLackOfRegistryHosts({ topology }: RecoveryContext, recipe: RecipeName) {
+function refuseRecoveryWithoutRegistryHosts({ topology }: RecoveryContext, recipe: RecipeName) {
   const reason = topology.registry
     ? 'all hosts of the registry were declared lost'
     : "the playbook has no 'registry'"
-  return refuseRecipe(recipe, reason, path)
+  return refuseRecovery(recipe, reason, path)
 }
 
 /** Reuses the given kinds of steps from `runbook apply`, limited to the registry hosts that need a repair. */
@@ -96,7 +96,7 @@ function repairUnhealthyMembers(
       const { topology, facts } = context
       const members = groupHostsByState({ topology, facts, lost })
       const steps = part.play(context)
-      // With no facts yet, this is a trial plan that only shows which secrets are needed, so keep every step.
+      // Before the hosts are queried, runbook plans only to learn which secrets it needs. Keep every step then.
       if (part.productName !== 'registry' || !members || facts.size === 0) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [
@@ -108,18 +108,17 @@ function repairUnhealthyMembers(
   }))
 }
 
-/** Returns the registry hosts that are out of service, or whose secret, URL scheme or storage is outdated. */
 function findDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
   if (!registry) return []
-  return listMembersInRolloutOrder(topology, registry, facts)
+  return listRegistryHostsInRestartOrder(topology, registry, facts)
     .filter(member => member.state === 'out' || hasIncompatibleSettings(registry, member))
     .map(member => member.host)
 }
 
-export const memberLoss: Recipe = defineRecipe({
+export const memberLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-member-loss',
-  title: 'A host of the open registry is lost',
+  title: 'A host of the open-source registry is lost',
   when: 'The registry does not answer on a host, or is not installed there any more. The others serve the same images.',
   ladder: [
     'this is not urgent: the other members keep serving, and the load balancer skips members that are down',
@@ -132,20 +131,20 @@ export const memberLoss: Recipe = defineRecipe({
   applies: context => {
     const { name } = memberLoss
     const members = groupHostsByState(context)
-    if (!members) return refuseForLackOfRegistryHosts(context, name)
+    if (!members) return refuseRecoveryWithoutRegistryHosts(context, name)
     const { uninstalled, unresponsive, withoutStorage, unknown, all } = members
     if (withoutStorage.length > 0) {
       const reason = `${formatHostList(withoutStorage)} cannot use the storage: that is registry-storage-loss`
-      return refuseRecipe(name, reason, path)
+      return refuseRecovery(name, reason, path)
     }
     if (uninstalled.length === all.length)
-      return refuseRecipe(name, 'the registry is on no host: runbook apply installs it', path)
+      return refuseRecovery(name, 'the registry is on no host: runbook apply installs it', path)
     if (uninstalled.length + unresponsive.length > 0) return []
     const reason =
       unknown.length > 0
         ? `${formatHostList(unknown)} cannot tell`
         : `${formatHostList(all)} serve, which is enough`
-    return refuseRecipe(name, reason, path)
+    return refuseRecovery(name, reason, path)
   },
   parts: lostHosts =>
     repairUnhealthyMembers(
@@ -154,9 +153,9 @@ export const memberLoss: Recipe = defineRecipe({
     ),
 })
 
-export const openRegistryStorageLoss: Recipe = defineRecipe({
+export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-storage-loss',
-  title: 'The storage of the open registry is lost, unreachable or not writable',
+  title: 'The storage of the open-source registry is lost, unreachable or not writable',
   when: 'Members answer that they do not reach their storage, or hosts that look into it are refused.',
   ladder: [
     'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
@@ -169,12 +168,12 @@ export const openRegistryStorageLoss: Recipe = defineRecipe({
   applies: context => {
     const { name } = openRegistryStorageLoss
     const members = groupHostsByState(context)
-    if (!members) return refuseForLackOfRegistryHosts(context, name)
+    if (!members) return refuseRecoveryWithoutRegistryHosts(context, name)
     if (context.topology.storage.kind === 'local')
-      return refuseRecipe(name, 'the images are on the disk of the only member', ['storage'])
+      return refuseRecovery(name, 'the images are on the disk of the only member', ['storage'])
     return members.withoutStorage.length > 0
       ? []
-      : refuseRecipe(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])
+      : refuseRecovery(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])
   },
   parts: lostHosts =>
     repairUnhealthyMembers(

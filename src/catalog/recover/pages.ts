@@ -5,8 +5,8 @@ export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0862',
     severity: 'error',
-    title: "The chosen recovery recipe does not match the cluster's actual failure",
-    why: 'The hosts do not show the failure that this recovery recipe repairs. Running the wrong recipe does harm: an emergency repair, for example, would drop healthy cluster members.',
+    title: "The chosen recovery procedure does not match the cluster's actual failure",
+    why: 'The hosts do not show the failure that the chosen recovery procedure repairs. Running the wrong procedure does harm: an emergency repair, for example, would drop healthy cluster members.',
     fix: '`runbook recover FILE` lists the recipes and marks the one that fits. Right after a failure the hosts may still report the state before it: try again after half a minute. If you know better, accept this finding and say how you know; each step still checks the state right before it acts.',
     acceptable: true,
   },
@@ -14,7 +14,7 @@ export const recoverPages: readonly RulePage[] = [
     code: 'RB0863',
     severity: 'error',
     title: 'This recovery may be unnecessary, because stopped members can be started again',
-    why: 'Some cluster members are only stopped, and their hosts are reachable. Starting them would restore the quorum without losing data. This recovery recipe would instead discard those members and their data.',
+    why: 'Some cluster members are only stopped, and their hosts are reachable. Starting them would restore the quorum without losing data. The chosen recovery procedure would instead discard those members and their data.',
     fix: '`runbook apply FILE` starts what can be started. If you tried that and it failed, accept this finding and say so. Name hosts that are gone with `--without`.',
     acceptable: true,
     sources: [
@@ -32,7 +32,7 @@ export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0865',
     severity: 'warning',
-    title: 'Hosts that were declared lost must not start again with their old state',
+    title: 'Hosts that were declared lost could split the cluster if they start again',
     why: 'A manager that was declared lost still has the old cluster state on its disk. If two such managers start again, they can form a second cluster beside the recovered one (split brain). A lost DTR replica that starts again blocks ports and container names.',
     fix: "Keep their engines off: power, network or `systemctl disable docker`. If a drill stopped them, run `runbook drill stop FILE` before the recovery: it brings them back with nothing lost, while after the recovery the drill's timers would start them together. Otherwise bring them back with `runbook recover site-rejoin`, which clears them one at a time.",
     sources: ['https://github.com/dockerpac/dr'],
@@ -40,7 +40,7 @@ export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0866',
     severity: 'error',
-    title: 'This recovery recipe needs a backup to restore from',
+    title: 'No cluster member survived, so the recovery needs a backup',
     why: 'No cluster member survived, so the cluster must be restored from backups, in this order: swarm, UCP, registry.',
     fix: 'See `runbook backup list FILE` and `runbook restore FILE`. For backups made in another way, restore by hand in that order, with the same versions.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/disaster-recovery.md'],
@@ -48,8 +48,8 @@ export const recoverPages: readonly RulePage[] = [
   {
     code: 'RB0867',
     severity: 'warning',
-    title: 'Cannot tell which surviving member has the newest data',
-    why: 'The repair keeps the data of only one cluster member, normally the one that wrote its database last. Here the timestamps do not show which member that is. runbook therefore keeps a running member, or else the first one in the playbook.',
+    title: 'runbook cannot tell which surviving cluster member has the newest data',
+    why: 'The repair keeps the data of only one cluster member, normally the one that wrote its database last. The timestamps on the surviving hosts do not show which member that is. runbook therefore keeps a running member, or else the first one in the playbook.',
     fix: 'If it matters, compare them by hand: the newest file below /var/lib/docker/volumes/dtr-rethink-ID/_data. Exclude the hosts that should not be chosen with `--without`.',
   },
 ]

@@ -17,20 +17,20 @@ import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
 import { findEnginesToStart, findInstalledReplicas } from './stoppedEngines.ts'
-import { defineRecipe } from './products.ts'
-import { isEngineDown, refuseRecipe, assessDtr } from './verdicts.ts'
+import { defineRecoveryRecipe } from './products.ts'
+import { isEngineDown, refuseRecovery, assessDtr } from './verdicts.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
-/** How long to wait for DTR if too few of the playbook's replicas exist for a quorum. DTR then recovers only if the others never joined. */
+/** Shorter wait for DTR when half or more of its replicas are missing. DTR then has a quorum only if the missing ones never joined. */
 const MINORITY_TIMEOUT_SECONDS = 120
 
-/** Starts the Docker Engines and waits for the managers. Nothing is installed or joined. */
+/** Plans starting the stopped Docker Engines and waiting for the swarm managers. Nothing is installed or joined. */
 function startEngines(lost: readonly HostName[]): StepPlanner {
   return ({ topology: fullTopology, facts, after }) => {
     const topology = withoutLostHosts(fullTopology, lost)
     const stoppedEngines = findEnginesToStart(topology, facts)
     const isOff = (host: HostName): boolean => isEngineDown({ topology, facts, lost }, host) === true
-    // Keep the step that starts a stopped Docker Engine until its data folder has been read, since runbook only queries what a step refers to.
+    // Also plan to start a stopped Docker Engine whose data folder is still unread, because planning that step makes runbook read it.
     const isNeeded = (host: HostName): boolean =>
       stoppedEngines.some(engine => engine.host === host) ||
       (isOff(host) && !facts.has(factKey(stoppedEngineQuery(host))))
@@ -79,7 +79,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const [first] = planned
     if (!first) return starts
     const members = Object.fromEntries(completeReplicas.map(({ id }) => [id, { fresh: true, present: true }]))
-    // Find out which UCP managers will be running, because listing DTR's replicas needs a login, which one of them must verify.
+    // Listing DTR's replicas needs a login that a UCP manager verifies, so find out which managers will be running.
     const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       getSwarmField(facts, host, 'manager') === true ||
@@ -157,7 +157,7 @@ function canStartingReplicasReviveDtr(context: RecoveryContext): boolean {
   return verdict === 'unwell' || verdict === 'unknown' || (verdict === 'lost' && isMajority)
 }
 
-export const powerCut: Recipe = defineRecipe({
+export const powerCut: Recipe = defineRecoveryRecipe({
   name: 'power-cut',
   title: 'Docker Engine or DTR replicas did not start again, for example after a power cut',
   when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
@@ -171,7 +171,7 @@ export const powerCut: Recipe = defineRecipe({
   applies: context =>
     findEnginesToStart(context.topology, context.facts).length > 0 || canStartingReplicasReviveDtr(context)
       ? []
-      : refuseRecipe('power-cut', 'no stopped engine or replica keeps the cluster from working'),
+      : refuseRecovery('power-cut', 'no stopped engine or replica keeps the cluster from working'),
   parts: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
       ...part,

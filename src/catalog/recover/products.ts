@@ -30,14 +30,14 @@ type RecipeDefinition = Omit<Recipe, 'products'> & {
   readonly parts: (lostHosts: readonly HostName[]) => readonly RecipePart[]
 }
 
-export function defineRecipe({ parts, ...recipe }: RecipeDefinition): Recipe {
+export function defineRecoveryRecipe({ parts, ...recipe }: RecipeDefinition): Recipe {
   return {
     ...recipe,
     products: lostHosts => buildRecoveryProducts(parts(lostHosts), recipe.applies, lostHosts),
   }
 }
 
-/** Returns the product plugins with their normal steps replaced by recovery steps. The last one also checks that this recovery is suitable. */
+/** Returns the product plugins with recovery steps instead of their normal steps. The last plugin also checks the recovery's preconditions. */
 function buildRecoveryProducts(
   parts: readonly RecipePart[],
   applies: Recipe['applies'],

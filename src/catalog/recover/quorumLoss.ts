@@ -24,23 +24,23 @@ import {
   type DatabaseRepairContext,
   buildRebuildEtcdStep,
 } from '../ucp/plays/repairDatabases.ts'
-import { buildLoginRecoveryPart } from './loginLoss.ts'
+import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext, ClusterSection } from './recipe.ts'
-import { type RecipePart, defineRecipe } from './products.ts'
+import { type RecipePart, defineRecoveryRecipe } from './products.ts'
 import {
   isEngineDown,
   getSwarmHealth,
   formatHostList,
-  refuseRecipe,
-  refuseOtherClusterKind,
+  refuseRecovery,
+  refuseRecoveryForOtherClusterKind,
   findSurvivingManagers,
 } from './verdicts.ts'
 
 /** Returns the swarm's only reachable manager if the others are still listed as down. An interrupted quorum recovery leaves this state. */
-function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): HostName | undefined {
+function findSoleManagerWhileAnotherIsDown({ topology, facts, lost }: RecoveryContext): HostName | undefined {
   const spec = getClusterSpec(topology)
   if (!spec) return undefined
   const nodes = listSwarmNodes(spec, facts)
@@ -60,7 +60,7 @@ function findSoleActiveManager({ topology, facts, lost }: RecoveryContext): Host
 function chooseSurvivingManager(context: RecoveryContext): HostName | undefined {
   const survivingManagers = findSurvivingManagers(context)
   return (
-    findSoleActiveManager(context) ??
+    findSoleManagerWhileAnotherIsDown(context) ??
     survivingManagers.find(host => getSwarmField(context.facts, host, 'quorum') === true) ??
     survivingManagers.find(host => checkHolds(buildDatabasesRunningCheck(host), context.facts)) ??
     survivingManagers[0]
@@ -73,7 +73,7 @@ function pickSurvivorToRebuildFrom(
   lost: readonly HostName[],
 ): SurvivingManager | undefined {
   const remainingTopology = withoutLostHosts(topology, lost)
-  // With no facts yet, this is a trial plan that only shows which secrets are needed, so assume that the first manager has survived.
+  // Before the hosts are queried, runbook plans only to learn which secrets it needs. Assume then that the first manager survived.
   const host =
     facts.size === 0
       ? getClusterSpec(remainingTopology)?.managers[0]
@@ -81,7 +81,7 @@ function pickSurvivorToRebuildFrom(
   return host === undefined ? undefined : { topology: remainingTopology, host }
 }
 
-function buildDatabaseRepairContext(
+function buildUcpDatabaseRepairContext(
   survivor: SurvivingManager,
   facts: Facts,
 ): DatabaseRepairContext | undefined {
@@ -105,7 +105,7 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
     const others = spec.managers
       .filter(manager => manager !== host)
       .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
-    const databases = buildDatabaseRepairContext(survivor, facts)
+    const databases = buildUcpDatabaseRepairContext(survivor, facts)
     const gone = getClusterSpec(topology)?.managers.filter(manager => lostHosts.includes(manager)) ?? []
     const workers = spec.workers.filter(isInSwarm)
     return chainSteps(after, [
@@ -119,7 +119,7 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
 }
 
 /** Returns each product's steps for recovering a swarm without quorum. Stopped Docker Engines stay off until their turn to rejoin. */
-export function buildQuorumRecoveryParts(
+export function buildSwarmQuorumRecoveryParts(
   lostHosts: readonly HostName[],
   section: ClusterSection = 'ucp',
 ): readonly RecipePart[] {
@@ -135,7 +135,7 @@ export function buildQuorumRecoveryParts(
 
 /** True if the managers have no leader, or an earlier quorum recovery was interrupted. */
 export function needsNewManagerCluster(context: RecoveryContext): boolean {
-  return getSwarmHealth(context) === 'lost' || findSoleActiveManager(context) !== undefined
+  return getSwarmHealth(context) === 'lost' || findSoleManagerWhileAnotherIsDown(context) !== undefined
 }
 
 /** Returns the errors that forbid `docker swarm init --force-new-cluster`, and the warnings about its risks. */
@@ -147,12 +147,12 @@ export function checkNewClusterPreconditions(
   const allManagers = getClusterSpec(topology)?.managers ?? []
   const path = [getClusterSectionName(topology), 'managers']
   const state = getSwarmHealth(context)
-  if (allManagers.length === 0) return refuseRecipe(recipe, 'the playbook has no managers', ['ucp'])
-  const isResuming = findSoleActiveManager(context) !== undefined
+  if (allManagers.length === 0) return refuseRecovery(recipe, 'the playbook has no managers', ['ucp'])
+  const isResuming = findSoleManagerWhileAnotherIsDown(context) !== undefined
   // If any manager sees a swarm leader, the quorum is intact and forcing a new cluster is refused.
   if (!isResuming && allManagers.some(host => getSwarmField(context.facts, host, 'quorum') === true))
-    return refuseRecipe(recipe, 'a manager sees a leader', path)
-  if (state === 'absent') return refuseRecipe(recipe, 'no host says that it is in a swarm', path)
+    return refuseRecovery(recipe, 'a manager sees a leader', path)
+  if (state === 'absent') return refuseRecovery(recipe, 'no host says that it is in a swarm', path)
   // Refuse to reset locked or failed managers unless they are declared lost: they may have the newest Raft log.
   const outages = checkSwarmOutages(topology, context.facts).filter(
     ({ host }) => host !== undefined && allManagers.includes(host) && !lost.includes(host),
@@ -191,7 +191,7 @@ export function checkNewClusterPreconditions(
   return findings
 }
 
-export const quorumLoss: Recipe = defineRecipe({
+export const quorumLoss: Recipe = defineRecoveryRecipe({
   name: 'ucp-quorum-loss',
   title: 'The managers have lost their quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
@@ -207,13 +207,13 @@ export const quorumLoss: Recipe = defineRecipe({
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
   includes: ['ucp-manager-loss', 'dtr-login-loss'],
   applies: context => {
-    const mismatch = refuseOtherClusterKind(context, 'ucp', 'ucp-quorum-loss')
+    const mismatch = refuseRecoveryForOtherClusterKind(context, 'ucp', 'ucp-quorum-loss')
     return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'ucp-quorum-loss')
   },
-  parts: lostHosts => [...buildQuorumRecoveryParts(lostHosts), buildLoginRecoveryPart(lostHosts)],
+  parts: lostHosts => [...buildSwarmQuorumRecoveryParts(lostHosts), buildDtrLoginRecoveryPart(lostHosts)],
 })
 
-export const swarmQuorumLoss: Recipe = defineRecipe({
+export const swarmQuorumLoss: Recipe = defineRecoveryRecipe({
   name: 'swarm-quorum-loss',
   title: 'A swarm without UCP has lost its quorum, and one manager survives',
   when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
@@ -227,8 +227,8 @@ export const swarmQuorumLoss: Recipe = defineRecipe({
   source: 'docker/docs engine/swarm/admin_guide.md',
   includes: ['swarm-manager-loss'],
   applies: context => {
-    const mismatch = refuseOtherClusterKind(context, 'swarm', 'swarm-quorum-loss')
+    const mismatch = refuseRecoveryForOtherClusterKind(context, 'swarm', 'swarm-quorum-loss')
     return mismatch.length > 0 ? mismatch : checkNewClusterPreconditions(context, 'swarm-quorum-loss')
   },
-  parts: lostHosts => buildQuorumRecoveryParts(lostHosts, 'swarm'),
+  parts: lostHosts => buildSwarmQuorumRecoveryParts(lostHosts, 'swarm'),
 })

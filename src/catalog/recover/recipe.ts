@@ -47,7 +47,7 @@ export interface Recipe {
   readonly source: string
   /** True if this procedure restores a backup. runbook never suggests such a procedure, because a total loss looks just like a new cluster. */
   readonly restores?: true
-  /** Set if `runbook apply` cannot repair this loss. */
+  /** True if only this recovery procedure can repair the loss, and `runbook apply` cannot. */
   readonly beyondApply?: true
   /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */
   readonly includes?: readonly RecipeName[]

@@ -6,12 +6,12 @@ import { findReplicasWithoutStorage } from '../dtr/withoutStorage.ts'
 import { checkSwarmOutages } from '../swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { defineRecipe } from './products.ts'
+import { defineRecoveryRecipe } from './products.ts'
 import {
-  checkJoinDuringUpgrade,
+  reportDtrJoinDuringUnfinishedUpgrade,
   findLostReplicaHosts,
   formatHostList,
-  refuseRecipe,
+  refuseRecovery,
   assessDtr,
 } from './verdicts.ts'
 
@@ -37,7 +37,7 @@ function reportSwarmOutagesOnReplicaHosts({ topology, facts }: RecoveryContext):
   )
 }
 
-export const replicaLoss: Recipe = defineRecipe({
+export const replicaLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-replica-loss',
   title: 'A DTR replica is lost, but its host is still reachable',
   when: 'Some replicas are unhealthy, but more than half are still healthy.',
@@ -51,7 +51,7 @@ export const replicaLoss: Recipe = defineRecipe({
   applies: context => {
     const { name } = replicaLoss
     const assessment = assessDtr(context)
-    if (!assessment) return refuseRecipe(name, 'the playbook has no registry', ['dtr'])
+    if (!assessment) return refuseRecovery(name, 'the playbook has no registry', ['dtr'])
     const { verdict } = assessment.diagnosis
     const gone = findLostReplicaHosts(context)
     const cutOff = findReplicasWithoutStorage(context.topology, context.facts).map(({ host }) => host)
@@ -60,11 +60,11 @@ export const replicaLoss: Recipe = defineRecipe({
     return [
       ...(verdict === 'degraded' || verdict === 'ghost'
         ? []
-        : refuseRecipe(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])),
-      ...(gone.length > 0 ? refuseRecipe(name, goneReason, ['dtr']) : []),
+        : refuseRecovery(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])),
+      ...(gone.length > 0 ? refuseRecovery(name, goneReason, ['dtr']) : []),
       ...reportSwarmOutagesOnReplicaHosts(context),
-      ...(cutOff.length > 0 ? refuseRecipe(name, cutOffReason, ['storage']) : []),
-      ...checkJoinDuringUpgrade(context),
+      ...(cutOff.length > 0 ? refuseRecovery(name, cutOffReason, ['storage']) : []),
+      ...reportDtrJoinDuringUnfinishedUpgrade(context),
     ]
   },
   parts: lostHosts =>
@@ -75,7 +75,7 @@ export const replicaLoss: Recipe = defineRecipe({
     ),
 })
 
-export const nodeLoss: Recipe = defineRecipe({
+export const nodeLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-node-loss',
   title: 'A host that runs a DTR replica is lost',
   when: 'A host of a replica does not answer any more, or answers as a bare machine, while more than half of the members are healthy.',
@@ -89,18 +89,18 @@ export const nodeLoss: Recipe = defineRecipe({
   applies: context => {
     const { name } = nodeLoss
     const assessment = assessDtr(context)
-    if (!assessment) return refuseRecipe(name, 'the playbook has no registry', ['dtr'])
+    if (!assessment) return refuseRecovery(name, 'the playbook has no registry', ['dtr'])
     const { verdict } = assessment.diagnosis
     const hosts = findLostReplicaHosts(context)
     return [
       ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
-        ? refuseRecipe(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])
+        ? refuseRecovery(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])
         : []),
-      ...(hosts.length === 0 ? refuseRecipe(name, 'every host of a replica is a ready node', ['dtr']) : []),
+      ...(hosts.length === 0 ? refuseRecovery(name, 'every host of a replica is a ready node', ['dtr']) : []),
       ...reportSwarmOutagesOnReplicaHosts(context).filter(
         ({ host }) => host === undefined || !context.lost.includes(host),
       ),
-      ...checkJoinDuringUpgrade(context),
+      ...reportDtrJoinDuringUnfinishedUpgrade(context),
     ]
   },
   parts: lostHosts =>

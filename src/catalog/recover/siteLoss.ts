@@ -9,13 +9,13 @@ import { withoutLostHosts, filterStepsByKind } from './remainingTopology.ts'
 import { convergeUcp } from '../ucp/plays/converge.ts'
 import {
   needsNewManagerCluster,
-  buildQuorumRecoveryParts,
+  buildSwarmQuorumRecoveryParts,
   planNewManagerCluster,
   checkNewClusterPreconditions,
 } from './quorumLoss.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { defineRecipe } from './products.ts'
-import { refuseRecipe, assessDtr } from './verdicts.ts'
+import { defineRecoveryRecipe } from './products.ts'
+import { refuseRecovery, assessDtr } from './verdicts.ts'
 
 /** True if DTR cannot list its replicas or has too few healthy ones. */
 function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
@@ -24,7 +24,7 @@ function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
 }
 
 /** Marks the lost hosts for removal from the cluster. Lost workers stay in the swarm, because they reconnect by themselves. */
-function withoutLostHostsButKeepWorkerNodes(topology: Topology, lostHosts: readonly HostName[]): Topology {
+function withoutLostHostsLeavingWorkersInSwarm(topology: Topology, lostHosts: readonly HostName[]): Topology {
   const remainingTopology = withoutLostHosts(topology, lostHosts)
   const lostManagerHosts = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
   const { absent } = remainingTopology
@@ -36,10 +36,10 @@ function withoutLostHostsButKeepWorkerNodes(topology: Topology, lostHosts: reado
 function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
-    // With no facts yet, this is a trial plan that only shows which secrets are needed, so assume the worst case: a lost quorum.
+    // Before the hosts are queried, runbook plans only to learn which secrets it needs. Assume a lost quorum then, the worst case.
     if (context.facts.size === 0 || needsNewManagerCluster(recovery))
       return planNewManagerCluster(lostHosts)(context)
-    const topology = withoutLostHostsButKeepWorkerNodes(context.topology, lostHosts)
+    const topology = withoutLostHostsLeavingWorkersInSwarm(context.topology, lostHosts)
     return filterStepsByKind(convergeUcp({ ...context, topology }), ['ucp.demote', 'ucp.strike'])
   }
 }
@@ -55,7 +55,7 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-export const siteLoss: Recipe = defineRecipe({
+export const siteLoss: Recipe = defineRecoveryRecipe({
   name: 'dc-loss',
   title: 'One site (data centre) is lost, and the cluster continues at another site',
   when: 'The hosts of a site are gone (`--without SITE`), and with them managers and members of the registry, a majority of either or not.',
@@ -85,7 +85,7 @@ export const siteLoss: Recipe = defineRecipe({
         lostHosts.length === 0
           ? 'no site was named with --without'
           : 'the lost hosts do not include both a manager and a DTR replica'
-      return refuseRecipe('dc-loss', reason)
+      return refuseRecovery('dc-loss', reason)
     }
     const findings = [
       ...(needsNewManagerCluster(context) ? checkNewClusterPreconditions(context, 'dc-loss') : []),
@@ -96,7 +96,7 @@ export const siteLoss: Recipe = defineRecipe({
     )
   },
   parts: lostHosts => [
-    ...buildQuorumRecoveryParts(lostHosts).map(part =>
+    ...buildSwarmQuorumRecoveryParts(lostHosts).map(part =>
       part.productName === 'ucp' ? { ...part, play: planManagerRecovery(lostHosts) } : part,
     ),
     { ...buildDtrRepairPart(lostHosts), play: planDtrRecovery(lostHosts) },

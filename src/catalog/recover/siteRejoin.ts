@@ -21,17 +21,17 @@ import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { withRunningUcpVersion, withoutLostHosts, filterStepsByKind } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, RecoveryContext } from './recipe.ts'
-import { defineRecipe, type RecipePart } from './products.ts'
+import { defineRecoveryRecipe, type RecipePart } from './products.ts'
 import {
-  checkJoinDuringUpgrade,
+  reportDtrJoinDuringUnfinishedUpgrade,
   getSwarmHealth,
   formatHostList,
-  refuseRecipe,
+  refuseRecovery,
   assessDtr,
 } from './verdicts.ts'
 
 /** Returns the playbook's hosts that the swarm no longer lists. Skips hosts that are lost, locked, failed or stuck in a join. */
-function findRemovedNodes({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
+function findNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
   const spec = getClusterSpec(topology)
   const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
   if (!spec || listedHosts.length === 0) return []
@@ -45,10 +45,9 @@ function findRemovedNodes({ topology, facts, lost }: RecoveryContext, role: 'man
 }
 
 export function findRemovedManagers(context: RecoveryContext): readonly HostName[] {
-  return findRemovedNodes(context, 'managers')
+  return findNodesMissingFromSwarm(context, 'managers')
 }
 
-/** True if the host's swarm configuration lists a manager of this playbook. */
 function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
   const managerAddresses = (getClusterSpec(topology)?.managers ?? []).map(
     manager => `${topology.hosts[manager]?.address ?? manager}:2377`,
@@ -56,15 +55,14 @@ function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts:
   return getSwarmField(facts, host, 'managers')?.some(manager => managerAddresses.includes(manager)) === true
 }
 
-/** Returns the playbook's workers that were removed from the swarm but still consider themselves members. */
-function findRemovedWorkers(context: RecoveryContext): readonly HostName[] {
+function findRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
-  return findRemovedNodes(context, 'workers').filter(host =>
+  return findNodesMissingFromSwarm(context, 'workers').filter(host =>
     isConnectedToPlaybookManager(topology, host, facts),
   )
 }
 
-function findNonMemberReplicaHosts(context: RecoveryContext): readonly HostName[] {
+function findReplicaHostsMissingFromDtr(context: RecoveryContext): readonly HostName[] {
   const assessment = assessDtr(context)
   if (assessment?.membership.database !== 'listed') return []
   return (context.topology.dtr?.replicas ?? [])
@@ -143,7 +141,7 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-function withSiteRejoinSteps(part: RecipePart, lost: readonly HostName[]): RecipePart {
+function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName[]): RecipePart {
   const planRejoin: StepPlanner = context =>
     getClusterSectionName(context.topology) === part.productName ? planNodeRejoin(lost)(context) : []
   const planWithoutStartingRemovedManagers: StepPlanner = context => {
@@ -156,7 +154,7 @@ function withSiteRejoinSteps(part: RecipePart, lost: readonly HostName[]): Recip
     : part
 }
 
-export const siteRejoin: Recipe = defineRecipe({
+export const siteRejoin: Recipe = defineRecoveryRecipe({
   name: 'site-rejoin',
   title: 'A data centre that was declared lost is reachable again',
   when: 'Hosts that were removed from the swarm or the registry are reachable again, and the cluster runs without them.',
@@ -173,14 +171,18 @@ export const siteRejoin: Recipe = defineRecipe({
     const path = ['ucp', 'managers']
     const state = getSwarmHealth(context)
     if (state !== 'healthy' && state !== 'degraded')
-      return refuseRecipe('site-rejoin', 'the swarm has no leader, so no host can rejoin it', path)
+      return refuseRecovery('site-rejoin', 'the swarm has no leader, so no host can rejoin it', path)
     const removed = findRemovedManagers(context)
-    const removedReplicas = findNonMemberReplicaHosts(context)
-    if (removed.length === 0 && removedReplicas.length === 0 && findRemovedWorkers(context).length === 0)
-      return refuseRecipe('site-rejoin', 'no reachable host was removed from the swarm or the registry')
+    const removedReplicas = findReplicaHostsMissingFromDtr(context)
+    if (
+      removed.length === 0 &&
+      removedReplicas.length === 0 &&
+      findRemovedWorkersStillConnected(context).length === 0
+    )
+      return refuseRecovery('site-rejoin', 'no reachable host was removed from the swarm or the registry')
     // Two removed managers that both run may form a quorum of the old swarm (split brain), so warn the operator.
     const running = removed.filter(host => getSwarmField(context.facts, host, 'manager') === true)
-    const findings = [...checkJoinDuringUpgrade(context)]
+    const findings = [...reportDtrJoinDuringUnfinishedUpgrade(context)]
     if (running.length > 1) {
       const message = `${formatHostList(running)} run at once and believe in the old group of managers: the first step stops all but one`
       const help = 'stop Docker on all but one of these hosts now: systemctl stop docker.socket docker'
@@ -190,7 +192,7 @@ export const siteRejoin: Recipe = defineRecipe({
   },
   parts: lost => [
     ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(part =>
-      withSiteRejoinSteps(part, lost),
+      adaptRecoveryPartToSiteRejoin(part, lost),
     ),
     { ...buildDtrRepairPart(lost), play: planReplicaRejoin(lost) },
   ],

@@ -67,7 +67,7 @@ function findReplicasOnStoppedHost({ host, containers }: StoppedEngineHost): rea
   })
 }
 
-/** Reports stopped Docker Engines: a warning if their disks match the playbook, otherwise an error. */
+/** Reports stopped Docker Engines: as a warning if the cluster members found on their disks match the playbook, otherwise as an error. */
 export function checkStoppedEngines(topology: Topology, facts: Facts): readonly Finding[] {
   const stoppedHosts = findEnginesToStart(topology, facts)
   if (stoppedHosts.length === 0) return []

@@ -13,8 +13,8 @@ import { buildDtrRepairPart } from './majorityLoss.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Recipe } from './recipe.ts'
-import { defineRecipe } from './products.ts'
-import { formatHostList, refuseRecipe } from './verdicts.ts'
+import { defineRecoveryRecipe } from './products.ts'
+import { formatHostList, refuseRecovery } from './verdicts.ts'
 
 /** Returns the DTR hosts that cannot access the image storage. Skips hosts without a replica yet, which may just lack the storage client. */
 function findReplicaHostsWithBrokenStorage(topology: Topology, facts: Facts): readonly HostName[] {
@@ -37,7 +37,7 @@ function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPl
   }
 }
 
-export const storageLoss: Recipe = defineRecipe({
+export const storageLoss: Recipe = defineRecoveryRecipe({
   name: 'storage-loss',
   title: "The registry's storage is lost, unreachable or not writable",
   when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unwell at once: no replica is removed for it.',
@@ -57,14 +57,14 @@ export const storageLoss: Recipe = defineRecipe({
       const reason = topology.registry
         ? 'for the open registry that is registry-storage-loss'
         : 'the playbook has no registry'
-      return refuseRecipe('storage-loss', reason, ['dtr'])
+      return refuseRecovery('storage-loss', reason, ['dtr'])
     }
     if (remainingTopology.storage.kind === 'local')
-      return refuseRecipe('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])
+      return refuseRecovery('storage-loss', 'the replicas use local disks, not shared storage', ['storage'])
     if (findReplicasWithoutStorage(remainingTopology, facts).length > 0) return []
     if (findReplicaHostsWithBrokenStorage(remainingTopology, facts).length > 0) return []
     const hosts = remainingTopology.dtr?.replicas.map(({ host }) => host) ?? []
-    return refuseRecipe('storage-loss', `${formatHostList(hosts)} report no storage failure`, ['storage'])
+    return refuseRecovery('storage-loss', `${formatHostList(hosts)} report no storage failure`, ['storage'])
   },
   parts: lostHosts => [
     ...reuseApplySteps(

@@ -9,12 +9,12 @@ import { withoutLostHosts } from './remainingTopology.ts'
 import { recoveryFinding } from './pages.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { rankSurvivorsByLastWrite } from './survivor.ts'
-import { defineRecipe } from './products.ts'
+import { defineRecoveryRecipe } from './products.ts'
 import {
   getSwarmHealth,
   formatHostList,
-  refuseRecipe,
-  refuseOtherClusterKind,
+  refuseRecovery,
+  refuseRecoveryForOtherClusterKind,
   assessDtr,
   findSurvivingManagers,
 } from './verdicts.ts'
@@ -29,7 +29,7 @@ const backupRequiredFindings = (recipe: Recipe['name']) => () => [
 ]
 
 /** The recovery procedure for the loss of all DTR replicas. It has no steps of its own and refers to `runbook restore`. */
-export const dtrTotalLoss: Recipe = defineRecipe({
+export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-total-loss',
   title: 'All DTR replicas are lost, so the registry must be restored from a backup',
   when: 'Swarm and UCP stand, and no host holds the database of a replica. The hosts cannot tell this from a registry that never was.',
@@ -44,11 +44,11 @@ export const dtrTotalLoss: Recipe = defineRecipe({
     const dtrTopology = asDtrTopology(withoutLostHosts(context.topology, context.lost))
     const assessment = assessDtr(context)
     if (!dtrTopology || !assessment)
-      return refuseRecipe('dtr-total-loss', 'the playbook has no registry', ['dtr'])
+      return refuseRecovery('dtr-total-loss', 'the playbook has no registry', ['dtr'])
     const state = getSwarmHealth(context)
     if (state !== 'healthy' && state !== 'degraded') {
       const reason = 'the managers have no leader: the order is swarm, UCP, registry'
-      return refuseRecipe('dtr-total-loss', reason, ['ucp'])
+      return refuseRecovery('dtr-total-loss', reason, ['ucp'])
     }
     const survivorHosts = rankSurvivorsByLastWrite(dtrTopology, context.facts).map(
       ({ replica }) => replica.host,
@@ -56,7 +56,7 @@ export const dtrTotalLoss: Recipe = defineRecipe({
     const isDtrWorking = ['healthy', 'degraded'].includes(assessment.diagnosis.verdict)
     if (survivorHosts.length === 0 && !isDtrWorking) return []
     const reason = `${formatHostList(survivorHosts)} hold the database of a replica`
-    return refuseRecipe('dtr-total-loss', reason, ['dtr'])
+    return refuseRecovery('dtr-total-loss', reason, ['dtr'])
   },
   parts: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
@@ -69,9 +69,9 @@ export const dtrTotalLoss: Recipe = defineRecipe({
 })
 
 /** The recovery procedure for the loss of all registry images. It has no steps of its own and refers to `runbook restore`. */
-export const openRegistryTotalLoss: Recipe = defineRecipe({
+export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-total-loss',
-  title: 'The images of the open registry are lost',
+  title: 'The images of the open-source registry are lost',
   when: 'The storage can be used and has no image. The hosts cannot tell this from a registry that nobody has pushed to yet.',
   ladder: [
     'look for the images: another export, another folder, a snapshot of the storage; then `runbook apply` is enough',
@@ -83,12 +83,13 @@ export const openRegistryTotalLoss: Recipe = defineRecipe({
   applies: ({ topology, facts, lost }) => {
     const { name } = openRegistryTotalLoss
     const remainingTopology = withoutLostHosts(topology, lost)
-    if (!remainingTopology.registry) return refuseRecipe(name, "the playbook has no 'registry'", ['registry'])
+    if (!remainingTopology.registry)
+      return refuseRecovery(name, "the playbook has no 'registry'", ['registry'])
     const imagesQuery = storedImagesQuery(remainingTopology)
     // Allow this recovery if the storage has no images, or if it is an object store, whose content runbook cannot check.
     if (imagesQuery === undefined || lookUpAnswer(imagesQuery, facts) === null) return []
     const reason = `${imagesQuery.host} found images in the storage, or could not read it`
-    return refuseRecipe(name, reason, ['storage'])
+    return refuseRecovery(name, reason, ['storage'])
   },
   parts: lostHosts => [
     {
@@ -106,7 +107,7 @@ export const openRegistryTotalLoss: Recipe = defineRecipe({
 function totalLossRecipe(section: ClusterSection): Recipe {
   const name = `${section}-total-loss` as const
   const isUcp = section === 'ucp'
-  return defineRecipe({
+  return defineRecoveryRecipe({
     name,
     title: `All managers are lost, so ${isUcp ? 'swarm and UCP' : 'the swarm (without UCP)'} must be restored from a backup`,
     when: 'No host says that it is a manager. The hosts cannot tell this from a cluster that never was.',
@@ -124,16 +125,16 @@ function totalLossRecipe(section: ClusterSection): Recipe {
     source: 'docker/docs ee/admin/restore/*',
     restores: true,
     applies: context => {
-      const mismatch = refuseOtherClusterKind(context, section, name)
+      const mismatch = refuseRecoveryForOtherClusterKind(context, section, name)
       if (mismatch.length > 0) return mismatch
       if (!getClusterSpec(context.topology))
-        return refuseRecipe(name, 'the playbook has no managers', [section])
+        return refuseRecovery(name, 'the playbook has no managers', [section])
       const outages = checkSwarmOutages(context.topology, context.facts)
       if (outages.length > 0) return outages
       const survivors = findSurvivingManagers(context)
       if (survivors.length === 0) return []
       const reason = `${formatHostList(survivors)} still ${survivors.length === 1 ? 'is a manager' : 'are managers'}`
-      return refuseRecipe(name, reason, [section, 'managers'])
+      return refuseRecovery(name, reason, [section, 'managers'])
     },
     parts: lostHosts =>
       reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(part =>

@@ -23,7 +23,7 @@ export function assessDtr({ topology, facts }: RecoveryContext) {
 }
 
 /** Refuses to add DTR replicas while an interrupted upgrade has left mixed versions. `runbook apply` must finish the upgrade first. */
-export function checkJoinDuringUpgrade(context: RecoveryContext): readonly Finding[] {
+export function reportDtrJoinDuringUnfinishedUpgrade(context: RecoveryContext): readonly Finding[] {
   const { membership } = assessDtr(context) ?? {}
   if (membership?.hasMixedVersions !== true || membership.database !== 'listed') return []
   const isIntactMember = (id: string): boolean =>
@@ -43,7 +43,7 @@ export function getSwarmHealth({ topology, facts }: RecoveryContext): ProductHea
   return getClusterSpec(topology) ? assessSwarm(topology, facts).state : 'absent'
 }
 
-/** Removes managers and replicas that have never joined from the topology, so that they do not count as lost. */
+/** Returns the cluster description without the managers and replicas that never joined, so that they do not count as lost. */
 export function withoutUnjoinedMembers(context: RecoveryContext): Topology {
   const { topology, facts } = context
   const { ucp, swarm, dtr } = topology
@@ -109,16 +109,16 @@ export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext
 }
 
 /** Refuses a recovery procedure for UCP if the playbook has a plain swarm, and vice versa. */
-export function refuseOtherClusterKind(
+export function refuseRecoveryForOtherClusterKind(
   { topology }: RecoveryContext,
   section: ClusterSection,
   recipe: RecipeName,
 ): readonly Finding[] {
   const isSectionMissing = (topology.swarm ? 'swarm' : 'ucp') !== section
-  return isSectionMissing ? refuseRecipe(recipe, `the playbook has no '${section}'`, [section]) : []
+  return isSectionMissing ? refuseRecovery(recipe, `the playbook has no '${section}'`, [section]) : []
 }
 
-export function refuseRecipe(
+export function refuseRecovery(
   recipe: RecipeName,
   reason: string,
   path: Finding['path'] = [],

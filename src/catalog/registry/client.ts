@@ -14,7 +14,7 @@ import {
 import { digestOf, testImage } from './image.ts'
 import { runningQuery } from './running.ts'
 
-/** Content of the test layer that `runbook status` pushes. The upload is never cancelled, since registry 2.8 would keep its leftovers forever. */
+/** Content of the test layer that `runbook status` pushes. It is uploaded in full, since registry 2.8 never cleans up a cancelled upload. */
 const TEST_LAYER = 'runbook status'
 
 /**

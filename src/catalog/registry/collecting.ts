@@ -4,7 +4,7 @@ import type { Product } from '../product.ts'
 import { listStorageMarkerQueries, reportHostsBlockingGarbageCollection } from './formerMembers.ts'
 import { planGarbageCollection } from './plays/collect.ts'
 
-/** The product plugins for garbage collection (`runbook collect`). The load balancer's stays active to re-enable hosts left drained earlier. */
+/** The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts. */
 export const collectProducts: readonly Product[] = products.map(product => {
   const withoutFindings = { ...product, findings: () => [] }
   if (product.name === 'registry')

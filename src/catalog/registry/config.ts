@@ -47,7 +47,7 @@ ${renderAuthSection(spec)}`,
 ${mirrorOf.login === undefined ? '' : `  username: ${JSON.stringify(mirrorOf.login.username)}\n`}`,
           ...(mirrorOf.login ? secretLine('  password', mirrorOf.login.password) : []),
         ]),
-    `${renderManifestSettings(spec)}health:
+    `${renderManifestSettingsYaml(spec)}health:
   storagedriver: { enabled: true, interval: 10s, threshold: 3 }
 `,
   ])
@@ -95,7 +95,7 @@ function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): bo
 const WINDOWS_LAYERS = ['https://mcr.microsoft.com/', 'https://go.microsoft.com/']
 
 /** Renders settings that make the registry accept what DTR accepts: foreign layers and, before version 3, schema 1 manifests. */
-function renderManifestSettings({ foreignLayers = WINDOWS_LAYERS, version }: RegistrySpec): string {
+function renderManifestSettingsYaml({ foreignLayers = WINDOWS_LAYERS, version }: RegistrySpec): string {
   const escapeRegExp = (text: string): string => text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
   const patterns = foreignLayers.map(urlPrefix => JSON.stringify(`^${escapeRegExp(urlPrefix)}`))
   return [

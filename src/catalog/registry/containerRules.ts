@@ -67,14 +67,14 @@ export function listContainerRuleFindings({ storage }: Topology, spec: RegistryS
 }
 
 /** If the registry runs in containers, queries Docker Engine on those registry hosts where runbook does not manage Docker. */
-export function listUnmanagedEngineQueries(topology: Topology): readonly FactRef[] {
+export function listQueriesForPreinstalledEngines(topology: Topology): readonly FactRef[] {
   const { registry, docker } = topology
   if (registry?.image === undefined) return []
   return registry.hosts.filter(host => !docker.hosts.includes(host)).map(host => engineQuery(topology, host))
 }
 
 export function reportHostsWithoutEngine(topology: Topology, facts: Facts): readonly Finding[] {
-  return listUnmanagedEngineQueries(topology).flatMap(query => {
+  return listQueriesForPreinstalledEngines(topology).flatMap(query => {
     if (lookUpAnswer(query, facts) !== null) return []
     const message = `${query.host} has no Docker Engine to run the registry's image`
     const help =

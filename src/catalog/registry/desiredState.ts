@@ -36,7 +36,7 @@ export function memberFiles(topology: Topology, spec: RegistrySpec, host: HostNa
 }
 
 /** Builds a check that the registry on a host runs the wanted version, has loaded its current files, and accepts pushes. */
-export function buildMemberReadyCheck(spec: RegistrySpec, host: HostName): Check {
+export function buildRegistryReadyCheck(spec: RegistrySpec, host: HostName): Check {
   return {
     ...registryMemberQuery(spec, host),
     is: { asWanted: true, loaded: true, readOnly: false, serves: true },
@@ -59,7 +59,7 @@ export function buildRegistryHostChecks(
     ),
     ...(spec.users === undefined ? [] : [buildUsersMatchCheck(host, spec.users)]),
     serviceRunningCheck(host, REGISTRY_UNIT),
-    buildMemberReadyCheck(spec, host),
+    buildRegistryReadyCheck(spec, host),
     ...(spec.mirrorOf === undefined ? [buildSeesTestImageCheck(topology, spec, host, host)] : []),
     buildRestartFinishedCheck(host),
   ]

@@ -96,7 +96,7 @@ function listUserNames(args: Json | undefined): readonly string[] {
   return Object.keys(objectOrEmpty(getProperty(args, 'users')))
 }
 
-/** Returns the passwords one per line, in the same order as the user names. */
+/** Returns the registry users' passwords one per line, in the same order as the user names. */
 export function passwordLines(accounts: NonNullable<RegistrySpec['users']>): Value {
   return { join: Object.values(accounts).flatMap(password => [password, '\n']) }
 }

@@ -15,7 +15,7 @@ import { RESTART_SECONDS } from './plays/member.ts'
 import {
   hasIncompatibleSettings,
   type MemberState,
-  listMembersInRolloutOrder,
+  listRegistryHostsInRestartOrder,
   getDesiredStorageLocation,
 } from './rollout.ts'
 import { runningQuery } from './running.ts'
@@ -54,8 +54,8 @@ export const registryFindingPages: readonly RulePage[] = [
   {
     code: 'RB1058',
     severity: 'warning',
-    title: 'This change can make requests to the registry fail for a short time',
-    why: 'Requests to the registry can fail briefly during this change. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme or storage changes.',
+    title: 'Applying this plan can make requests to the registry fail for a short time',
+    why: 'Requests to the registry can fail briefly while the plan is applied. runbook normally avoids that by restarting one host at a time behind the load balancer. This is impossible with a single host, without a load balancer, or when the secret, URL scheme or storage changes.',
     fix: 'Choose a quiet time. A push that failed can be repeated; no image that was acknowledged is lost.',
     acceptable: true,
   },
@@ -64,12 +64,12 @@ export const registryFindingPages: readonly RulePage[] = [
 export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry: spec } = topology
   if (!spec) return []
-  const order = listMembersInRolloutOrder(topology, spec, facts)
+  const order = listRegistryHostsInRestartOrder(topology, spec, facts)
   return applyAcceptances(topology, registryFindingPages, [
     ...spec.hosts.flatMap(host => [
       ...reportReadOnlyRegistry(spec, facts, host),
       ...reportTakenRegistryPort(spec, facts, host),
-      ...reportUidOfLoginAccount(spec, facts, host),
+      ...reportUidSharedWithUser(spec, facts, host),
     ]),
     ...findImagesLeftBehind(topology, spec, facts, order),
     ...describeInterruptions(topology, spec, facts, order).map((message): Finding => ({
@@ -114,7 +114,7 @@ function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostNam
   ]
 }
 
-function reportUidOfLoginAccount({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
+function reportUidSharedWithUser({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
   const account = lookUpAnswer(accountQuery(host, uid), facts)
   if (uid === 0 || !account?.hasShell) return []
   return [
@@ -155,7 +155,7 @@ function findImagesLeftBehind(
   ]
 }
 
-/** Describes which client requests will fail during the rolling change, and for how long. */
+/** Describes which client requests will fail while the registry hosts restart one by one, and for how long. */
 function describeInterruptions(
   topology: Topology,
   spec: RegistrySpec,

@@ -14,7 +14,7 @@ export const formerMemberPages: readonly RulePage[] = [
     code: 'RB1052',
     severity: 'error',
     title: 'A former registry host may still accept pushes',
-    why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there. runbook finds such hosts by their marker files in the shared folder, and also refuses if it cannot read them.',
+    why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there. runbook finds such hosts by their marker files in the shared folder, and also refuses garbage collection if those files are unreadable.',
     fix: 'Keep the host under `hosts`, and let `runbook apply FILE --prune` stop its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },
@@ -55,7 +55,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
 }
 
 function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): readonly Finding[] {
-  // An unreadable S3 bucket is no error here: runbook reads only the current hosts' marker files from S3, and never finds former hosts.
+  // Ignore an unreadable S3 bucket, because runbook cannot detect former registry hosts in S3 anyway.
   if (topology.storage.kind === 's3') return []
   return listStorageMarkerQueries(topology).flatMap(query => {
     const listing = lookUpAnswer(query, facts)
@@ -68,9 +68,9 @@ function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): reado
 }
 
 /** Warns of hosts removed from `registry.hosts` whose registry this run does not stop. */
-export function reportUnprunedFormerMembers(topology: Topology, facts: Facts): readonly Finding[] {
+export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: Facts): readonly Finding[] {
   const findings = findFormerRegistryHosts(topology, facts)
-    .filter(host => !listHostsToPrune(topology).includes(host))
+    .filter(host => !listHostsToRemoveRegistryFrom(topology).includes(host))
     .map(host => reportFormerRegistryHost(topology, host, 'RB1054', 'warning'))
   return applyAcceptances(topology, formerMemberPages, findings)
 }
@@ -92,7 +92,7 @@ function reportFormerRegistryHost(
 }
 
 /** With `--prune`, returns the playbook's hosts that should not run the registry. Otherwise returns none. */
-export function listHostsToPrune(topology: Topology): readonly HostName[] {
+export function listHostsToRemoveRegistryFrom(topology: Topology): readonly HostName[] {
   return topology.prune
     ? lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
     : []

@@ -2,15 +2,15 @@ import { listenerQuery } from '../os/listener.ts'
 import type { Product } from '../product.ts'
 import { accountFact, accountQuery } from './account.ts'
 import { clientFact, listPushPullTestQueries } from './client.ts'
-import { listUnmanagedEngineQueries, enginePages, reportHostsWithoutEngine } from './containerRules.ts'
+import { listQueriesForPreinstalledEngines, enginePages, reportHostsWithoutEngine } from './containerRules.ts'
 import { registryMemberQuery, registryFacts } from './facts.ts'
 import { listRegistryFindings, registryFindingPages } from './findings.ts'
 import {
   belongsQuery,
   belongsFact,
   formerMemberPages,
-  listHostsToPrune,
-  reportUnprunedFormerMembers,
+  listHostsToRemoveRegistryFrom,
+  reportFormerRegistryHostsLeftRunning,
 } from './formerMembers.ts'
 import { registryStepKinds } from './kinds.ts'
 import {
@@ -41,8 +41,8 @@ export const registry: Product = {
         listenerQuery(host, spec.port),
         accountQuery(host, spec.uid),
       ]),
-      ...listHostsToPrune(topology).map(host => belongsQuery(topology, host)),
-      ...listUnmanagedEngineQueries(topology),
+      ...listHostsToRemoveRegistryFrom(topology).map(host => belongsQuery(topology, host)),
+      ...listQueriesForPreinstalledEngines(topology),
       ...listUpstreamQueries(topology),
     ]
   },
@@ -67,7 +67,7 @@ export const registry: Product = {
   rules: checkRegistrySpec,
   findings: (topology, facts) => [
     ...listRegistryFindings(topology, facts),
-    ...reportUnprunedFormerMembers(topology, facts),
+    ...reportFormerRegistryHostsLeftRunning(topology, facts),
     ...reportHostsWithoutEngine(topology, facts),
     ...listUpstreamFindings(topology, facts),
   ],

@@ -79,7 +79,7 @@ export const upstreamPages: readonly RulePage[] = [
     code: 'RB1147',
     severity: 'warning',
     title: "The mirror's upstream registry is unreachable",
-    why: 'A registry mirror cannot start while its upstream registry is down, although a running mirror keeps serving cached images. apply therefore stops before it would restart the mirror.',
+    why: 'A registry mirror cannot start while its upstream registry is down, although a running mirror keeps serving cached images. `runbook apply` therefore stops instead of restarting the mirror.',
     fix: 'Wait until the upstream is back, or correct `mirrorOf.url`, DNS or the firewall. Do not reboot members meanwhile.',
     acceptable: true,
   },

@@ -19,7 +19,7 @@ import {
   NO_SPACE,
   type LoadedFiles,
   getFilesLoadedByRegistry,
-  resolveStoreName,
+  resolveStorageName,
 } from './state.ts'
 
 /** Exit code with which the registry's query scripts report that the thing queried does not exist. */
@@ -40,7 +40,7 @@ export const registryModel: CommandModel = (line, host, simulation) => {
   if (verb === 'pulled') return simulateImageVersionQuery(simulation, host, firstArg)
   if (verb === 'member') return simulateRegistryStatusScript(simulation, host, Number(firstArg))
   if (verb === 'settings') return simulateRegistrySettingsQuery(simulation, host)
-  if (verb === 'running') return simulateLoadedSettingsScript(simulation, host, line.stdin ?? '')
+  if (verb === 'running') return simulateLoadedSettingsQuery(simulation, host, line.stdin ?? '')
   if (verb === 'client') return simulateClient(simulation, host, args)
   if (verb === 'start') return simulateRegistryServiceStart(simulation, host)
   if (verb === 'users' || verb === 'set-users')
@@ -142,7 +142,7 @@ function simulateRegistryStatusScript(simulation: Simulation, host: string, port
   return exit(0, stdout)
 }
 
-function simulateLoadedSettingsScript(simulation: Simulation, host: string, secretLines: string): Exit {
+function simulateLoadedSettingsQuery(simulation: Simulation, host: string, secretLines: string): Exit {
   const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
     getFilesLoadedByRegistry(simulation, host) ?? {}
   if (config === undefined) return exit(NOT_FOUND)
@@ -203,7 +203,7 @@ function simulateTestImagePull(simulation: Simulation, host: string, args: reado
   const [port, _scheme, manifestDigest = ''] = args
   const config = getConfigIfServing(simulation, host, Number(port))
   if (config === undefined) return exit(0, 'down\n')
-  const store = getSimulatedStore(simulation, resolveStoreName(simulation, host, config))
+  const store = getSimulatedStore(simulation, resolveStorageName(simulation, host, config))
   return exit(0, store.files[manifestDigest] === undefined ? 'absent\n' : 'whole\n')
 }
 
@@ -211,7 +211,7 @@ function simulateTestImagePush(simulation: Simulation, host: string, args: reado
   const [port, _scheme, _tag, _imageConfig, _configDigest, manifest = ''] = args
   const config = getConfigIfServing(simulation, host, Number(port))
   if (config === undefined) return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
-  const storeName = resolveStoreName(simulation, host, config)
+  const storeName = resolveStorageName(simulation, host, config)
   const store = getSimulatedStore(simulation, storeName)
   if (config.includes('readonly: { enabled: true }')) return exit(22, '', 'Method not allowed\n405\n')
   if (isStoreFull(simulation, storeName)) return exit(22, '', `${NO_SPACE}\n500\n`)

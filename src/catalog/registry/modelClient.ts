@@ -6,7 +6,7 @@ import { findRunningBalancer, getSimulatedBalancer } from '../loadBalancer/state
 import { exit } from '../os/model.ts'
 import { getSimulatedStore } from '../storage/state.ts'
 import { registryPaths } from './paths.ts'
-import { isStoreFull, NO_SPACE, getFilesLoadedByRegistry, resolveStoreName } from './state.ts'
+import { isStoreFull, NO_SPACE, getFilesLoadedByRegistry, resolveStorageName } from './state.ts'
 
 /** Simulates the test push and pull of `runbook status`, against the registry hosts that the load balancer would pick. */
 export function simulateClient(
@@ -21,7 +21,7 @@ export function simulateClient(
       getFilesLoadedByRegistry(simulation, host) ?? {}
     if (config === undefined) return []
     const secret = /^( {2}secret: |REGISTRY_HTTP_SECRET=).*/m.exec(config + secrets)?.[0]
-    return [{ config, secret, store: resolveStoreName(simulation, host, config) }]
+    return [{ config, secret, store: resolveStorageName(simulation, host, config) }]
   })
   const [first] = members
   if (first === undefined) return exit(0, 'pull=000 curl: (52) Empty reply from server\n')

@@ -2,7 +2,7 @@
 export const registryPaths = {
   config: '/etc/docker/registry/config.yml',
   users: '/etc/docker/registry/users',
-  /** Secrets as environment variables, kept out of config.yml so that a plan can show that file. */
+  /** The file with the registry's secrets as environment variables. They are kept out of config.yml so that a plan can show that file. */
   secrets: '/etc/docker/registry/secrets.env',
   certificate: '/etc/docker/registry/cert.pem',
   key: '/etc/docker/registry/key.pem',

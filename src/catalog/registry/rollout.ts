@@ -31,7 +31,7 @@ export interface MemberState {
   readonly hasOldSecret: boolean
 }
 
-export function listMembersInRolloutOrder(
+export function listRegistryHostsInRestartOrder(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
@@ -85,11 +85,13 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
 }
 
 /** True if a registry host is out of service because its configuration is outdated or its restart was interrupted. */
-export function isRolloutUnfinished(topology: Topology, facts: Facts): boolean {
+export function isRegistryRolloutUnfinished(topology: Topology, facts: Facts): boolean {
   const { registry: spec } = topology
   if (!spec) return false
   const wasInterrupted = (host: HostName): boolean => !!lookUpAnswer(buildRestartFinishedCheck(host), facts)
-  const outOfService = listMembersInRolloutOrder(topology, spec, facts).filter(({ state }) => state === 'out')
+  const outOfService = listRegistryHostsInRestartOrder(topology, spec, facts).filter(
+    ({ state }) => state === 'out',
+  )
   return outOfService.some(member => hasIncompatibleSettings(spec, member) || wasInterrupted(member.host))
 }
 
@@ -116,7 +118,7 @@ export function balancerOpsFor(
     balancerViews.some(servers => servers[name] === 'down') &&
     balancerViews.every(servers => servers[name] !== 'up')
   const isChange = order.some(member => member.state === 'serving')
-  /** Returns the load balancer's pool as it should be after the first `count` registry hosts have been restarted. */
+  /** Returns the load balancer's intended pool after the first `count` registry hosts have been restarted. */
   const poolAfter = (count: number): PoolState | undefined => {
     const waiting = order.slice(count)
     const endpoints = new Map(

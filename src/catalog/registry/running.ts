@@ -31,7 +31,7 @@ export const runningFact: Fact<RunningSettings> = {
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', runningScript, 'runbook-registry-running'],
-    stdin: listAcceptedSecretLines(getProperty(args, 'secret') as RegistrySpec['secret']),
+    stdin: renderAcceptedHttpSecretLines(getProperty(args, 'secret') as RegistrySpec['secret']),
   }),
   parse({ code, stdout }) {
     if (code === 3) return null
@@ -46,8 +46,8 @@ export const runningFact: Fact<RunningSettings> = {
   },
 }
 
-/** Returns the lines by which the registry's secret may appear on a host: as an environment variable (in two quoting styles) or in config.yml. */
-function listAcceptedSecretLines(secret: RegistrySpec['secret']): Value {
+/** Returns each form in which a host may store the registry's secret: an environment variable (two quoting styles) or a config.yml line. */
+function renderAcceptedHttpSecretLines(secret: RegistrySpec['secret']): Value {
   const quoted = { json: secret }
   const quotedTwice = { json: quoted }
   return {

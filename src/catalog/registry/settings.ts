@@ -13,16 +13,16 @@ export type RegistrySettings = {
   /** User names from the htpasswd file; null if the registry has none. */
   readonly users: readonly string[] | null
   readonly driver: string
-  /** The storage driver's parameters, without secrets. */
+  /** The parameters of the registry's storage driver, without secrets. */
   readonly storage: { readonly [name: string]: Json }
   readonly mirrorOf: { readonly url: string; readonly username: string | null } | null
-  /** `http.host`: the URL that clients use. */
+  /** The URL at which clients reach the registry (its `http.host` setting). */
   readonly externalUrl?: string
   /** True if clients fetch layers directly from the object store. Absent for file system storage. */
   readonly redirect?: boolean
   /** The URL path prefix under which the registry serves its API (`http.prefix`). */
   readonly prefix?: string
-  /** The container image. Absent if the registry is installed as a package. */
+  /** The registry's container image. Absent if the registry is installed as a package. */
   readonly image?: string
   readonly tokenServer?: {
     readonly realm: string

@@ -15,7 +15,6 @@ export function readRegistryFilesOnDisk(simulation: Simulation, host: string): L
   )
 }
 
-/** Returns the files that a simulated registry has loaded, or undefined if it is not running. */
 export function getFilesLoadedByRegistry(simulation: Simulation, host: string): LoadedFiles | undefined {
   const simulatedHost = simulation.hosts[host]
   if (simulatedHost?.up !== true || getOsState(simulation, host).services[REGISTRY_UNIT]?.active !== true)
@@ -25,7 +24,7 @@ export function getFilesLoadedByRegistry(simulation: Simulation, host: string): 
   return runsInContainer && !isEngineUp(simulation, host) ? undefined : loaded
 }
 
-/** Simulates a start of the registry, which loads the files that its unit names. */
+/** Simulates a start of the registry, which loads the files named in its systemd unit. */
 export function simulateRegistryLoadingFiles(simulation: Simulation, host: string): void {
   const simulatedHost = simulation.hosts[host]
   const unitText = simulatedHost?.files[registryPaths.unit]?.content
@@ -36,7 +35,7 @@ export function simulateRegistryLoadingFiles(simulation: Simulation, host: strin
   if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loadedFiles)
 }
 
-export function resolveStoreName(simulation: Simulation, host: string, config: string): string {
+export function resolveStorageName(simulation: Simulation, host: string, config: string): string {
   const rootDirectory = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
   const hostSuffix = getStorageHost(simulation, host).ownDisk ? `@${host}` : ''
   const objectStoreSettings = /^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? ''
@@ -48,14 +47,14 @@ export function resolveStoreName(simulation: Simulation, host: string, config: s
 }
 
 export function resolveFolderStore(simulation: Simulation, host: string, folder: string): string {
-  return resolveStoreName(simulation, host, `filesystem:\n    rootdirectory: "${folder}"\n`)
+  return resolveStorageName(simulation, host, `filesystem:\n    rootdirectory: "${folder}"\n`)
 }
 
 /** Returns the HTTP status of the simulated registry's API root, or 0 if nothing listens on the port. */
 export function simulateHttpStatus(simulation: Simulation, host: string, port: number): number {
   const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
   if (config === undefined || !config.includes(`\n  addr: ':${port}'\n`)) return 0
-  const store = resolveStoreName(simulation, host, config)
+  const store = resolveStorageName(simulation, host, config)
   if (getStorageHost(simulation, host).cutOff || getSimulatedStore(simulation, store).down === true)
     return 503
   return config.includes('\nauth:\n') ? 401 : 200

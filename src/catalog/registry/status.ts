@@ -43,7 +43,7 @@ function buildMemberRow(spec: RegistrySpec, facts: Facts, host: HostName): Statu
   return { ...row, state: 'ok', detail: version }
 }
 
-/** Summarizes the registry's health. Healthy means that all members are fine and a client can push and pull. */
+/** Summarizes the registry's health. Healthy means that all registry hosts are fine and a client can push and pull. */
 export function registryHealth(topology: Topology, facts: Facts): ProductHealth {
   const { registry } = topology
   if (!registry) throw new Error('the playbook wants no registry')

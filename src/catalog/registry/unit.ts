@@ -4,7 +4,7 @@ import { findDirectStorageAccess } from '../storage/target.ts'
 import { getStorageFolder } from './config.ts'
 import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
-function listStartupFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
+function listRegistryFiles({ certificates, users, tokenServer, image }: RegistrySpec): readonly string[] {
   return [
     registryPaths.config,
     image === undefined ? registryPaths.secrets : registryPaths.image,
@@ -26,7 +26,7 @@ export function renderUnit(topology: Topology, spec: RegistrySpec, host: HostNam
   const uid = String(spec.uid)
   const isShared = folder !== undefined && findDirectStorageAccess(storage) !== undefined
   const engine = image === undefined ? '' : ' docker.service'
-  const copies = `/usr/bin/install -o ${uid} -g ${uid} -m 0400 -t ${registryPaths.running} ${[...listStartupFiles(spec), registryPaths.unit].join(' ')}`
+  const copies = `/usr/bin/install -o ${uid} -g ${uid} -m 0400 -t ${registryPaths.running} ${[...listRegistryFiles(spec), registryPaths.unit].join(' ')}`
   const markerCheck = isShared ? `ExecStartPre=/usr/bin/test -e ${folder}/.runbook-${name}.${host}\n` : ''
   const program = `User=${uid}
 Group=${uid}
@@ -73,7 +73,7 @@ export function buildDockerRunArgs(
   const folder = getStorageFolder(storage)
   return [
     ...['run', '--rm', ...extraOptions, '--network', 'host', '--userns', 'host', '--user', `${uid}:${uid}`],
-    // SELinux labelling would deny the container access to the host's files.
+    // Disable SELinux labelling, which would deny the container access to the host's files.
     ...['--security-opt', 'label=disable', '--log-driver', 'none', '--env', 'OTEL_TRACES_EXPORTER=none'],
     ...['--volume', `${registryPaths.running}:${registryPaths.running}:ro`],
     ...(folder === undefined ? [] : ['--volume', `${folder}:${folder}`]),

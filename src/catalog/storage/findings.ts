@@ -44,7 +44,7 @@ function findUnreadableStorage(topology: Topology, facts: Facts): readonly Findi
     const warning = { code: 'RB0871', severity: 'warning', path: ['storage'], host } as const
     if (listing?.unlisted) {
       const message = `${host} could not list the bucket, so runbook cannot tell whether another cluster uses it`
-      return [{ ...warning, message, help: 'allow these keys to list the bucket (s3:ListBucket)' }]
+      return [{ ...warning, message, help: 'allow the S3 access keys to list the bucket (s3:ListBucket)' }]
     }
     if (listing?.unreadable === undefined) return []
     const message = `${host} could not read the shared storage: ${listing.unreadable}`
@@ -69,7 +69,7 @@ export const storageFindingPages: readonly RulePage[] = [
     code: 'RB0870',
     title: 'The shared storage cannot be tested until the registry is running',
     severity: 'note',
-    why: 'runbook normally checks in advance that all DTR hosts see the same storage. Here it can only check once DTR is running. This applies to Azure, GCS and Swift. It also applies to S3 with an instance role, with version 2 signatures, or with curl older than 7.87.',
+    why: 'runbook normally checks in advance that all DTR hosts see the same storage. Azure, GCS and Swift storage can only be checked once DTR is running. The same applies to S3 with an instance role, with version 2 signatures, or with curl older than 7.87.',
     fix: 'Nothing. The last steps of apply push one image and pull it by digest through every replica.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',

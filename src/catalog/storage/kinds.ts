@@ -18,7 +18,7 @@ export const storageStepKinds: readonly KindPage[] = [
   },
   {
     kind: 'storage.prove',
-    title: "Check that each host sees the others' test files in the shared storage",
+    title: "Check that each host sees the other hosts' marker files in the shared storage",
     when: 'After all markers are written.',
     does: 'Checks that all DTR hosts share one storage: each host must see the marker files that the others wrote. If one does not, the run stops before DTR is installed.',
     care: 'Interrupts nobody and changes nothing.',

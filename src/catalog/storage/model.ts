@@ -28,24 +28,24 @@ export const storageModel: CommandModel = (line, host, simulation) => {
       },
     }
   }
-  if (scriptName === 'runbook-storage-path') return simulatePathMarkerScript(args, host, simulation)
-  if (scriptName === 'runbook-storage-nfs') return simulateNfsMarkerScript(args, host, simulation)
+  if (scriptName === 'runbook-storage-path') return simulateMarkerFileScriptOnPath(args, host, simulation)
+  if (scriptName === 'runbook-storage-nfs') return simulateMarkerFileScriptOnNfs(args, host, simulation)
   if (scriptName === 'runbook-storage-s3') return simulateS3Script(args, line.stdin ?? '', host, simulation)
   return undefined
 }
 
-function simulatePathMarkerScript(
+function simulateMarkerFileScriptOnPath(
   [mode, path = '', cluster = '', writerHost = '', content = '']: readonly string[],
   host: string,
   simulation: Simulation,
 ): Exit {
   const { ownDisk: isUnshared } = getStorageHost(simulation, host)
   const store = `path:${path}${isUnshared ? `@${host}` : ''}`
-  if (mode === 'write') return simulateWriteMarker(simulation, store, cluster, writerHost, content)
-  return simulateListMarkers(getSimulatedStore(simulation, store), cluster)
+  if (mode === 'write') return simulateWriteMarkerFile(simulation, store, cluster, writerHost, content)
+  return simulateListMarkerFiles(getSimulatedStore(simulation, store), cluster)
 }
 
-function simulateNfsMarkerScript(
+function simulateMarkerFileScriptOnNfs(
   [mode, server = '', path = '', , cluster = '', writerHost = '', content = '']: readonly string[],
   host: string,
   simulation: Simulation,
@@ -55,8 +55,8 @@ function simulateNfsMarkerScript(
   if (!nfs) return failed(MOUNT_FAILED, NO_NFS_CLIENT)
   if (cutOff || getSimulatedStore(simulation, storeName).down === true)
     return failed(MOUNT_FAILED, 'mount.nfs: Connection refused')
-  if (mode !== 'write') return simulateListMarkers(getSimulatedStore(simulation, storeName), cluster)
-  const result = simulateWriteMarker(simulation, storeName, cluster, writerHost, content)
+  if (mode !== 'write') return simulateListMarkerFiles(getSimulatedStore(simulation, storeName), cluster)
+  const result = simulateWriteMarkerFile(simulation, storeName, cluster, writerHost, content)
   return { ...result, stdout: `Export list for ${server}:\n${path} *\n` }
 }
 
@@ -79,15 +79,16 @@ function simulateS3Script(
     return failed(22, `${error}\n403`)
   }
   const name = isUnshared ? `${url}@${host}` : url
-  if (mode === 'write') return simulateWriteMarker(simulation, name, cluster, rest[0] ?? '', rest[1] ?? '')
+  if (mode === 'write')
+    return simulateWriteMarkerFile(simulation, name, cluster, rest[0] ?? '', rest[1] ?? '')
   const requestedFiles = Object.entries(getSimulatedStore(simulation, name).files).filter(
     ([file]) =>
       !file.startsWith(`.runbook-${cluster}.`) || rest.some(writerHost => file.endsWith(`.${writerHost}`)),
   )
-  return simulateListMarkers({ files: Object.fromEntries(requestedFiles) }, cluster)
+  return simulateListMarkerFiles({ files: Object.fromEntries(requestedFiles) }, cluster)
 }
 
-function simulateWriteMarker(
+function simulateWriteMarkerFile(
   simulation: Simulation,
   storeName: string,
   cluster: string,
@@ -102,7 +103,7 @@ function simulateWriteMarker(
   return exit(0, '')
 }
 
-function simulateListMarkers(store: SimulatedStore, cluster: string): Exit {
+function simulateListMarkerFiles(store: SimulatedStore, cluster: string): Exit {
   const prefix = `.runbook-${cluster}.`
   const ownMarkerLines = Object.entries(store.files)
     .filter(([file]) => file.startsWith(prefix))

@@ -46,7 +46,7 @@ export const storageRulePages: readonly RulePage[] = [
   {
     code: 'RB0506',
     severity: 'note',
-    title: 'The storage path must be a file system shared by all replica hosts',
+    title: 'A storage path works only if it is a file system shared by all DTR hosts',
     why: 'All DTR replicas must see the same files, so the storage path must be a network or cluster file system on every host. runbook tests this by writing a file on one host and reading it on the others.',
     fix: 'Mount the file system on every replica host, in /etc/fstab so that it is there after a restart.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/index.md'],
@@ -54,7 +54,7 @@ export const storageRulePages: readonly RulePage[] = [
   {
     code: 'RB0507',
     severity: 'error',
-    title: "The storage endpoint's http or https contradicts the `secure` setting",
+    title: 'The scheme (http or https) of the storage endpoint contradicts the `secure` setting',
     why: 'An object store that uses plain HTTP cannot be reached over HTTPS, and vice versa.',
     fix: 'Set `secure` to match the endpoint: true for https, false for http.',
   },

@@ -57,7 +57,7 @@ export function listMarkersCommand(
   cluster: string,
   hosts: readonly HostName[],
 ): Command {
-  return buildMarkerCommand('read', target, [cluster, ...(target.kind === 's3' ? hosts : [])])
+  return buildMarkerFileCommand('read', target, [cluster, ...(target.kind === 's3' ? hosts : [])])
 }
 
 /** Builds the command that writes a host's marker file. With `isShared`, other clusters may use the same storage. */
@@ -68,10 +68,14 @@ export function writeMarkerCommand(
   isShared = false,
 ): Command {
   const sharedFlag = isShared && target.kind !== 's3' ? ['yes'] : []
-  return buildMarkerCommand('write', target, [cluster, host, markerText(cluster, host), ...sharedFlag])
+  return buildMarkerFileCommand('write', target, [cluster, host, markerText(cluster, host), ...sharedFlag])
 }
 
-function buildMarkerCommand(mode: 'read' | 'write', target: DirectStorage, args: readonly string[]): Command {
+function buildMarkerFileCommand(
+  mode: 'read' | 'write',
+  target: DirectStorage,
+  args: readonly string[],
+): Command {
   if (target.kind === 'path')
     return { argv: ['sh', '-c', pathScript, 'runbook-storage-path', mode, target.path, ...args] }
   if (target.kind === 'nfs') {

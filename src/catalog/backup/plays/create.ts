@@ -79,7 +79,7 @@ function buildUploadArchiveOps({ spec, set, folder }: BackupContext, part: PartN
   ]
 }
 
-function buildBackupStep(
+function buildStepForBackupPart(
   backup: BackupContext,
   part: PartName,
   host: HostName,
@@ -111,7 +111,7 @@ function describeConfigBackup(
     title: ucp
       ? 'Save the playbook, the certificate authorities, the licence and the unlock key'
       : 'Save the playbook, the certificate authority and the unlock key',
-    // DTR's backup needs UCP to let admins schedule containers. Check that first, before any manager is stopped in vain.
+    // DTR's backup fails unless UCP lets admins schedule containers. Check that setting first, before the backup stops any manager.
     requires: [
       ucp ? buildUcpHealthyCheck(ucp, manager) : buildHasQuorumCheck(manager),
       ...(dtrSource ? [buildAdminSchedulingCheck(dtrSource.ucp, manager)] : []),
@@ -130,7 +130,7 @@ function buildAcceptsPushesCheck({ spec, host }: RegistryBackup): Check {
 function buildBackUpConfigStep(backup: BackupContext, { playbook }: CreateBackupArgs): Step {
   const { manager, managers, folder, set, spec } = backup
   const { script, ...head } = describeConfigBackup(backup)
-  return buildBackupStep(backup, 'papers', manager, {
+  return buildStepForBackupPart(backup, 'papers', manager, {
     kind: 'backup.papers',
     ...head,
     run: [
@@ -161,12 +161,12 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
   }
   const withUnlock = createUnlockWrapper(topology, facts, host)
   const recovered = [isManager, ...listPassingHealthChecks(topology, facts, host)]
-  return buildBackupStep(backup, 'swarm', host, {
+  return buildStepForBackupPart(backup, 'swarm', host, {
     kind: 'backup.swarm',
     title: `Archive the swarm's state on ${host}, with its engine stopped`,
     requires: [
       isManager,
-      // Do not stop the swarm leader, unless it is the only manager.
+      // The backup stops Docker on this manager, so require that it is not the swarm leader, unless it is the only manager.
       ...(hasOtherManagers
         ? [buildNodeByNameCheck(manager, host, { role: 'manager', reachability: 'reachable', leader: false })]
         : []),
@@ -214,7 +214,7 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
       ],
     }
     const login = buildLoginBody({ username: ucp.adminUsername, password: ucp.adminPassword })
-    return buildBackupStep(backup, 'ucp', host, {
+    return buildStepForBackupPart(backup, 'ucp', host, {
       ...common,
       run: [
         {
@@ -230,7 +230,7 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
   }
   const { image } = ucpSpecAtVersion(ucp, version)
   const healthy = [buildUcpHealthyCheck(ucp, host)]
-  return buildBackupStep(backup, 'ucp', host, {
+  return buildStepForBackupPart(backup, 'ucp', host, {
     ...common,
     during: [buildDatabasesDownCheck(host)],
     run: [
@@ -270,7 +270,7 @@ function buildBackUpDtrMetadataStep(
   const command = buildBootstrapperCommand(run, 'backup', replicaFlags, undefined, ['--log-driver', 'none'])
   const saveStdout = ['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('dtr')]
   const { host } = replica
-  return buildBackupStep(backup, 'dtr', host, {
+  return buildStepForBackupPart(backup, 'dtr', host, {
     kind: 'backup.dtr',
     title: `Archive the registry's metadata through replica ${replica.id} on ${host}`,
     requires: [
@@ -296,7 +296,7 @@ function buildBackUpDtrImagesStep(backup: BackupContext, replica: ReplicaSpec): 
   const { storage } = topology
   const storagePath = storage.kind === 'path' ? storage.path : ''
   const scriptArgs = [folder, replica.id, storagePath, storage.kind === 'local' ? '' : 'shared']
-  return buildBackupStep(backup, 'images', replica.host, {
+  return buildStepForBackupPart(backup, 'images', replica.host, {
     kind: 'backup.images',
     title: `Archive the images as ${replica.host} sees them`,
     requires: [],
@@ -313,7 +313,7 @@ function buildBackUpRegistryImagesStep(backup: BackupContext, openRegistry: Regi
   const { storage } = topology
   const nfsCacheSeconds = storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS
   const scriptArgs = [folder, getStorageFolder(storage) ?? '', String(nfsCacheSeconds)]
-  return buildBackupStep(backup, 'images', openRegistry.host, {
+  return buildStepForBackupPart(backup, 'images', openRegistry.host, {
     kind: 'backup.images',
     title: `Archive the images as ${openRegistry.host} sees them`,
     requires: [buildAcceptsPushesCheck(openRegistry)],
@@ -329,7 +329,7 @@ function buildBackUpRegistryImagesStep(backup: BackupContext, openRegistry: Regi
 function buildTakeSnapshotStep(backup: BackupContext, host: HostName, command: readonly string[]): Step {
   const { folder, set } = backup
   const markDoneScript = `mkdir -p "$1" && ${MARK_UPLOADED}`
-  return buildBackupStep(backup, 'images', host, {
+  return buildStepForBackupPart(backup, 'images', host, {
     kind: 'backup.snapshot',
     title: 'Take a snapshot of the images',
     requires: [],

@@ -44,7 +44,7 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
 }
 
 /** True if the registry is running and its storage may contain images, which a restore must not overwrite. */
-function isRegistryServing(topology: Topology, facts: Facts, { set }: RestoreSource): boolean {
+function isRegistryServingStoredImages(topology: Topology, facts: Facts, { set }: RestoreSource): boolean {
   const { registry } = topology
   const imagesQuery = storedImagesQuery(topology, set.set)
   if (imagesQuery && lookUpAnswer(imagesQuery, facts) === null) return false
@@ -53,7 +53,7 @@ function isRegistryServing(topology: Topology, facts: Facts, { set }: RestoreSou
   )
 }
 
-/** Reports why the images in a backup cannot or will not be restored into the open-source registry. */
+/** Reports anything that keeps a backup's images from being restored into the open-source registry. */
 export function checkRegistryRestore(
   topology: Topology,
   facts: Facts,
@@ -88,7 +88,7 @@ export function checkRegistryRestore(
       'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both'
     return [createFinding('RB0536', ['storage'], message, help)]
   }
-  if (images?.kind === 'snapshot' && isRegistryServing(topology, facts, source)) {
+  if (images?.kind === 'snapshot' && isRegistryServingStoredImages(topology, facts, source)) {
     const message = `the registry still exists, so its images are kept and snapshot ${set} is not restored`
     const help = `restoring the snapshot would delete the images pushed since; to do it anyway, run on ${images.host}: ${substituteSetName(images.restore, source.set.set).join(' ')}`
     return [createFinding('RB0535', ['registry'], message, help)]
@@ -97,7 +97,7 @@ export function checkRegistryRestore(
 }
 
 /** Extends the registry's installation steps so that the images are restored before any registry host starts. */
-export function withImageRestore(source: RestoreSource, planSteps: StepPlanner): StepPlanner {
+export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context => {
     const steps = planSteps(context)
     const isRegistryStart = ({ kind }: Step): boolean => kind === 'registry.member'
@@ -117,7 +117,7 @@ function buildImageRestoreStep(
 ): Step | undefined {
   const { images } = source.set
   if (images?.kind === 'snapshot') {
-    if (isRegistryServing(topology, facts, source)) return undefined
+    if (isRegistryServingStoredImages(topology, facts, source)) return undefined
     return { ...buildRestoreSnapshotStep(source, images, needs), opaque: true }
   }
   const { registry } = topology

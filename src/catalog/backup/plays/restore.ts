@@ -41,7 +41,7 @@ export interface RestoreSource {
   readonly sha256: { readonly [part in PartName]?: string }
   readonly imagesMb?: number
   readonly passphrase?: { readonly secret: string }
-  /** Folder on the hosts in which archives are staged. */
+  /** Folder on the hosts that holds the backup's archives during the restore. */
   readonly spool: string
 }
 
@@ -88,7 +88,7 @@ export function buildRestoreSwarmStep(
       scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
       buildFetchArchiveOp(source, 'swarm'),
       scriptOp(RESTORE_SWARM, 'runbook-restore-swarm', [folder, address], 900),
-      // Record on the restored manager that a backup exists, so that `apply` refuses to install an empty DTR before DTR is restored.
+      // Save the backup's record on the manager. `apply` then knows that DTR can be restored, and refuses to install an empty DTR.
       {
         write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
         content: `${JSON.stringify(buildBackupRecord(source.set, true))}\n`,
@@ -173,7 +173,7 @@ export function buildRestoreDtrStep(
       ...['--ucp-node', { fact: { fact: 'os.machine', host: replica.host }, pick: 'hostname' }],
       ...['--replica-id', replica.id, '--dtr-external-url', dtrTopology.dtr.externalUrl],
       ...['--replica-http-port', String(replica.httpPort), '--replica-https-port', String(replica.httpsPort)],
-      ...buildRestoreStorageFlags(topology),
+      ...buildDtrRestoreStorageFlags(topology),
       ...buildCertificateFlags(dtrTopology.dtr),
       ...pickExtraFlags(dtrTopology.dtr, ['--replica-rethinkdb-cache-mb', '--debug']),
     ],
@@ -214,7 +214,7 @@ export function buildRestoreDtrStep(
   }
 }
 
-/** Builds a check that passes if a restore on this host has yet to restore DTR's images from their snapshot. */
+/** Builds a check that passes while a restore of DTR has begun on this host but the image snapshot is not restored yet. */
 export function buildSnapshotPendingCheck(host: HostName, source: RestoreSource): Check {
   return buildArchiveUploadedCheck(host, restoreFolderOf(source), 'images.wanted')
 }
@@ -297,7 +297,7 @@ export function buildRestoreSnapshotStep(
  * Returns the storage flag for `dtr restore`, which requires one from DTR 2.6 on.
  * That command takes no NFS mount options, so an export with options is attached afterwards by `dtr reconfigure`.
  */
-function buildRestoreStorageFlags({ storage, dtr }: Topology): readonly string[] {
+function buildDtrRestoreStorageFlags({ storage, dtr }: Topology): readonly string[] {
   if (storage.kind === 'path') return ['--dtr-storage-volume', storage.path]
   if (storage.kind === 'nfs' && storage.options === undefined) return ['--nfs-storage-url', storage.url]
   return dtr && isVersionAtLeast(dtr.version, '2.6.0') ? ['--dtr-use-default-storage'] : []

@@ -13,7 +13,7 @@ import {
 /** Timeout for operations on archives, which can be many gigabytes. */
 export const ARCHIVE_TIMEOUT_SECONDS = 12 * 3600
 
-/** Builds the JSON record of a backup that is saved on each manager. Records of restored backups never count as recent backups. */
+/** Builds the JSON record of a backup that each manager keeps. With `restored`, the record does not count as a recent backup. */
 export function buildBackupRecord(set: BackupSet, restored?: true): { readonly [key: string]: Json } {
   return {
     set: set.set,

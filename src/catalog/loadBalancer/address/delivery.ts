@@ -13,7 +13,7 @@ export const undeliveredPage: RulePage = {
   code: 'RB0638',
   severity: 'error',
   title: 'This network does not let the shared IP address move between hosts',
-  why: 'The load balancers fail over by moving a shared IP address to another host, which most cloud networks do not allow. runbook tests the address once keepalived is set up, and again in every plan. Until then, it reports an error on AWS, Azure and Google Cloud, and a warning on some other providers.',
+  why: 'The load balancers fail over by moving a shared IP address to another host, which most cloud networks do not allow. Once keepalived is set up, runbook tests the address in every plan. Before keepalived is set up, it reports an error on AWS, Azure and Google Cloud, and a warning on some other providers.',
   fix: "Allow the address for all balancers at the provider (OpenStack: allowed address pairs). Or use the provider's load balancer in front of the balancers, or a DNS name with health checks. Accept the finding if something of yours changes the provider's tables; the address is then not tried.",
   acceptable: true,
   sources: [
@@ -67,7 +67,6 @@ export function addressDeliveryQuery(spec: SharedAddressSpec, host: HostName) {
   return factQuery(deliveryFact, host, { ip: spec.address.ip, port })
 }
 
-/** Returns the balancers that cannot reach the shared (virtual) IP address although another balancer holds it. */
 export function listBalancersCutOffFromSharedIp(spec: SharedAddressSpec, facts: Facts): readonly HostName[] {
   const isHeld = spec.hosts.some(host => lookUpAnswer(holdsAddressQuery(spec.address, host), facts)?.holds)
   return isHeld

@@ -79,7 +79,7 @@ type KeepalivedState = {
   readonly holds: boolean
 }
 
-/** Reads keepalived.conf. The answer is left out of the plan's checksum (`volatile`), because `--prune` alone can cause this query. */
+/** Reads keepalived.conf. The answer is left out of the plan's checksum, because some plans read the file only with `--prune`. */
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
   about:

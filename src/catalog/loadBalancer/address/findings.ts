@@ -48,7 +48,7 @@ export const addressFindingPages: readonly RulePage[] = [
     code: 'RB0637',
     severity: 'warning',
     title: 'keepalived has a configuration that runbook did not write',
-    why: 'The host already has a keepalived.conf that runbook did not write. apply replaces the whole file, so any other virtual addresses in it are lost.',
+    why: 'The host already has a keepalived.conf that runbook did not write. `runbook apply` replaces the whole file, so any other virtual addresses in it are lost.',
     fix: 'Look at the difference in the plan. The old file is kept beside the new one as `keepalived.conf.before-runbook`.',
     acceptable: true,
   },
@@ -74,7 +74,7 @@ export const addressFindingPages: readonly RulePage[] = [
 const createFinding = createFindingFactory(addressFindingPages)
 const path = ['loadBalancer', 'address']
 
-export function listAddressFindings(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkSharedAddress(topology: Topology, facts: Facts): readonly Finding[] {
   const { loadBalancer: spec } = topology
   if (!hasSharedAddress(spec) || parseIpBytes(spec.address.ip) === undefined) return []
   return [

@@ -86,17 +86,18 @@ interface UpdateOrder {
  * 3. New hosts, which would claim that address if the others did not know them yet.
  * If the address or the VRRP router ID changes, the holder goes first, and keepalived is stopped on the others.
  */
-function planUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): UpdateOrder {
-  const configOf = (host: HostName) => lookUpAnswer(keepalivedQuery(host), facts)
-  const holds = (host: HostName): boolean =>
-    lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds === true || configOf(host)?.holds === true
-  const isConfigured = (host: HostName): boolean => !!configOf(host)
+function planKeepalivedUpdateOrder({ hosts, address }: SharedAddressSpec, facts: Facts): UpdateOrder {
+  const keepalivedStateOf = (host: HostName) => lookUpAnswer(keepalivedQuery(host), facts)
+  const holdsSharedIp = (host: HostName): boolean =>
+    lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds === true ||
+    keepalivedStateOf(host)?.holds === true
+  const isConfigured = (host: HostName): boolean => !!keepalivedStateOf(host)
   const isIncompatible = (host: HostName): boolean => {
-    const current = configOf(host)
-    const isSame = current?.routerId === address.routerId && isSameIp(current.ip, address.ip)
-    return !!current && !(current.ours && isSame)
+    const current = keepalivedStateOf(host)
+    const hasSameIpAndRouterId = current?.routerId === address.routerId && isSameIp(current.ip, address.ip)
+    return !!current && !(current.ours && hasSameIpAndRouterId)
   }
-  const holder = hosts.find(holds) ?? hosts[0] ?? ''
+  const holder = hosts.find(holdsSharedIp) ?? hosts[0] ?? ''
   const rest = hosts.filter(host => host !== holder)
   if (hosts.some(isIncompatible) || !hosts.some(isConfigured))
     return { hosts: [holder, ...rest], holder, isFresh: true, stopFirst: rest.filter(isIncompatible) }
@@ -120,7 +121,7 @@ export function addSharedAddressSteps(
   }
   const former = topology.prune ? listFormerBalancers(spec, facts).filter(host => topology.hosts[host]) : []
   const removals = buildRemoveAddressSteps(former, after, facts)
-  const order = planUpdateOrder(spec, facts)
+  const order = planKeepalivedUpdateOrder(spec, facts)
   return [
     ...removals,
     ...steps.map(step => {
@@ -145,7 +146,7 @@ export function listFormerBalancers(
   return [...new Set(allPeers)].filter(name => !address.members.some(({ host }) => host === name)).sort()
 }
 
-/** Lists the hosts with a keepalived set up by runbook. The holder of the shared IP comes last, so the IP does not move on removal. */
+/** Lists the hosts where runbook set up keepalived. The host with the shared IP is last, so that uninstalling causes no failover. */
 export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
   const configuredHosts = hosts.flatMap(host => {
     const { ours: isWrittenByRunbook, holds } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
@@ -158,7 +159,7 @@ export function listKeepalivedHostsHolderLast(hosts: readonly HostName[], facts:
 
 const addressStepId = (host: HostName): string => `loadBalancer.address@${host}`
 
-function controlKeepalivedOp(verb: 'start' | 'stop'): Op {
+function startOrStopKeepalivedOp(verb: 'start' | 'stop'): Op {
   return { exec: { argv: ['systemctl', verb, 'keepalived'] }, timeoutSeconds: 60 }
 }
 
@@ -186,7 +187,9 @@ function adaptConfigureStep({ facts }: Context, spec: SharedAddressSpec, step: S
   return {
     ...step,
     goal,
-    run: mustReleaseAddress ? [controlKeepalivedOp('stop'), ...run, controlKeepalivedOp('start')] : run,
+    run: mustReleaseAddress
+      ? [startOrStopKeepalivedOp('stop'), ...run, startOrStopKeepalivedOp('start')]
+      : run,
   }
 }
 
@@ -224,7 +227,7 @@ function buildConfigureKeepalivedStep(
       ...files.map(file => ({ write: file.path, content: file.text, mode: file.mode })),
       { write: keepalivedPaths.candidate, content: text, mode: '0644', replaces: keepalivedPaths.config },
       scriptOp(testKeepalivedScript, 'runbook-keepalived-test', [keepalivedPaths.candidate], 30),
-      ...(isFirst ? order.stopFirst.map(on => ({ ...controlKeepalivedOp('stop'), on })) : []),
+      ...(isFirst ? order.stopFirst.map(on => ({ ...startOrStopKeepalivedOp('stop'), on })) : []),
       scriptOp(activateKeepalivedScript, 'runbook-address-activate', args, 120),
       ...(isFirst ? [{ await: [holdsAddress], withinSeconds: 30 }] : []),
     ],
@@ -248,7 +251,7 @@ export function buildRemoveAddressSteps(
   const idOf = (host: HostName): string => `loadBalancer.addressGone@${host}`
   const stoppedCheck = (host: HostName): Check => {
     const service = { fact: 'os.service', host, args: { name: 'keepalived' } }
-    // A host that was rebuilt has no such unit.
+    // A reinstalled host has no keepalived service at all, which also counts as stopped.
     return { ...service, is: lookUpAnswer(service, facts) === null ? null : { active: false } }
   }
   return hosts.map((host, i) => ({

@@ -14,7 +14,7 @@ function getKeepalived(simulation: Simulation, host: string): SimulatedKeepalive
   return simulation.hosts[host]?.state['keepalived'] as unknown as SimulatedKeepalived | undefined
 }
 
-function canHoldAddress(simulation: Simulation, host: string, ip: string): boolean {
+function canHoldSharedIp(simulation: Simulation, host: string, ip: string): boolean {
   const services = simulation.hosts[host]?.up ? getOsState(simulation, host).services : undefined
   const balancer = getSimulatedBalancer(simulation, host)?.kind
   return (
@@ -29,7 +29,7 @@ function canHoldAddress(simulation: Simulation, host: string, ip: string): boole
 export function listAddressHolders(simulation: Simulation, ip: string): readonly string[] {
   const candidates = Object.keys(simulation.hosts)
     .sort()
-    .filter(host => canHoldAddress(simulation, host, ip))
+    .filter(host => canHoldSharedIp(simulation, host, ip))
   const isPartitioned = (host: string): boolean => simulation.hosts[host]?.state['cutOff'] === true
   // The VRRP election prefers a load balancer that reaches its servers, and then the current holder of the shared IP address.
   const electionScore = (host: string): number => {

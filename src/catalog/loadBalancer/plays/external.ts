@@ -1,7 +1,7 @@
 import type { Step } from '../../../plan/step.ts'
 import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { buildMemberListedCheck, buildExternalCommandOp } from '../facts.ts'
+import { buildMemberListedCheck, buildAddOrRemoveServerOp } from '../facts.ts'
 import { type ExternalSpec, isMainPool, type Pool, listPools, type Server } from '../pools.ts'
 
 export function planExternalBalancer(context: Context, spec: ExternalSpec): readonly Step[] {
@@ -19,10 +19,10 @@ function buildAddMemberStep(context: Context, spec: ExternalSpec, { product }: P
     section: 'Load balancer',
     host: spec.host,
     needs: context.after,
-    run: [buildExternalCommandOp(spec, 'add', product, server)],
+    run: [buildAddOrRemoveServerOp(spec, 'add', product, server)],
     goal: [buildMemberListedCheck(spec, product, server.host)],
     withinSeconds: 60,
     takes: { p50Seconds: 2, p90Seconds: 20 },
-    undo: { run: [buildExternalCommandOp(spec, 'remove', product, server)], goal: [], withinSeconds: 60 },
+    undo: { run: [buildAddOrRemoveServerOp(spec, 'remove', product, server)], goal: [], withinSeconds: 60 },
   }
 }

@@ -5,7 +5,7 @@ import type { Context } from '../../product.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
 import { addSharedAddressSteps } from '../address/plan.ts'
-import { balancerQuery, findOtherBalancerProgram, serversInStateCheck } from '../facts.ts'
+import { balancerQuery, findUnchosenBalancerProgramOnHost, serversInStateCheck } from '../facts.ts'
 import { type ManagedSpec, type Pool, listPools } from '../pools.ts'
 import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from '../renderConfig.ts'
 import { replaceServiceScript } from '../scripts.ts'
@@ -78,7 +78,7 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   const { runtime } = balancerPrograms[spec.kind]
   const up = runtime ? [serversInStateCheck(runtime, host, allPools, 'up')] : []
   const hosts = runtime ? listBackendHostsNotUp(runtime, context.facts, host, allPools) : []
-  const replaced = findOtherBalancerProgram(spec, context.facts, host)
+  const replaced = findUnchosenBalancerProgramOnHost(spec, context.facts, host)
   return {
     ...stepDefaults,
     id: `loadBalancer.configure@${host}`,

@@ -33,7 +33,7 @@ export function listFirewallQueries(topology: Topology) {
   )
 }
 
-/** Reports closed ports that no `firewall` step of the playbook opens. Hosts with the same ports share a finding. */
+/** Reports closed ports that no `firewall` step of the playbook opens. Hosts with the same ports are reported together. */
 export function findClosedPorts(topology: Topology, facts: Facts): readonly Finding[] {
   const groups = new Map<string, { by: ClosedPort['by']; ports: readonly string[]; hosts: HostName[] }>()
   for (const query of listFirewallQueries(topology)) {

@@ -5,7 +5,7 @@ import {
   isAlwaysDropped,
   type Match,
   matchInterface,
-  matchNetwork,
+  isAddressInNetwork,
   negateIf,
   type Packet,
   type Rule,
@@ -19,7 +19,8 @@ export function buildDropPredicateFromIptables(iptablesSave: string): (packet: P
     rulesByChain.get(chain)?.push(rule)
   const policy = /^:INPUT DROP/m.test(iptablesSave) ? 'drop' : 'accept'
   return packet => {
-    const readChain = (chain: string) => rulesByChain.get(chain)?.flatMap(rule => evaluateRule(rule, packet))
+    const readChain = (chain: string) =>
+      rulesByChain.get(chain)?.flatMap(rule => parseIptablesRuleForPacket(rule, packet))
     return isAlwaysDropped(readChain, 'INPUT', policy)
   }
 }
@@ -35,7 +36,7 @@ const TARGETS: ReadonlyMap<string, Action> = new Map([
 
 const OPTION_WITH_VALUE = / (! )?(--?[a-z][\w-]*)((?: [^-! ]\S*)*)/g
 
-function evaluateRule(iptablesRule: string, packet: Packet): readonly Rule[] {
+function parseIptablesRuleForPacket(iptablesRule: string, packet: Packet): readonly Rule[] {
   // Blank out quoted text first, because an iptables comment or log prefix may look like an option.
   const withoutQuotes = iptablesRule.replaceAll(/"(\\.|[^"\\])*"/g, 'text')
   const [, conditions = '', jumpFlag, target] = /^(.*) (-[jg]) (\S+)/.exec(withoutQuotes) ?? []
@@ -60,9 +61,9 @@ function testOption(option: string, value: string, packet: Packet): Match {
     case '-i':
       return matchInterface(packet, value)
     case '-s':
-      return matchNetwork(packet.source, value)
+      return isAddressInNetwork(packet.source, value)
     case '-d':
-      return matchNetwork(packet.destination, value)
+      return isAddressInNetwork(packet.destination, value)
     case '--dport':
     case '--dports':
       return anyMatches(values.map(range => isPortInRange(packet.port, range)))

@@ -23,10 +23,14 @@ const SWARM_MANAGER_PORT = 2377
 const tcp = (port: number): string => `${port}/tcp`
 
 export function listNeededPorts(topology: Topology): readonly NeededPorts[] {
-  return [...listClusterPorts(topology), ...listServerPorts(topology), ...listBalancerPorts(topology)]
+  return [
+    ...listPortsNeededBetweenSwarmNodes(topology),
+    ...listUcpDtrAndRegistryPorts(topology),
+    ...listPortsNeededByBalancers(topology),
+  ]
 }
 
-function listClusterPorts(topology: Topology): readonly NeededPorts[] {
+function listPortsNeededBetweenSwarmNodes(topology: Topology): readonly NeededPorts[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const nodes = [...managers, ...workers]
   return nodes.flatMap((host, i) => {
@@ -42,7 +46,7 @@ function listClusterPorts(topology: Topology): readonly NeededPorts[] {
   })
 }
 
-function listServerPorts({ ucp, dtr, registry, loadBalancer }: Topology): readonly NeededPorts[] {
+function listUcpDtrAndRegistryPorts({ ucp, dtr, registry, loadBalancer }: Topology): readonly NeededPorts[] {
   const balancers = loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts
   const servers = [
     ...(ucp?.managers.map(host => ({ host, ports: [ucp.controllerPort] })) ?? []),
@@ -56,7 +60,7 @@ function listServerPorts({ ucp, dtr, registry, loadBalancer }: Topology): readon
   }))
 }
 
-function listBalancerPorts(topology: Topology): readonly NeededPorts[] {
+function listPortsNeededByBalancers(topology: Topology): readonly NeededPorts[] {
   const { loadBalancer } = topology
   if (loadBalancer === undefined || loadBalancer.kind === 'external') return []
   const ports = listPools(topology).map(({ port }) => tcp(port))

@@ -5,7 +5,7 @@ import {
   isAlwaysDropped,
   type Match,
   matchInterface,
-  matchNetwork,
+  isAddressInNetwork,
   negateIf,
   type Packet,
   type Rule,
@@ -59,7 +59,7 @@ export function parseNftTable(json: string): Table {
   const drops = (packet: Packet): boolean => {
     if (flags.includes('dormant') || !['inet', packet.isIpv6 ? 'ip6' : 'ip'].includes(family)) return false
     const readChain = (chain: string) =>
-      rulesByChain.get(chain)?.flatMap(rule => evaluateRule(rule, { packet, sets }))
+      rulesByChain.get(chain)?.flatMap(rule => parseNftRuleForPacket(rule, { packet, sets }))
     // Any input chain can drop the packet, even if another chain has accepted it.
     return inputChains.some(chain => isAlwaysDropped(readChain, chain.name, chain.policy ?? 'accept'))
   }
@@ -71,18 +71,22 @@ interface MatchContext {
   readonly sets: ReadonlyMap<string, readonly Value[]>
 }
 
-function evaluateRule(statements: readonly Statement[], context: MatchContext): readonly Rule[] {
+function parseNftRuleForPacket(statements: readonly Statement[], context: MatchContext): readonly Rule[] {
   const tests: Match[] = []
   const rules: Rule[] = []
   for (const statement of statements) {
     const { match, vmap } = statement
-    const action = readVerdict(statement)
+    const action = parseNftStatementAction(statement)
     if (action !== undefined) return [...rules, { matches: allMatch(tests), action }]
-    if (match) tests.push(evaluateMatch(match, context))
+    if (match) tests.push(packetMatchesNftExpression(match, context))
     else if (typeof vmap?.data === 'object')
       for (const [right, verdict] of vmap.data.set) {
-        const matches = allMatch([...tests, evaluateMatch({ op: '==', left: vmap.key, right }, context)])
-        if (!('continue' in verdict)) rules.push({ matches, action: readVerdict(verdict) ?? 'unknown' })
+        const matches = allMatch([
+          ...tests,
+          packetMatchesNftExpression({ op: '==', left: vmap.key, right }, context),
+        ])
+        if (!('continue' in verdict))
+          rules.push({ matches, action: parseNftStatementAction(verdict) ?? 'unknown' })
       }
     else if ('limit' in statement || 'quota' in statement || 'meter' in statement) tests.push(undefined)
     // An unknown nftables statement could match or accept the packet, so treat the result as unknown.
@@ -92,7 +96,7 @@ function evaluateRule(statements: readonly Statement[], context: MatchContext): 
   return rules
 }
 
-function readVerdict(statement: Statement): Action | undefined {
+function parseNftStatementAction(statement: Statement): Action | undefined {
   if ('accept' in statement) return 'accept'
   if ('drop' in statement || 'reject' in statement) return 'drop'
   if ('return' in statement) return 'return'
@@ -100,7 +104,10 @@ function readVerdict(statement: Statement): Action | undefined {
   return target && { chain: target.target, isGoto: statement.goto !== undefined }
 }
 
-function evaluateMatch({ op, left, right }: NonNullable<Statement['match']>, context: MatchContext): Match {
+function packetMatchesNftExpression(
+  { op, left, right }: NonNullable<Statement['match']>,
+  context: MatchContext,
+): Match {
   const { packet } = context
   const { protocol, field } = left.payload ?? {}
   // A match on a header field, such as `tcp dport`, only applies to packets of that protocol, even if the match is negated.
@@ -108,12 +115,15 @@ function evaluateMatch({ op, left, right }: NonNullable<Statement['match']>, con
   if (!packetHeaders.includes(protocol)) return false
   if (!['==', '!=', 'in'].includes(op)) return undefined
   const testedField = left.ct ? `ct ${left.ct.key}` : (left.meta?.key ?? field)
-  const elements = expandSetElements(right, context)
+  const elements = expandNftSetElements(right, context)
   const isInSet = elements && anyMatches(elements.map(element => testElement(testedField, element, packet)))
   return negateIf(op === '!=', isInSet)
 }
 
-function expandSetElements(operand: Value, { sets: namedSets }: MatchContext): readonly Value[] | undefined {
+function expandNftSetElements(
+  operand: Value,
+  { sets: namedSets }: MatchContext,
+): readonly Value[] | undefined {
   if (typeof operand === 'string' && operand.startsWith('@')) return namedSets.get(operand)
   if (Array.isArray(operand)) return operand as readonly Value[]
   return (typeof operand === 'object' && (operand as Expression).set) || [operand]
@@ -145,7 +155,7 @@ function testElement(key: string | undefined, element: Value, packet: Packet): M
       return text === undefined ? undefined : matchInterface(packet, text)
     case 'saddr':
     case 'daddr':
-      return matchNetwork(key === 'saddr' ? packet.source : packet.destination, text ?? '')
+      return isAddressInNetwork(key === 'saddr' ? packet.source : packet.destination, text ?? '')
     case 'ct state':
       return element === 'new'
     case 'ct status':

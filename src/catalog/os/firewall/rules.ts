@@ -42,7 +42,7 @@ export function negateIf(isNegated: boolean, match: Match): Match {
 }
 
 /** Tests whether an address is in a network, given as an IPv4 address or CIDR range. Returns undefined (unknown) for IPv6. */
-export function matchNetwork(address: string | undefined, network: string): Match {
+export function isAddressInNetwork(address: string | undefined, network: string): Match {
   const ip = parseIpv4(address ?? '')
   const range = parseCidr(network.includes('/') ? network : `${network}/32`)
   if (range?.bits === 0) return true

@@ -7,14 +7,14 @@ import { buildFileContentCheck } from '../../../steps/kinds/paths.ts'
 import { buildRegistryConfigFile } from '../config.ts'
 import { registryMemberQuery } from '../facts.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
-import { balancerOpsFor, buildOtherMemberServingChecks, listMembersInRolloutOrder } from '../rollout.ts'
+import { balancerOpsFor, buildOtherMemberServingChecks, listRegistryHostsInRestartOrder } from '../rollout.ts'
 import { collectInContainerScript, collectScript, registryScriptOp } from '../scripts.ts'
 import { buildDockerRunArgs } from '../unit.ts'
 import { buildRestartFinishedCheck } from '../desiredState.ts'
 import {
   BACK_IN_SERVICE_SECONDS,
   buildMemberStep,
-  withMemberDrained,
+  withHostDrained,
   buildRestartAndWaitOps,
 } from './member.ts'
 
@@ -29,7 +29,7 @@ export const planGarbageCollection: StepPlanner = context => {
   const { registry } = context.topology
   const [first] = registry?.hosts ?? []
   if (!registry || first === undefined) return []
-  const members = listMembersInRolloutOrder(context.topology, registry, context.facts)
+  const members = listRegistryHostsInRestartOrder(context.topology, registry, context.facts)
   return chainSteps(context.after, [
     ...members.map(({ host }) => refusePushesStep(context, registry, host, [])),
     collectGarbageStep(context, registry, first),
@@ -62,13 +62,13 @@ export function refusePushesStep(
   needs: readonly StepId[],
 ): Step {
   const { topology, facts } = context
-  const order = listMembersInRolloutOrder(topology, spec, facts)
+  const order = listRegistryHostsInRestartOrder(topology, spec, facts)
   const restart = (isReadOnly: boolean): Change => {
     const { path, mode, content } = buildRegistryConfigFile(topology, spec, isReadOnly)
     const balancers = balancerOpsFor(topology, spec, facts, order, host)
     const readyCheck = buildModeCheck(spec, host, isReadOnly)
     return {
-      run: withMemberDrained(balancers, [
+      run: withHostDrained(balancers, [
         { write: path, content, mode },
         ...buildRestartAndWaitOps(readyCheck),
       ]),

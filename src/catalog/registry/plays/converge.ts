@@ -8,7 +8,7 @@ import type { Context, StepPlanner } from '../../product.ts'
 import { pulledImageFact } from '../facts.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../mount.ts'
 import { REGISTRY_UNIT } from '../paths.ts'
-import { listMembersInRolloutOrder } from '../rollout.ts'
+import { listRegistryHostsInRestartOrder } from '../rollout.ts'
 import { pullScript, registryScriptOp } from '../scripts.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
 import { pruneMembers } from './remove.ts'
@@ -26,7 +26,7 @@ export const convergeRegistry: StepPlanner = context => {
       host => buildPullImageStep(context, registry, host) ?? buildInstallPackageStep(context, registry, host),
     ),
   ]
-  const order = listMembersInRolloutOrder(topology, registry, facts)
+  const order = listRegistryHostsInRestartOrder(topology, registry, facts)
   const restarts = order.map(({ host }, i) =>
     buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order }),
   )

@@ -37,7 +37,7 @@ import {
   startScript,
   unmountScript,
 } from '../scripts.ts'
-import { buildMemberReadyCheck, buildRegistryHostChecks, memberFiles } from '../desiredState.ts'
+import { buildRegistryReadyCheck, buildRegistryHostChecks, memberFiles } from '../desiredState.ts'
 
 /** The position of a registry host in the order of a rolling restart. */
 export interface MemberTurn {
@@ -78,7 +78,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
       ...buildUpstreamCheckOps(spec),
       ...(spec.image === undefined ? [registryScriptOp(accountScript, 'account', [String(spec.uid)])] : []),
       ...(remount ? [] : buildPrepareStorageOps(topology, spec)),
-      ...withMemberDrained(balancers, [
+      ...withHostDrained(balancers, [
         ...(remount
           ? [
               registryScriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }),
@@ -87,7 +87,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
             ]
           : []),
         ...buildInstallFilesOps(context, spec, host),
-        ...buildRestartAndWaitOps(buildMemberReadyCheck(spec, host)),
+        ...buildRestartAndWaitOps(buildRegistryReadyCheck(spec, host)),
         ...(isMirror ? buildMirrorTestPullOps(spec) : [buildPushTestImageOp(topology, spec, host)]),
         // An NFS client may cache a directory listing for up to a minute.
         ...(seesPrevious.length === 0 ? [] : [{ await: seesPrevious, withinSeconds: 90 }]),
@@ -111,7 +111,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
 export const RESTART_SECONDS = 8
 
 /** Runs `work` while the registry host is out of the load balancer. A marker file lets a later run detect an interruption. */
-export function withMemberDrained({ takeOut, putBack }: BalancerOps, work: readonly Op[]): readonly Op[] {
+export function withHostDrained({ takeOut, putBack }: BalancerOps, work: readonly Op[]): readonly Op[] {
   return [
     registryScriptOp(beginRestartScript, 'begin'),
     ...takeOut,

@@ -4,7 +4,7 @@ import { takeOutOfBalancers } from '../../loadBalancer/drain.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Context, StepPlanner } from '../../product.ts'
 import { getStorageFolder } from '../config.ts'
-import { belongsQuery, listHostsToPrune, findFormerRegistryHosts } from '../formerMembers.ts'
+import { belongsQuery, listHostsToRemoveRegistryFrom, findFormerRegistryHosts } from '../formerMembers.ts'
 import { loadedCopyPath, registryPaths } from '../paths.ts'
 import { removeScript, registryScriptOp } from '../scripts.ts'
 
@@ -18,7 +18,7 @@ export const pruneMembers: StepPlanner = context => {
   const folder = getStorageFolder(topology.storage)
   const marked = findFormerRegistryHosts(topology, facts)
   const member = topology.registry?.hosts[0]
-  return listHostsToPrune(topology).flatMap(host => {
+  return listHostsToRemoveRegistryFrom(topology).flatMap(host => {
     const belongs = lookUpAnswer(belongsQuery(topology, host), facts)
     const hasMarker = folder !== undefined && member !== undefined && marked.includes(host)
     // Leave the storage marker file of an unreachable host in place, since its registry may still be running.
