@@ -6,7 +6,7 @@ import type { Check, Step } from './step.ts'
 /** The type of change that a step makes, as shown in the summary of a merge request. */
 export type ChangeType = 'create' | 'update' | 'delete'
 
-/** A step is a 'create' if nothing in its goal exists yet, a 'delete' if it only removes things, else an 'update'. */
+/** Classifies a step as 'create' if what it sets up does not exist yet, 'delete' if it only removes things, else 'update'. */
 export function classifyStepChange(step: Step, facts: Facts): ChangeType {
   const unmetChecks = step.goal.filter(check => !checkHolds(check, facts))
   if (unmetChecks.length === 0) return 'update'

@@ -1,26 +1,26 @@
 import type { Check, Json } from './step.ts'
 import { factKey, type Facts } from './fact.ts'
 
-/** True if `actual` contains every member of `wanted`, recursively. Arrays must have the same length and match item by item. */
-export function matchesSubset(wanted: Json, actual: Json | undefined): boolean {
-  if (Array.isArray(wanted))
+/** True if `actual` contains every member of `expected`, recursively. Arrays must have the same length and match item by item. */
+export function matchesSubset(expected: Json, actual: Json | undefined): boolean {
+  if (Array.isArray(expected))
     return (
       Array.isArray(actual) &&
-      wanted.length === actual.length &&
-      wanted.every((item, i) => matchesSubset(item as Json, actual[i] as Json))
+      expected.length === actual.length &&
+      expected.every((item, i) => matchesSubset(item as Json, actual[i] as Json))
     )
-  if (!isObject(wanted)) return actual !== undefined && wanted === actual
+  if (!isObject(expected)) return actual !== undefined && expected === actual
   if (!isObject(actual)) return false
-  return Object.entries(wanted).every(
+  return Object.entries(expected).every(
     ([key, value]) => Object.hasOwn(actual, key) && matchesSubset(value, actual[key]),
   )
 }
 
-/** True if `actual` has a value that conflicts with `wanted`. Unlike in `matchesSubset`, a missing member is not a conflict. */
-export function contradictsExpectedJson(wanted: Json, actual: Json | undefined): boolean {
+/** True if `actual` has a value that conflicts with `expected`. Unlike in `matchesSubset`, a missing member is not a conflict. */
+export function contradictsExpectedJson(expected: Json, actual: Json | undefined): boolean {
   if (actual === undefined) return false
-  if (!isObject(wanted) || !isObject(actual)) return !matchesSubset(wanted, actual)
-  return Object.entries(wanted).some(
+  if (!isObject(expected) || !isObject(actual)) return !matchesSubset(expected, actual)
+  return Object.entries(expected).some(
     ([key, value]) => Object.hasOwn(actual, key) && contradictsExpectedJson(value, actual[key]),
   )
 }

@@ -8,7 +8,7 @@ export interface AccessedPaths {
 
 /** Programs that access no files, whatever their arguments. */
 const PROGRAMS_WITHOUT_FILES = new Set(['true', 'false', ':', 'echo', 'printf', 'sleep', 'exit'])
-/** Programs that read their operands, with the number of leading operands that are not files. */
+/** Maps each program that reads files to the number of its leading arguments that are not file names. */
 const READING_PROGRAMS: { readonly [program: string]: number } = {
   cat: 0,
   cmp: 0,
@@ -22,7 +22,7 @@ const READING_PROGRAMS: { readonly [program: string]: number } = {
   tail: 0,
   wc: 0,
 }
-/** Programs that write their operands, with the number of leading operands that are not files. */
+/** Maps each program that writes files to the number of its leading arguments that are not file names, like chmod's mode. */
 const WRITING_PROGRAMS: { readonly [program: string]: number } = {
   chmod: 1,
   chown: 1,
@@ -37,7 +37,7 @@ const WRITING_PROGRAMS: { readonly [program: string]: number } = {
 /** Folders whose files any running program may change, so their state cannot be predicted. */
 export const VOLATILE_FOLDERS = ['/run', '/tmp', '/var/tmp', '/proc', '/dev']
 
-/** Symlinks that every distribution has, such as /var/run and /bin. */
+/** The folder symlinks that every Linux distribution has, each as a path pattern and its replacement. */
 const STANDARD_SYMLINKS = [
   [/^\/var\/run(?=\/|$)/, '/run'],
   [/^\/(?=(?:bin|sbin|lib)(?:\/|$))/, '/usr/'],
@@ -56,13 +56,13 @@ export function isInFolder(path: string, folder: string): boolean {
   )
 }
 
-/** Returns undefined unless the command runs only well-known programs, such as `cat` or `rm`, on absolute paths. */
+/** Returns the paths that a command reads and writes, if it runs only well-known programs such as `cat` on absolute paths. */
 export function findAccessedPaths(argv: readonly Value[]): AccessedPaths | undefined {
   if (!accessedPathsCache.has(argv)) accessedPathsCache.set(argv, analyzeCommand(argv))
   return accessedPathsCache.get(argv)
 }
 
-/** Cached, because each command is compared with every earlier command. */
+/** Caches the paths that each command accesses, because planning compares every command with every earlier one. */
 const accessedPathsCache = new WeakMap<readonly Value[], AccessedPaths | undefined>()
 
 function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
@@ -81,7 +81,7 @@ function analyzeCommand(wrapped: readonly Value[]): AccessedPaths | undefined {
   const isFile = (path: string): boolean => path !== '/dev/null'
   const reads = pathsByCommand.flatMap(paths => paths.reads).filter(isFile)
   const writes = pathsByCommand.flatMap(paths => paths.writes).filter(isFile)
-  // Give up on relative paths, on `.` and `..`, and on writes to /proc, /sys or /dev, which change more than a file.
+  // Report the command's effects as unknown if a path is relative or has dot segments, or if it writes to a kernel file system.
   if ([...reads, ...writes].some(path => !path.startsWith('/') || /\/\.\.?(?:\/|$)/.test(path)))
     return undefined
   if (writes.some(path => /^\/(?:proc|sys|dev)\//.test(path))) return undefined
@@ -100,7 +100,7 @@ function findPathsAccessedByProgram(argv: readonly string[]): AccessedPaths | un
     return onlyTestsPaths ? { reads: paths, writes: [] } : undefined
   }
   const operands = args.filter(arg => !SHORT_OPTION.test(arg))
-  // Treat non-option arguments as files.
+  // Treat the arguments as file names. Mistaking an option's value, such as `0755`, for a file only makes the result more cautious.
   // A value like the `0755` of `mkdir -m` counts too, which only makes the prediction more cautious.
   const files = operands.slice(READING_PROGRAMS[program] ?? WRITING_PROGRAMS[program] ?? 0)
   if (Object.hasOwn(READING_PROGRAMS, program)) return { reads: files, writes: [] }
@@ -134,7 +134,7 @@ function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
 }
 
 /** True if a shell command mentions the path or one of its parent folders. A glob is compared up to its first wildcard. */
-export function commandMentionsPath(commandText: string, path: string, mustExist: boolean): boolean {
+export function commandMayTouchPath(commandText: string, path: string, mustExist: boolean): boolean {
   const absolutePaths = [...commandText.matchAll(/(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g)].map(
     ([candidate]) => candidate,
   )
@@ -142,7 +142,7 @@ export function commandMentionsPath(commandText: string, path: string, mustExist
     const wildcard = /[*?[{$]/.exec(candidate)
     if (wildcard !== null) return path.startsWith(candidate.slice(0, wildcard.index))
     const mentioned = normalizePath(candidate)
-    // If `path` must be absent, a file mentioned inside it counts too, because writing that file could create the folder.
+    // If `path` must not exist, also match files inside it, because writing such a file could create `path` as a folder.
     return isInFolder(path, mentioned) || (!mustExist && isInFolder(mentioned, path))
   })
 }

@@ -4,7 +4,7 @@ import type { Digest, Op, Plan, Step, StepId } from './step.ts'
 
 export interface ChangedStep {
   readonly step: StepId
-  /** Sorted names of the members that differ, such as 'goal' or 'run'. */
+  /** Sorted names of the step's fields that differ between the two plans, such as 'goal' or 'run'. */
   readonly members: readonly string[]
   /** The commands that appear in only one of the two plans, formatted for display. */
   readonly commands: { readonly removed: readonly string[]; readonly added: readonly string[] }
@@ -18,7 +18,7 @@ export interface PlanDifference {
   readonly removed: readonly StepId[]
   readonly changed: readonly ChangedStep[]
   readonly unchanged: number
-  /** Differences outside the steps: 'name', 'playbook', 'facts', 'hosts', 'quorums' or 'order'. */
+  /** The other parts of the two plans that differ: 'name', 'playbook', 'facts', 'hosts', 'quorums' or 'order'. */
   readonly inputs: readonly string[]
 }
 

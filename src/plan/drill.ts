@@ -12,7 +12,7 @@ import type { Exit } from './fact.ts'
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const
 export type DrillMode = (typeof drillModes)[number]
 
-/** Client operations whose availability a drill measures, each with its own recurring test request (canary). */
+/** The registry operations whose availability a disaster recovery drill measures, by sending test requests repeatedly. */
 export const drillServices = ['pull', 'push', 'metadata'] as const
 export type Service = (typeof drillServices)[number]
 

@@ -19,7 +19,7 @@ export interface Effects {
   readonly writtenPaths: readonly string[]
   /** Every path that the step may change, directly or as a side effect. */
   readonly changedPaths: readonly string[]
-  /** The source of shell commands that are too complex to analyze. It is searched for paths instead. */
+  /** The text of the step's shell commands that are too complex to parse. Paths found in this text count as possibly changed. */
   readonly unanalyzedCommandText: string
 }
 
@@ -43,7 +43,7 @@ export function computeEffects(step: Step): readonly (readonly [HostName, Effect
     step,
     touches,
     knownPathStates: (touches?.goalPaths ? step.goal : []).flatMap(check => {
-      const path = getPathOfCheck(check)
+      const path = getCheckedPath(check)
       return path === undefined ? [] : [{ path, is: check.is }]
     }),
     writtenPaths,
@@ -66,10 +66,10 @@ export function commandText({ argv, env, stdin }: Command): string {
   return [...argv, ...Object.values(env ?? {}), stdin].filter(value => typeof value === 'string').join('\n')
 }
 
-/** Cached, because each check is compared with every earlier step. */
+/** Caches the normalized path of each check, because planning compares every check with every earlier step. */
 const checkedPathCache = new WeakMap<Check, string | undefined>()
 
-export function getPathOfCheck(check: Check): string | undefined {
+export function getCheckedPath(check: Check): string | undefined {
   if (!checkedPathCache.has(check)) {
     const path = getMember(check.args, 'path')
     checkedPathCache.set(check, typeof path === 'string' ? normalizePath(path) : undefined)

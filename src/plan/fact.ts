@@ -13,7 +13,7 @@ export interface Exit {
   readonly timedOut?: true
   /** True if the user aborted the command. It was killed, so it has no exit code. */
   readonly aborted?: true
-  /** True if the command had already been aborted, for example by an earlier run, when runbook first checked on it. */
+  /** True if runbook found the command already aborted when it first looked, for example because an earlier run aborted it. */
   readonly atOnce?: true
   /** True if runbook stopped waiting for a command that was still running long after its timeout. */
   readonly atWork?: true
@@ -44,16 +44,16 @@ export interface Fact<Answer extends Json = Json> {
   readonly volatile?: true
   /** True if the command returns immediately and so needs no timeout. A timeout would cost the host two extra processes. */
   readonly quick?: true
-  /** Shell commands that extract each field of the answer from the output, for operators who follow a printed plan. */
+  /** For each field of the query's result, a shell command that extracts it. Shown to operators who run a plan by hand. */
   readonly picks?: { readonly [pick: string]: string }
   /** Names what is being waited for in progress messages, such as 'UCP on m2'. */
   subject?(args: Json | undefined, host: HostName): string
   /** Explains to the user why the host has not reached the awaited state yet, or what to do about it. */
   reason?(answer: Answer | null, host: HostName): string | undefined
   probe(args: Json | undefined): Probe
-  /** Parses the command's output. Call `masked` to hide secrets before truncating a text, or part of a secret could leak. */
+  /** Parses the command's output. Hide secrets with `masked` before truncating the output, because a cut secret is not recognized. */
   parse(exit: Exit, args: Json | undefined, masked?: (text: string) => string): Answer | null | undefined
-  /** Returns glob patterns that let the host judge the command's output itself, which saves a round trip. */
+  /** Returns glob patterns with which the host's shell can test the command's output for `is`, which saves a round trip. */
   shellCheck?(args: Json | undefined, is: Json): ShellCheck | undefined
 }
 
@@ -88,7 +88,7 @@ export function factKey(query: FactRef): string {
   return `${query.fact}@${query.host}${query.args === undefined ? '' : ` ${canonicalArgs(query.args)}`}`
 }
 
-/** Cached, because keys are computed very often and query arguments are immutable. */
+/** Caches the JSON text of a query's arguments, which is needed very often and never changes. */
 const argsKeyCache = new WeakMap<object, string>()
 
 function canonicalArgs(args: Json): string {

@@ -3,12 +3,12 @@ import { isObject } from './check.ts'
 import type { Facts } from './fact.ts'
 import type { HostName, Json } from './step.ts'
 
-/** A difference in one fact between two readings. */
+/** A value of a host's state that changed between two times at which the host was queried. */
 export interface FactChange {
   readonly host: HostName
-  /** The fact's name and arguments, such as `web.node {"port":80}`. */
+  /** The name and arguments of the host query whose result changed, such as `web.node {"port":80}`. */
   readonly question: string
-  /** Dotted path of the member that differs, or '' for the whole answer. */
+  /** Dotted path of the changed field within the query's result, or '' if the whole result changed. */
   readonly at: string
   /** The old value as JSON. The text 'nothing' stands for null, and 'could not be told' for an unknown value. */
   readonly was: string

@@ -1,6 +1,6 @@
 import type { Finding, RulePage } from './finding.ts'
 
-/** Returns a function that creates findings. Each finding's severity is looked up in the help page of its error code. */
+/** Returns a function that creates errors and warnings. It takes each one's severity from the help page of its error code. */
 export function createFindingFactory(pages: readonly RulePage[]) {
   const severities = new Map(pages.map(page => [page.code, page.severity]))
   return (code: string, path: Finding['path'], message: string, help?: string): Finding => {

@@ -4,20 +4,20 @@ export interface Finding {
   readonly code: string
   readonly severity: 'error' | 'warning' | 'note'
   readonly message: string
-  /** The finding's position in the playbook, as YAML keys and list indexes. Empty for the whole file. */
+  /** The position of the problem in the playbook, as YAML keys and list indexes. Empty for the whole file. */
   readonly path: readonly (string | number)[]
   readonly help?: string
   readonly host?: string
 }
 
-/** The page that `runbook explain` prints for a finding code. */
+/** The help page that `runbook explain` prints for an error or warning code. */
 export interface RulePage {
   readonly code: string
   readonly title: string
   readonly severity: Finding['severity']
   readonly why: string
   readonly fix: string
-  /** A playbook may accept the finding with `accept: [{code, reason}]`, which turns it into a note. */
+  /** True if a playbook may downgrade this error or warning to a note, by listing its code and a reason under `accept:`. */
   readonly acceptable?: true
   /** References for the rule: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]

@@ -1,6 +1,6 @@
-import { listStepCommands, type Effects, getMember, getPathOfCheck } from './effects.ts'
+import { listStepCommands, type Effects, getMember, getCheckedPath } from './effects.ts'
 import { PENDING_MARKERS_FACT } from './markers.ts'
-import { isInFolder, commandMentionsPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
+import { isInFolder, commandMayTouchPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
 import type { Check, Json, Step } from './step.ts'
 
 /** The predicted effect of a step on a later check: none, unknown ('may'), it passes ('makes') or it fails ('breaks'). */
@@ -8,7 +8,7 @@ export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
 /** Predicts whether a step's changes alter the result of a check that a later step makes on the same host. */
 export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: Step): Influence {
-  // Ignore pending `onChange` handlers, which are predicted elsewhere, and preconditions, which never make a step run.
+  // Skip two kinds of check: those for pending `onChange` handlers (predicted elsewhere) and preconditions (never a reason to run).
   if (check.fact === PENDING_MARKERS_FACT || laterStep.requires.some(({ fact }) => fact === check.fact))
     return 'none'
   const { touches } = effects
@@ -16,17 +16,17 @@ export function predictEffectOnCheck(effects: Effects, check: Check, laterStep: 
   const argv = getMember(check.args, 'argv')
   if (Array.isArray(argv))
     return mayChangeCommandResult(effects, argv as readonly string[], laterStep) ? 'may' : 'none'
-  const path = getPathOfCheck(check)
-  // A check with a path usually examines a file. The exception is a mount step, whose path is the mount point.
+  const path = getCheckedPath(check)
+  // Treat a check that has a path as a check of a file, unless the path is the mount point of a mount step.
   const isFileCheck = path !== undefined && laterStep.touches?.paths?.includes(path) !== true
   for (const result of isFileCheck ? effects.knownPathStates : []) {
     const verdict = compareResult(result, path ?? '', check)
     if (verdict !== 'none') return verdict
   }
   const mayChange = isFileCheck
-    ? mayAffectFileCheck(effects, path, check)
+    ? mayStepChangeCheckedFile(effects, path, check)
     : mayChangeSetting(effects, check, laterStep)
-  return mayChange || mayChangePackageOrAccount(effects, check) ? 'may' : 'none'
+  return mayChange || mayStepChangeCheckedPackageOrAccount(effects, check) ? 'may' : 'none'
 }
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */
@@ -40,7 +40,7 @@ function mayChangeCommandResult(
   const changedPaths = [...paths, ...knownPathStates.map(({ path }) => path)]
   if (accessed.reads.some(path => changedPaths.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
-  // Assume that background services leave alone the files that the later step writes itself.
+  // Assume that programs started by the earlier step do not modify the files that the later step's own commands write.
   const ownFiles = touches.commands
     ? []
     : listStepCommands(laterStep).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
@@ -50,7 +50,7 @@ function mayChangeCommandResult(
   )
 }
 
-function mayAffectFileCheck(
+function mayStepChangeCheckedFile(
   { touches, changedPaths, unanalyzedCommandText: commandText }: Effects,
   path: string,
   check: Check,
@@ -61,7 +61,7 @@ function mayAffectFileCheck(
   if (touches?.programs !== undefined && isVolatile(path)) return true
   // Any command might delete a file, so it can affect a check that the file exists, even without naming the file.
   const isExistenceCheck = check.is === true
-  return commandText !== '' && (isExistenceCheck || commandMentionsPath(commandText, path, mustExist))
+  return commandText !== '' && (isExistenceCheck || commandMayTouchPath(commandText, path, mustExist))
 }
 
 /** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
@@ -79,7 +79,7 @@ function mayChangeSetting(
   )
     return true
   if (subject !== undefined && containsWordStartingWith(unanalyzedCommandText, subject)) return true
-  // A setting may also change if the step writes the file that stores it, such as the passwd file for a user.
+  // Also report a change if the earlier step writes the file that stores the checked setting, such as the passwd file.
   return (laterStep.touches?.paths ?? []).some(
     settingFile =>
       knownPathStates.some(
@@ -87,12 +87,11 @@ function mayChangeSetting(
           isInFolder(path, settingFile) || ((is === null || is === 'same') && isInFolder(settingFile, path)),
       ) ||
       writtenPaths.some(path => pathsOverlap(path, settingFile)) ||
-      (unanalyzedCommandText !== '' && commandMentionsPath(unanalyzedCommandText, settingFile, false)),
+      (unanalyzedCommandText !== '' && commandMayTouchPath(unanalyzedCommandText, settingFile, false)),
   )
 }
 
-/** True if the step may install, remove or change the package or account that the check examines. */
-function mayChangePackageOrAccount({ touches }: Effects, check: Check): boolean {
+function mayStepChangeCheckedPackageOrAccount({ touches }: Effects, check: Check): boolean {
   if (touches?.addsUnknown && !wantsPresence(check)) return true
   const changedNames = touches?.names
   if (changedNames === undefined) return false
@@ -125,7 +124,7 @@ function compareResult(result: Effects['knownPathStates'][number], path: string,
   if (result.is === 'same' || check.is === 'same') return 'may'
   const verdicts = Object.entries(check.is as { readonly [name: string]: Json }).map(([name, wanted]) => {
     const value = getMember(result.is, name)
-    // The field `same` compares a file with secret content. The plan lacks that content, so the outcome is unknown.
+    // Predict 'may' for the field `same`, which compares a file with secret content that is not available during planning.
     return value === undefined || name === 'same' ? 'may' : value === wanted ? 'makes' : 'breaks'
   })
   return verdicts.includes('breaks') ? 'breaks' : verdicts.includes('may') ? 'may' : 'makes'
@@ -137,16 +136,12 @@ function wantsPresence({ is }: Check): boolean {
 
 function checkSubject(check: Check): string | undefined {
   const name = getMember(check.args, 'name')
-  return getPathOfCheck(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
+  return getCheckedPath(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
 }
 
-function containsWordStartingWith(unanalyzedCommandText: string, prefix: string): boolean {
-  for (
-    let index = unanalyzedCommandText.indexOf(prefix);
-    index >= 0;
-    index = unanalyzedCommandText.indexOf(prefix, index + 1)
-  )
-    if (!/[A-Za-z0-9]/.test(unanalyzedCommandText[index - 1] ?? '')) return true
+function containsWordStartingWith(text: string, prefix: string): boolean {
+  for (let index = text.indexOf(prefix); index >= 0; index = text.indexOf(prefix, index + 1))
+    if (!/[A-Za-z0-9]/.test(text[index - 1] ?? '')) return true
   return false
 }
 

@@ -9,9 +9,9 @@ export interface KindPage {
   readonly does: string
   /** Help text on how the step affects the cluster's users, and how to undo it. */
   readonly care: string
-  /** The service that every step of this kind interrupts, as the end of the sentence "The plan interrupts …". */
+  /** What users lose while this kind of step runs, worded to complete the sentence "The plan interrupts …". */
   readonly interrupts?: string
-  /** The service that a step of this kind interrupts only if the step is rated as risky. */
+  /** What users may lose while this kind of step runs. The plan mentions it only if the step is rated as risky. */
   readonly mayInterrupt?: string
   /** True if the step cannot be rolled back, although it loses no data. */
   readonly permanent?: true
@@ -24,7 +24,7 @@ export interface StepDescriber {
   interruption(step: Step): string | undefined
   isPermanent(step: Step): boolean
   playbookCommands(step: Step): readonly { readonly label: string; readonly command: Command }[]
-  /** Lists the commands under the playbook's `facts:`. A host and command may appear more than once. */
+  /** Lists the commands that the playbook's `facts:` section runs, each with its host. The list may contain duplicates. */
   factCommands(plan: Plan, facts: Facts): readonly { readonly host: HostName; readonly command: Command }[]
   /** Describes the step's result for the plan's output, except for files that are already shown as a diff. */
   goalLines(step: Step, facts: Facts, diffedPaths: ReadonlySet<string>): readonly string[]

@@ -15,7 +15,7 @@ export const majorityPages: readonly RulePage[] = [
     severity: 'error',
     title: 'A step would make the cluster lose its quorum',
     acceptable: true,
-    why: 'One cluster member is already down, and this step would take down another. The cluster would lose its quorum and stop serving, and writes in progress could be lost. For a healthy cluster of only one or two members this is unavoidable, so runbook only shows the risk.',
+    why: 'One cluster member is already down, and this step would take down another. The cluster would lose its quorum and stop serving, and writes in progress could be lost. A healthy cluster of only one or two members always loses its quorum when a member stops, so for such a cluster runbook only shows the risk.',
     fix: 'Bring the member back first. If that is impossible, accept this finding with your reason (`accept: [{code: RB0868, reason: …}]`). The step then runs alone, and the plan, the journal and the report give the reason.',
   },
 ]

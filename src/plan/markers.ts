@@ -20,7 +20,7 @@ export const SET_MARKER_FOLDER =
   'runbook_owed=$HOME/.runbook/owed; [ ! -O /var/lib/runbook ] || runbook_owed=/var/lib/runbook/owed'
 export const REBOOT_MARKER_FOLDER = '/run/runbook/owed'
 
-/** Shell script that marks `onChange` steps as pending. It keeps existing marker files, which name the run that came first. */
+/** Shell script that writes files to mark `onChange` steps as pending. An existing file is kept, so it names the earliest run. */
 const WRITE_MARKERS_SCRIPT = `${SET_MARKER_FOLDER}
 run=$1 cause=$2
 shift 2
@@ -50,7 +50,7 @@ export function markerPresentCheck(host: HostName, marker: MarkerName): Check {
   return { ...markerAbsentCheck(host, marker), is: {} }
 }
 
-export function buildWriteMarkerFilesOp(triggeringStep: string, markers: readonly MarkerName[]): Op {
+export function buildOpToMarkHandlersPending(triggeringStep: string, markers: readonly MarkerName[]): Op {
   const scriptWords = [{ run: 'id' } as const, triggeringStep, ...markers]
   return {
     exec: { argv: ['sh', '-c', WRITE_MARKERS_SCRIPT, WRITE_MARKERS_SCRIPT_NAME, ...scriptWords] },
@@ -58,7 +58,7 @@ export function buildWriteMarkerFilesOp(triggeringStep: string, markers: readonl
   }
 }
 
-export function buildDeleteMarkerFilesOp(host: HostName, marker: MarkerName): Op {
+export function buildOpToClearPendingHandler(host: HostName, marker: MarkerName): Op {
   return {
     exec: { argv: ['sh', '-c', CLEAR_MARKERS_SCRIPT, CLEAR_MARKERS_SCRIPT_NAME, marker] },
     on: host,
@@ -67,21 +67,21 @@ export function buildDeleteMarkerFilesOp(host: HostName, marker: MarkerName): Op
 }
 
 /** Wraps a command so that, on success, it deletes the marker files that record the step as pending. */
-export function deleteMarkersOnSuccess(command: Command, marker: MarkerName): Command {
+export function clearPendingMarkOnSuccess(command: Command, marker: MarkerName): Command {
   return {
     ...command,
     argv: ['sh', '-c', RUN_AND_CLEAR_SCRIPT, RUN_AND_CLEAR_SCRIPT_NAME, marker, ...command.argv],
   }
 }
 
-/** Unwraps a command from its `onChange` bookkeeping. Returns undefined if the command is only bookkeeping. */
+/** Removes the wrapper script that tracks pending `onChange` steps. Returns undefined if the command does nothing but that tracking. */
 export function unwrapFromMarkerScripts(command: Command): Command | undefined {
   const [, , , scriptName, , ...wrappedArgv] = command.argv
   if (scriptName === WRITE_MARKERS_SCRIPT_NAME || scriptName === CLEAR_MARKERS_SCRIPT_NAME) return undefined
   return scriptName === RUN_AND_CLEAR_SCRIPT_NAME ? { ...command, argv: wrappedArgv } : command
 }
 
-export function nameActionOfChangeHandler({ run }: Pick<Step, 'run'>): string {
+export function inferHandlerVerb({ run }: Pick<Step, 'run'>): string {
   const scriptWords = run.flatMap(op => ('exec' in op ? op.exec.argv.slice(3, 6) : []))
   if (scriptWords.includes('restart')) return 'restart'
   if (scriptWords.includes('reload-or-restart')) return 'reload'

@@ -10,7 +10,7 @@ export function listInvolvedHosts(plan: Pick<Plan, 'hosts' | 'steps' | 'quorums'
   return Object.keys(plan.hosts).filter(host => mentionedHosts.has(host))
 }
 
-/** Returns every host that any version of runbook may have locked for this plan: all except pure SSH jump hosts. */
+/** Returns the hosts on which a run of this plan may have left a lock: all hosts except those used only as SSH jump hosts. */
 export function listLockableHosts(plan: Plan): readonly HostName[] {
   const involved = new Set(listInvolvedHosts(plan))
   const jumpHosts = new Set(Object.values(plan.hosts).flatMap(({ jump }) => jump ?? []))

@@ -6,7 +6,7 @@ export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
 }
 
-/** Returns the hosts that the plan leaves out, except those that the user deselected with `--only`. */
+/** Returns the hosts that are excluded from the plan for a reason other than `--only`, such as `--without`. */
 export function listMissingHosts({ without, only }: Pick<Plan, 'without' | 'only'>): readonly HostName[] {
   const hosts = without?.hosts ?? []
   return only === undefined ? hosts : hosts.filter(host => only.hosts.includes(host))

@@ -10,11 +10,11 @@ import type { Check, HostName, Json, Plan, Step, StepId } from './step.ts'
 
 export interface StepForecast {
   readonly step: StepId
-  /** 'run': the step is needed. 'hold': its goal is already met. 'depend': the outcome is known only at run time. */
+  /** 'run': the step is needed. 'hold': the step has nothing to do. 'depend': whether it is needed is known only at run time. */
   readonly will: 'run' | 'hold' | 'depend'
-  /** Earlier steps that may reach this step's goal as a side effect, so that the step may be skipped. */
+  /** Earlier steps that may do this step's work as a side effect, in which case this step is skipped. */
   readonly after?: readonly StepId[]
-  /** Earlier steps that may undo this step's goal, so that the step may have to run although its goal is met now. */
+  /** Earlier steps whose changes may make this step necessary, although it has nothing to do at present. */
   readonly changedBy?: readonly StepId[]
   /** Earlier steps whose changes trigger this step through `onChange`. */
   readonly because?: readonly StepId[]
@@ -39,13 +39,13 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   const triggerTracker = new TriggerTracker()
   return plan.steps.map(step => {
     const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
-    if (knownAfter.length > 0) forgetAnswersThatNeedRuntimeValues(step, expectedFacts)
+    if (knownAfter.length > 0) dropPredictionsThatDependOnRuntimeValues(step, expectedFacts)
     const changedBy = effectTracker.applyEarlierEffects(step, expectedFacts)
     const because = triggerTracker.listTriggeringSteps(step, expectedFacts)
-    const { will: byGoal, failingChecks } = forecastStepFromGoal(step, expectedFacts, predictedFactKeys)
-    const byCondition = forecastStepFromRunCondition(step, expectedFacts, predictedFactKeys, effectTracker)
+    const { will: byGoal, failingChecks } = predictIfStepHasWork(step, expectedFacts, predictedFactKeys)
+    const byCondition = predictIfRunConditionMet(step, expectedFacts, predictedFactKeys, effectTracker)
     const needed = byCondition === 'run' || byGoal === 'hold' ? byGoal : byCondition
-    const after = needed === 'run' ? findStepsThatMaySatisfyGoal(step, failingChecks, activeSteps) : []
+    const after = needed === 'run' ? findStepsThatMayFixChecks(step, failingChecks, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
     const will = isUnsure || (needed === 'hold' && changedBy.length > 0) ? 'depend' : needed
     effectTracker.add(step, will !== 'hold')
@@ -74,8 +74,8 @@ export function forecastPlan(plan: Plan, facts: Facts): readonly StepForecast[] 
   })
 }
 
-/** Marks a step's checks as unknown if they use a value read only during the run. A goal known to be missing stays so. */
-function forgetAnswersThatNeedRuntimeValues(
+/** Discards the predicted results of checks whose arguments are known only at run time. A prediction of "absent" is kept for goals. */
+function dropPredictionsThatDependOnRuntimeValues(
   { goal, onlyFor = [] }: Step,
   expectedFacts: Map<string, Json>,
 ): void {
@@ -92,10 +92,10 @@ function containsRuntimeValue(value: Json | undefined): boolean {
 /** Tracks how the steps that will run affect the checks of later user-defined steps. */
 class EffectTracker {
   readonly #effectsByHost = new Map<HostName, Effects[]>()
-  /** For each fact, how many changes its host had seen when a step last checked the fact. These changes can be ignored. */
+  /** For each host query, the number of changes made to its host before the query was last checked. Predictions skip those changes. */
   readonly #changeCountWhenVerified = new Map<string, number>()
 
-  /** Updates the expected host state with the effects of earlier steps. Returns those that may or may not affect `step`. */
+  /** Applies the effects of earlier steps to the predicted host state. Returns the steps whose effect on `step` is uncertain. */
   applyEarlierEffects(step: Step, expectedFacts: Map<string, Json>): readonly StepId[] {
     if (!isPlaybookAction(step)) return []
     const changedBy = new Set<StepId>()
@@ -119,7 +119,7 @@ class EffectTracker {
   add(step: Step, isActive: boolean): void {
     for (const [host, effects] of isActive ? computeEffects(step) : [])
       getOrCompute(this.#effectsByHost, host, () => []).push(effects)
-    // Remember that the step's goal is verified at this point, so that later predictions ignore all earlier changes.
+    // Record that the step's checks pass at this point, so that later predictions for the same checks ignore earlier changes.
     for (const check of step.goal)
       this.#changeCountWhenVerified.set(factKey(check), this.#effectsByHost.get(check.host)?.length ?? 0)
   }
@@ -146,7 +146,7 @@ class TriggerTracker {
   }
 }
 
-function findStepsThatMaySatisfyGoal(
+function findStepsThatMayFixChecks(
   { mayFollow: satisfiableByOthers }: Step,
   failingChecks: readonly Check[],
   earlierSteps: readonly Step[],
@@ -167,22 +167,22 @@ function listAffectedHosts({ host, run, goal }: Step): readonly HostName[] {
   return [host, ...run.flatMap(op => ('on' in op ? [op.on ?? host] : [])), ...goal.map(check => check.host)]
 }
 
-function forecastStepFromRunCondition(
+function predictIfRunConditionMet(
   step: Step,
   expectedFacts: Map<string, Json>,
   predictedFactKeys: ReadonlySet<string>,
   effectTracker: EffectTracker,
 ): StepForecast['will'] {
   if (step.onlyFor === undefined) return 'run'
-  // Reuse the prediction for goals, by treating the step's run condition (`onlyFor`) as the goal of a user-defined step.
+  // Build a dummy step whose desired state is the run condition (`onlyFor`), so that the usual prediction code can evaluate it.
   const conditionStep = { ...step, kind: 'step.', goal: step.onlyFor }
   const earlierStepMayChangeIt = effectTracker.applyEarlierEffects(conditionStep, expectedFacts).length > 0
-  const { will } = forecastStepFromGoal(conditionStep, expectedFacts, predictedFactKeys)
+  const { will } = predictIfStepHasWork(conditionStep, expectedFacts, predictedFactKeys)
   return will === 'hold' && earlierStepMayChangeIt ? 'depend' : will
 }
 
-/** Predicts from its goal alone whether a step will run. Also returns the checks that are known to fail. */
-function forecastStepFromGoal(
+/** Predicts whether a step will run by comparing its desired state with the hosts' state. Also returns the checks known to fail. */
+function predictIfStepHasWork(
   step: Step,
   expectedFacts: Facts,
   predictedFactKeys: ReadonlySet<string>,

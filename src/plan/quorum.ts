@@ -5,7 +5,7 @@ import type { Check, Quorum } from './step.ts'
 export interface Margin {
   readonly up: number
   readonly members: number
-  /** Number of members that can fail before the majority is lost. Negative if no majority is confirmed, and 0 for an empty quorum. */
+  /** How many more members can fail before the quorum loses its majority. Negative without a confirmed majority; 0 without members. */
   readonly spare: number
   /** Number of members whose state is unknown. They do not count as up. */
   readonly untold?: number

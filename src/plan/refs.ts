@@ -1,7 +1,7 @@
 import { factKey } from './fact.ts'
 import type { Check, FactRef, Plan } from './step.ts'
 
-/** Returns the distinct fact queries of a plan's checks, in a stable order. Values read at run time are not included. */
+/** Returns the distinct host queries that a plan's checks need, in a stable order. Values read at run time are not included. */
 export function listPlanQueries(plan: Pick<Plan, 'steps' | 'quorums'>): readonly FactRef[] {
   const checks: Check[] = []
   for (const step of plan.steps) checks.push(...step.goal, ...step.requires, ...(step.onlyFor ?? []))

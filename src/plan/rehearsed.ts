@@ -16,7 +16,7 @@ export interface RehearsalResult {
   readonly pairs?: number
   /** The random seed, if only a sample of the failures was injected. */
   readonly seed?: number
-  /** Number of simulated runs that correctly stopped so that a person could check a step's outcome. */
+  /** Number of simulated runs that stopped, as intended, because a person would have to check whether a step had taken effect. */
   readonly inDoubt: number
   /** Describes each simulated run that could not be completed by resuming it after the failure. */
   readonly stuck: readonly string[]

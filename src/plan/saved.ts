@@ -31,7 +31,7 @@ export interface SavedPlan {
   readonly facts: { readonly [key: string]: Json }
   /** The digest of each host's facts, used to tell which host has changed. */
   readonly perHost: { readonly [host: HostName]: Digest }
-  /** The plan's errors and warnings. `inherited` marks those that the previously applied playbook had too. */
+  /** The plan's errors and warnings. `inherited` is set if the previously applied playbook had the same problem. */
   readonly findings: readonly {
     readonly finding: Finding
     readonly place?: string
@@ -61,7 +61,7 @@ export class InvalidSavedPlanError extends Error {
   override readonly name = 'NotSaved'
 }
 
-/** Builds a plan file. Pass exactly the facts that the plan was made from, or the file later fails its digest check. */
+/** Builds a plan file. `facts` must be the exact host state that the plan was made from, or the file's digest check fails later. */
 export function createSavedPlan(
   parts: Omit<SavedPlan, 'format' | 'digest' | 'facts' | 'perHost'> & { readonly facts: Facts },
 ): SavedPlan {

@@ -9,7 +9,7 @@ import type { Exit } from './fact.ts'
 export interface ShellCheck {
   /** A glob pattern that matches the command's result only if the check passes. */
   readonly holds: string
-  /** Glob patterns that mean that the check fails, provided that the pattern for success (`holds`) did not match. */
+  /** Glob patterns for command results that mean the check has failed. They are tried after the success pattern (`holds`). */
   readonly known: readonly [string, string]
   readonly quick?: true
 }

@@ -19,6 +19,6 @@ export interface Shortcut {
   readonly onlyIfShared?: true
   /** Converts the HTTP responses to the output of the query's command. Returns undefined to have that command run instead. */
   toExit(responses: readonly HttpResponse[]): Exit | undefined
-  /** Builds the query's result if the script around curl printed its own message instead of HTTP responses. */
+  /** Builds the query's result when curl's wrapper script printed a message instead of HTTP responses. */
   toExitWithoutResponses?(stdout: string): Exit | undefined
 }

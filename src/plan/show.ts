@@ -16,7 +16,7 @@ export function showValue(value: Value): string {
   return `"${showValue(value.json)}"`
 }
 
-/** True for a playbook expression that was left unevaluated because its host has not been queried. */
+/** True if the text is a playbook expression about `machine` or `facts`, still unevaluated because the host was not queried. */
 function isExpression(pick: string): boolean {
   return /\b(machine|facts)\b/.test(pick)
 }
@@ -28,7 +28,7 @@ export function showCommand(command: Command): string {
   return command.stdin === undefined ? line : `${line} <<< ${showArgument(command.stdin)}`
 }
 
-/** Matches runbook's download scripts. URL passwords are masked only in these, so reviewers see other commands unaltered. */
+/** Matches the names of runbook's download scripts, the only commands in which URL passwords are masked for display. */
 const DOWNLOAD_SCRIPT_NAME = /^runbook-step-(?:download|source-key)\b/
 
 function hideDownloadPasswords(command: Command): Command {
@@ -52,7 +52,7 @@ export function showOp(op: Op): string {
       `send ${op.send} (${op.bytes} bytes, sha256 ${op.sha256.slice(0, 12)}) to ${op.to} (mode ${op.mode})`,
     )
   if ('copy' in op) return escapeToOneLine(describeImageCopy(op))
-  return escapeToOneLine(describeTransferOp(op))
+  return escapeToOneLine(describeBackupTransfer(op))
 }
 
 function describeImageCopy({
@@ -78,7 +78,7 @@ function describeImageCopy({
   return `${precondition}copy every image that ${target.url} misses from ${source.url}${untagged}${exclusions}; ${details.join('; ')}`
 }
 
-function describeTransferOp(op: Transfer): string {
+function describeBackupTransfer(op: Transfer): string {
   const location = showStore(op.store)
   if ('keep' in op) return `keep ${op.keep} as ${op.as} in ${location}`
   if ('fetch' in op)

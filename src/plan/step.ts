@@ -14,7 +14,7 @@ export interface FactRef {
   readonly args?: Json
 }
 
-/** A query with an expected answer. The check holds if the actual answer contains everything in `is`. */
+/** A query of a host's state with its expected result. The check passes if the actual result contains everything in `is`. */
 export interface Check extends FactRef {
   readonly is: Json
 }
@@ -150,7 +150,7 @@ export interface ImageCopy {
   readonly only?: readonly string[]
   /** Rules such as 'old=new' that rename repositories. The first match wins, and unmatched repositories are skipped. */
   readonly map?: readonly string[]
-  /** True to apply the repository renaming rules backwards. The filters `except` and `only` then match the target's names. */
+  /** True to rename repositories from 'new' back to 'old'. `except` and `only` then refer to names in the target registry. */
   readonly reverse?: true
   /** Keeps a tag in the target registry if it points to an image that the source registry does not have. */
   readonly keepNewer?: true
@@ -158,7 +158,7 @@ export interface ImageCopy {
   readonly quietSeconds?: number
   /** Marks the final image copy of a migration, which starts only once the source registry refuses pushes. */
   readonly last?: true
-  /** The host under which progress is shown. The images are copied by the machine that runs runbook. */
+  /** The host name that labels the image copy in progress output. The copy itself runs on the machine that runs runbook. */
   readonly on?: HostName
   readonly timeoutSeconds: number
 }
@@ -193,7 +193,7 @@ export type Op =
 export interface Change {
   readonly goal: readonly Check[]
   readonly run: readonly Op[]
-  /** The time to wait for the goal to hold after `run` has finished. */
+  /** How long to wait for the host to reach the desired state (`goal`) after the operations (`run`) have finished. */
   readonly withinSeconds: number
 }
 
@@ -201,19 +201,19 @@ export type Risk = 'none' | 'interrupts' | 'irreversible'
 
 /** The changes that a step may make on its host, used to predict later steps. An empty object means no changes. */
 export interface Touches {
-  /** True if the step leaves each path in its goal exactly as the goal describes it. */
+  /** True if, after the step, every path that it checks is in exactly the expected state. */
   readonly goalPaths?: true
   /** Other files and folders that the step may change, including their content. */
   readonly paths?: readonly string[]
   /** Names of the host queries whose results the step may change. */
   readonly facts?: readonly string[]
-  /** Names of packages or accounts. The step may affect any check that mentions one of them. */
+  /** The packages or user accounts that the step changes. Any later check that mentions one of these names may be affected. */
   readonly names?: readonly string[]
   /** The step may add files, packages and accounts that the plan cannot list. */
   readonly addsUnknown?: true
   /** The step starts or stops programs, which may open ports and write files anywhere outside the folders in `spare`. */
   readonly programs?: { readonly spare: readonly string[] }
-  /** The step runs playbook commands, which may change anything that their text mentions. */
+  /** True if the step runs user-written commands. Any path or name that appears in those commands counts as possibly changed. */
   readonly commands?: true
 }
 
@@ -243,7 +243,7 @@ export interface Step extends Change {
   readonly retries?: number
   /** A named lock: steps with the same lane never run at the same time, for example because they use the same installer. */
   readonly lane?: string
-  /** Steps on the same host that may run concurrently with this one. Listing the pair on either step is enough. */
+  /** Steps on the same host that may run concurrently with this one. Only one of two such steps needs to list the other. */
   readonly beside?: readonly StepId[]
   readonly takes: { readonly p50Seconds: number; readonly p90Seconds: number }
   readonly undo?: Change
@@ -254,17 +254,17 @@ export interface Step extends Change {
   readonly mayFollow?: { readonly checks: readonly Check[]; readonly hosts: readonly HostName[] }
   /** The marker files that this step leaves on the host to trigger later `onChange` handlers. */
   readonly leaves?: readonly Check[]
-  /** The step is needed only while one of these checks fails. For example, a host is drained only if a later step will change it. */
+  /** The step is skipped if all of these checks pass. For example, a host is not drained if later steps have nothing to change on it. */
   readonly onlyFor?: readonly Check[]
   /** Steps that must run first, because this step uses a playbook fact that can be read only after them. */
   readonly knownAfter?: readonly StepId[]
   /** Number of hosts in the group that may fail without stopping the other hosts. Defaults to 0. */
   readonly mayFail?: { readonly group: string; readonly hosts: number }
-  /** The step has no goal to check, so it runs on every apply. */
+  /** True if runbook cannot check whether the step is needed, so the step runs on every apply. */
   readonly opaque?: true
   /** A `when` condition that could not be evaluated during planning, and the host query (`ask`) that it depends on. */
   readonly given?: { readonly condition: string; readonly ask: FactRef }
-  /** The step only waits for its `needs`, so that many later steps can share one dependency. Its host is never contacted. */
+  /** True for a step that does nothing but wait for its dependencies, so that many later steps can depend on it alone. */
   readonly barrier?: true
 }
 
@@ -324,7 +324,7 @@ export interface PlanSelection {
   readonly follow: readonly ChangeHandler[]
 }
 
-/** A step that runs after another step changed something. `owed` names the files on the host that mark it as pending. */
+/** An `onChange` step, such as a restart. `owed` is the name of the folder on the host that marks the step as pending. */
 export interface ChangeHandler {
   readonly owed: string
   readonly name: string

@@ -8,14 +8,14 @@ export interface RuntimeValue {
   readonly host: string
   /** Dotted path of the value within the host's answer. */
   readonly pick: string
-  /** The id of the step by whose end this value is available. */
+  /** The id of the step that makes this value available. */
   readonly step: StepId
   /** Whether the value becomes known after `step` has finished, or while `step` itself runs. */
   readonly when: 'after' | 'while'
   readonly usedBy: readonly StepId[]
 }
 
-/** Name prefixes of the facts that exist before any step has run: operating system facts and the playbook's own facts. */
+/** Name prefixes of the host queries that work before any step has run: those about the operating system and the playbook's own. */
 const PREEXISTING_FACT_PREFIXES = new Set(['os.', 'step.'])
 
 /**
@@ -34,7 +34,7 @@ export function findRuntimeValues(plan: Plan, forecasts: readonly StepForecast[]
   const producers = new ProducerIndex()
   for (const step of plan.steps) {
     if (skippedSteps.has(step.id)) continue
-    for (const { ref, pick } of listFactReferencesInOps(step)) {
+    for (const { ref, pick } of listHostValuesUsedBy(step)) {
       const key = `${ref.fact}@${ref.host} ${pick}`
       if (alreadyAvailable.has(key)) continue
       const existing = valuesByKey.get(key)
@@ -88,7 +88,7 @@ function factPrefix(fact: string): string {
   return fact.slice(0, fact.indexOf('.') + 1)
 }
 
-function listFactReferencesInOps(step: Step): readonly { readonly ref: FactRef; readonly pick: string }[] {
+function listHostValuesUsedBy(step: Step): readonly { readonly ref: FactRef; readonly pick: string }[] {
   const valuesByKey = new Map<string, { readonly ref: FactRef; readonly pick: string }>()
   visitNestedObjects(step.run, value => {
     const isFactReference = 'pick' in value && 'fact' in value && typeof value.fact === 'object'

@@ -5,16 +5,16 @@ import type { Json } from './step.ts'
 
 export type NamedValues = { readonly [name: string]: Json }
 
-/** The key that tags a variable as coming from a host-dependent file. It contains `${{` so that it gets evaluated per host. */
+/** The key that marks a variable whose file differs by host. The key contains `${{`, so it is evaluated per host like an expression. */
 const CHOICE_KEY = '${{ varsFiles }}'
 
-/** The candidate values of a variable whose file depends on the host. The file is chosen once the host has been queried. */
+/** The possible values of a variable that is read from a different file depending on the host, such as one per distribution. */
 export type FileChoice = {
-  /** File names with expressions, in order of preference. */
+  /** The names of the variable files to try, in order. Each name may contain expressions about the host. */
   readonly names: readonly string[]
   /** The variable's value in each variable file that might be chosen, or null if that file does not define it. */
   readonly files: NamedValues
-  /** The value with the next lower precedence, used if the host's variable file does not define the variable. */
+  /** The fallback value, used if the variable file chosen for the host does not define the variable. */
   readonly otherwise?: Json
 }
 
@@ -34,17 +34,17 @@ export function overlayValues(lower: NamedValues, upper: NamedValues): NamedValu
 /** Gives each variable from a host-dependent file a fallback, for hosts whose file does not define that variable. */
 export function addFallbacksToFileChoices(values: NamedValues, fallbacks: NamedValues): NamedValues {
   return mapValues(values, (value, name) =>
-    Object.hasOwn(fallbacks, name) ? appendFallbackToFileChoice(value, fallbacks[name] ?? null) : value,
+    Object.hasOwn(fallbacks, name) ? addFallbackToPerHostValue(value, fallbacks[name] ?? null) : value,
   )
 }
 
-function appendFallbackToFileChoice(value: Json, fallback: Json): Json {
+function addFallbackToPerHostValue(value: Json, fallback: Json): Json {
   const choice = getFileChoice(value)
   if (choice === undefined) return value
   const { otherwise: existingFallback } = choice
   return wrapFileChoice({
     ...choice,
     otherwise:
-      existingFallback === undefined ? fallback : appendFallbackToFileChoice(existingFallback, fallback),
+      existingFallback === undefined ? fallback : addFallbackToPerHostValue(existingFallback, fallback),
   })
 }

@@ -22,7 +22,7 @@ export const withoutPages: readonly RulePage[] = [
   },
 ]
 
-/** A quorum that lacks a majority once the excluded hosts count as down, and a planned step that would affect it. */
+/** A cluster that has no majority without the excluded hosts, together with a planned step that would affect its members. */
 export interface EndangeredQuorum {
   readonly quorum: string
   /** Number of quorum members that remain after the excluded hosts are subtracted. */
@@ -32,7 +32,7 @@ export interface EndangeredQuorum {
 }
 
 export interface ReducedPlan {
-  /** The plan without the steps that need an excluded host. Its `without` lists those steps, each with the reason. */
+  /** The plan after removing the steps that need an excluded host. The field `without` lists each removed step and the reason. */
   readonly plan: Plan
   /** Quorums that the plan would put at risk. A plan with any must be refused. */
   readonly endangered: readonly EndangeredQuorum[]
@@ -46,7 +46,7 @@ export interface ReducedPlan {
 export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], facts: Facts): ReducedPlan {
   const { only } = plan
   if (excluded.length === 0 && only === undefined) return { plan, endangered: [] }
-  // Built-in steps must also avoid the hosts that `--only` did not select. User-defined steps may still contact those.
+  // For built-in steps, also exclude the hosts that `--only` did not select. User-defined steps may still contact unselected hosts.
   const excludedForProducts =
     only === undefined
       ? excluded
@@ -55,7 +55,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   const blocksProductStep = createExcludedHostDependencyFinder(plan, excludedForProducts)
   const findSkipReason = (step: Step): string | undefined =>
     comesFromPlaybook(step) ? blocksPlaybookStep(step) : blocksProductStep(step)
-  /** A step whose goal is already met is dropped if verifying that goal again would need an excluded host. */
+  /** True if a step with nothing to do can be dropped from the plan, because checking it again would involve an excluded host. */
   const needsNoRecheck = (step: Step): boolean =>
     excluded.includes(step.host) ||
     (only !== undefined &&
@@ -90,7 +90,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       reasons.get(step.id) ?? (blocker === undefined || isMet(step) ? undefined : `needs ${blocker}`)
     if (reason === undefined) {
       steps.push({ ...step, needs: dependencies.filter(need => !skipped.has(need)) })
-      // If a skipped step blocks this step, make it block this step's dependents too.
+      // This step stays in the plan but depends on a skipped step, so pass that dependency on to the steps that follow it.
       if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
@@ -100,7 +100,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       (runnableByPrefix.get(stepIdPrefix(step))?.length ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
     if (runnableSiblings > 0 && blocker === undefined) bypassed.set(step.id, dependencies)
   }
-  const without = buildExclusionSummary(plan, excluded, skipped)
+  const without = summarizeExcludedHostsAndSkippedSteps(plan, excluded, skipped)
   const changing = steps.filter(step => !isMet(step))
   const endangered = plan.quorums.flatMap(quorum => {
     if (only === undefined) return findEndangeredQuorum(quorum, changing, excluded)
@@ -110,26 +110,26 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     return findEndangeredQuorum(quorum, productSteps, excludedForProducts)
   })
   return {
-    plan: { ...plan, without, steps: countExcludedHostsAsFailures(plan, steps, excluded) },
+    plan: { ...plan, without, steps: subtractExcludedHostsFromFailureLimits(plan, steps, excluded) },
     endangered,
   }
 }
 
-function buildExclusionSummary(
-  { steps, only, without }: Plan,
+function summarizeExcludedHostsAndSkippedSteps(
+  { steps, only: selection, without: earlierExclusions }: Plan,
   excludedHosts: readonly HostName[],
   skipReasons: ReadonlyMap<StepId, string>,
 ): NonNullable<Plan['without']> {
   const skippedSteps = steps.flatMap(({ id, title, host }) => {
     const reason = skipReasons.get(id)
-    const isSelected = only === undefined || only.hosts.includes(host)
+    const isSelected = selection === undefined || selection.hosts.includes(host)
     return reason !== undefined && isSelected ? [{ step: id, title, why: reason }] : []
   })
-  const hosts = [...new Set([...(without?.hosts ?? []), ...excludedHosts])].sort()
-  return { hosts, left: [...(without?.left ?? []), ...skippedSteps] }
+  const hosts = [...new Set([...(earlierExclusions?.hosts ?? []), ...excludedHosts])].sort()
+  return { hosts, left: [...(earlierExclusions?.left ?? []), ...skippedSteps] }
 }
 
-function countExcludedHostsAsFailures(
+function subtractExcludedHostsFromFailureLimits(
   plan: Plan,
   steps: readonly Step[],
   excludedHosts: readonly HostName[],
@@ -167,12 +167,12 @@ export function createExcludedHostDependencyFinder(
   }
 }
 
-/** Returns a step's id without its host: 'web.join' for 'web.join@web-2'. Unlike `kind`, it does not vary with host state. */
+/** Returns a step's id without its host, such as 'web.join' for 'web.join@web-2'. Unlike the step's kind, it ignores host state. */
 function stepIdPrefix({ id }: Step): string {
   return id.split('@')[0] ?? id
 }
 
-/** Returns the node ids of the excluded quorum members. A key that only one member's check expects is taken as its id. */
+/** Returns the node ids of excluded cluster members. An id is recognized as a key that appears in only one member's check. */
 function listNodeIdsOfExcludedMembers({ voters }: Quorum, excluded: readonly HostName[]): readonly string[] {
   if (voters.length < 2) return []
   const listExpectedKeys = (check: Check): readonly string[] =>

@@ -1,11 +1,11 @@
 import { checkHolds, isObject, matchesSubset } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import type { StepDescriber } from '../plan/kind.ts'
-import { nameActionOfChangeHandler, PENDING_MARKERS_FACT, unwrapFromMarkerScripts } from '../plan/markers.ts'
+import { inferHandlerVerb, PENDING_MARKERS_FACT, unwrapFromMarkerScripts } from '../plan/markers.ts'
 import type { Check, Command, Json, Step } from '../plan/step.ts'
 import { hideUrlPasswords } from '../plan/urlPasswords.ts'
 import { formatJsonValue } from '../catalog/os/text.ts'
-import { describeKnownCheck, describeUpgrades } from './describeChecks.ts'
+import { describeKnownCheck, describePackageUpgrades } from './describeChecks.ts'
 import { upgradesFact, versionsFact } from './kinds/upgrade.ts'
 import { commandFact } from './kinds/command.ts'
 import { conditionFact } from './language/runtimeCondition.ts'
@@ -20,13 +20,13 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
     fact === commandFact.name && isObject(args) ? [{ argv: args['argv'] as readonly string[] }] : [],
   )
   return [
-    ...listValidateCommands(step, commands).map(command => ({ label: 'validated by', command })),
+    ...extractFileValidationCommands(step, commands).map(command => ({ label: 'validated by', command })),
     ...listUserWrittenCommands(step, commands).map(command => ({ label: '$', command })),
     ...goalCommands.map(command => ({ label: 'checked by', command })),
   ]
 }
 
-/** Returns the commands that the user wrote, for display to reviewers, even if they imitate runbook's own scripts. */
+/** Returns a step's user-written commands for display. A command that looks like one of runbook's own scripts is shown too. */
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
@@ -44,7 +44,7 @@ function isTriggeredByChange({ goal }: Step): boolean {
 const VALIDATE_WRAPPER_ARG_COUNT = 5
 
 /** Extracts the user's `validate` commands, which follow the arguments of runbook's wrapper script. */
-function listValidateCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
+function extractFileValidationCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
   if (kind === 'step.command') return []
   return commands.flatMap(({ argv }, i) => {
     const [, , script, scriptName] = argv
@@ -55,7 +55,7 @@ function listValidateCommands({ kind }: Step, commands: readonly Command[]): rea
   })
 }
 
-/** Checks that a step's description omits, because they are internal or the plan already shows them elsewhere. */
+/** The kinds of check that are left out of a step's description, because they are internal or shown elsewhere in the plan. */
 const UNDESCRIBED_FACTS = [
   PENDING_MARKERS_FACT,
   'step.decided',
@@ -67,7 +67,7 @@ const UNDESCRIBED_FACTS = [
 const PATH_FACTS = ['step.path', 'step.file', 'step.same', 'step.exists', 'step.line']
 const CONTENT_FIELDS = ['sha256', 'same', 'content']
 
-/** Describes the unmet part of a step's goal, as in 'user ann: shell /bin/sh -> /bin/bash'. */
+/** Describes what a step still has to change on its host, as in 'user ann: shell sh -> bash'. */
 export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<string>): readonly string[] {
   if (['step.command', 'step.pause', 'steps.drain'].includes(step.kind)) return []
   const checks = step.goal.filter(({ fact }) => !UNDESCRIBED_FACTS.includes(fact))
@@ -86,14 +86,14 @@ export function describeGoal(step: Step, facts: Facts, diffedPaths: ReadonlySet<
       const [noun = '', state = ''] = key.split('\0')
       return `${`${noun} ${[...names].join(', ')}`.trim()}: ${state}`
     }),
-    ...describeUpgrades(step),
+    ...describePackageUpgrades(step),
     ...(step.kind === 'step.download' ? listUrls(step).map(url => `from ${hideUrlPasswords(url)}`) : []),
   ]
 }
 
 function describeTriggeredAction(step: Step, [service]: readonly Check[]): readonly string[] {
   if (step.kind !== 'step.service' || service === undefined || !isTriggeredByChange(step)) return []
-  return [`service ${getSubjectName(service)}: ${nameActionOfChangeHandler(step)}`]
+  return [`service ${getSubjectName(service)}: ${inferHandlerVerb(step)}`]
 }
 
 function listUrls({ run }: Step): readonly string[] {

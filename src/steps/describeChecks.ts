@@ -40,7 +40,7 @@ function describeLineEdit(getArgument: (name: string) => string, isReplacement: 
 
 const UPGRADE_ARGUMENT = /^(\S+)=(\S+) (?:instead of (\S+)|\(new\))$/
 
-export function describeUpgrades({ kind, run }: Step): readonly string[] {
+export function describePackageUpgrades({ kind, run }: Step): readonly string[] {
   const args = kind === 'step.package' ? run.flatMap(op => ('exec' in op ? op.exec.argv : [])) : []
   return args.flatMap(arg => {
     const [, name, newVersion = '', oldVersion] =

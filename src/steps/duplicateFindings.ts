@@ -1,7 +1,7 @@
 import { groupByKey } from '../plan/collections.ts'
 import type { Finding } from '../plan/finding.ts'
 
-/** Merges findings that have the same code and path, so that an error on several hosts is reported once. */
+/** Merges errors and warnings with the same code and playbook position, so that a problem on several hosts is reported once. */
 export function mergeDuplicateFindings(findings: readonly Finding[]): readonly Finding[] {
   return [...groupByKey(findings, findingKey).values()].flatMap(([first, ...duplicates]) => {
     if (first === undefined) return []

@@ -46,13 +46,13 @@ function flattenEntries(
   })
 }
 
-/** Returns a step's enclosing groups that are in its own file, because an included file cannot see outer names or loops. */
+/** Returns the groups around a step, up to the start of its file. An included file cannot see the names or loops outside it. */
 export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec[] {
   return groups.slice(groups.findLastIndex(({ uses }) => uses !== undefined) + 1)
 }
 
-/** True if `name`, written in the step `referrer`, means `candidate` or its group. Names are visible only within their file. */
-export function matchesNameVisibleFrom(
+/** True if `name` refers to the step `candidate` or to a group around it. Only names in the file of `referrer` are in scope. */
+export function isNamedWithinScopeOf(
   candidate: StepEntry,
   name: string,
   referrer: Pick<StepEntry, 'groups'>,

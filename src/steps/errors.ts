@@ -4,7 +4,7 @@ import type { FactRef } from '../plan/step.ts'
 /** A position in the playbook as YAML keys and list indexes, such as ['steps', 3, 'file']. */
 export type KeyPath = Finding['path']
 
-/** An error in a playbook step. The error becomes a finding, and the step is left out of the plan. */
+/** An error in a playbook step. It is reported to the user, and the step is left out of the plan. */
 export class StepError extends Error {
   override readonly name = 'StepError'
   readonly code: string

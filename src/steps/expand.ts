@@ -6,7 +6,7 @@ import type { Check, FactRef, HostName, Json, Step } from '../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { machineQuery } from '../catalog/os/facts.ts'
-import { readFactValues, listPlanTimeFactQueries, listFactTypes } from './language/playbookFacts.ts'
+import { resolveHostFacts, listPlanTimeFactQueries, getFactCelTypes } from './language/playbookFacts.ts'
 import type { StepDraft, HostContext } from './stepKind.ts'
 import { draftStep } from './kindTable.ts'
 import { draftUnresolvedOps } from './language/unresolvedOps.ts'
@@ -20,16 +20,16 @@ import { type StepInstance, expandLoops, selectExpressionLanguage, mentionsItem 
 import { splitIntoBatches } from './placing/batches.ts'
 import { evaluateWholeAction } from './language/actionFromValue.ts'
 import { omitNullKeys } from './language/omittedKeys.ts'
-import { applyFailureLimits } from './placing/mayFail.ts'
-import { affectsSelection, partitionBySelection } from './placing/only.ts'
+import { attachFailedHostLimitsToSteps } from './placing/mayFail.ts'
+import { isLocationInSelectedSteps, splitIntoSelectedAndOtherSteps } from './placing/only.ts'
 import { StepError, UndecidedError, type KeyPath } from './errors.ts'
 import { stepFinding } from './pages.ts'
-import { buildChangeTrigger, addTriggerMarkers } from './placing/onChange.ts'
+import { locatePendingMarkersOfHandler, addTriggerMarkers } from './placing/onChange.ts'
 import { fileFact } from './kinds/paths.ts'
 import { branchFact } from './kinds/git.ts'
 import { extraFilesFact } from './kinds/prune.ts'
-import { listCreatedPaths } from './kinds/createdPaths.ts'
-import { assessRisk } from './kinds/risk.ts'
+import { listPathsCreatedOnHost } from './kinds/createdPaths.ts'
+import { determineStepRisk } from './kinds/risk.ts'
 import { HostScopes } from './language/hostScopes.ts'
 import { readMachineFacts, type Scope } from './language/scope.ts'
 import type { RawVars } from './language/variables.ts'
@@ -81,10 +81,10 @@ export function listVarSets({ vars = noVars, hostVars = {} }: Topology): readonl
 }
 
 /** Returns the expression language of a playbook. Cached, because a playbook is planned several times. */
-export function getPlaybookLanguage(topology: Topology): ExpressionLanguage {
+export function getCachedExpressionLanguage(topology: Topology): ExpressionLanguage {
   const key = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
   return getOrCompute(languageCache, key, () => {
-    const factTypes = topology.facts && listFactTypes(topology)
+    const factTypes = topology.facts && getFactCelTypes(topology)
     const varSets = listVarSets(topology)
     return factTypes ? createLanguageWithFacts(factTypes, ...varSets) : createLanguage(...varSets)
   })
@@ -93,9 +93,9 @@ export function getPlaybookLanguage(topology: Topology): ExpressionLanguage {
 /** Caches the last two results of expanding each playbook into steps, keyed by the host facts that they depend on. */
 const expansionCache = new WeakMap<Topology, readonly { inputsKey: string; expansion: Expansion }[]>()
 
-/** Expands the playbook's `steps:` into plan steps. An invalid step is left out and reported as a finding. Pure. */
+/** Expands the playbook's `steps:` into plan steps. An invalid step is left out and reported as an error. Has no side effects. */
 export function expandSteps(topology: Topology, facts: Facts): Expansion {
-  // Rules and planning call this function repeatedly, so cache the result by the few facts that affect it.
+  // Validation and planning call this function repeatedly, so cache its result, keyed by the host data that the result depends on.
   const hosts = Object.keys(topology.hosts)
   const machines = hosts.map(host => readMachineFacts(host, facts) ?? null)
   const answers = listPlanTimeFactQueries(topology, hosts).map(ref => lookUpAnswer(ref, facts) ?? null)
@@ -103,7 +103,7 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
     machines,
     readAvailableUpgrades(topology, facts),
     answers,
-    listFactsNeededByGitAndPruneSteps(topology, facts),
+    selectFactsForGitAndFolderCleanupSteps(topology, facts),
   ])
   const recent = expansionCache.get(topology) ?? []
   const cached = recent.find(entry => entry.inputsKey === inputsKey)
@@ -114,15 +114,15 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
 }
 
 function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
-  const language = getPlaybookLanguage(topology)
-  const scopes = new HostScopes(topology, facts, host => readFactValues(topology, host, facts))
+  const language = getCachedExpressionLanguage(topology)
+  const scopes = new HostScopes(topology, facts, host => resolveHostFacts(topology, host, facts))
   const findings: Finding[] = []
   const undecided: UndecidedStep[] = []
   const specs = topology.steps ?? []
   const entries = listStepEntries(specs)
   const reportError = (path: KeyPath, error: StepError): void => {
-    const { code, variablePath: variablePath = path, message, help } = error
-    // Error codes of steps start with RB09. Any other code comes from schema validation and is always an error.
+    const { code, variablePath = path, message, help } = error
+    // Codes that start with RB09 belong to playbook steps and have their own severity. Other codes are schema errors.
     const isStepCode = code.startsWith('RB09')
     findings.push(
       isStepCode
@@ -135,7 +135,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     host: HostName,
     { message, missingQuery }: UndecidedError,
   ): void => {
-    if (affectsSelection(path, host, entries, topology.only))
+    if (isLocationInSelectedSteps(path, host, entries, topology.only))
       undecided.push({ path, host, asked: missingQuery?.host ?? host, why: message })
   }
   const pathOf = (host: HostName, name: string): KeyPath => [
@@ -144,7 +144,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   ]
   const scopeOf = (host: HostName): Scope => scopes.of(host)
   const instances = expandLoops(specs, { language, scopeOf, pathOf, reportError, reportUndecided })
-  const slugOf = createSlugLookup(instances)
+  const slugOf = createStepSlugLookup(instances)
   const expand = (instance: StepInstance, otherEntries: readonly ExpandedEntry[] = []): ExpandedEntry => {
     const { entry, name, items, scopes: hostScopes } = instance
     const { spec, path } = entry
@@ -155,8 +155,8 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
       const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
-        const trigger = buildChangeTrigger(entry, { host, slug }, entries, topology.name)
-        const createdPaths = isPruneStep(entry) ? listCreatedPaths(host, otherEntries) : undefined
+        const trigger = locatePendingMarkersOfHandler(entry, { host, slug }, entries, topology.name)
+        const createdPaths = isPruneStep(entry) ? listPathsCreatedOnHost(host, otherEntries) : undefined
         const site = { host, slug, facts, ...(trigger && { trigger }), createdPaths }
         return buildHostStep(
           { entry, name },
@@ -189,13 +189,13 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     const scope = inside?.scopes.get(host) ?? scopeOf(host)
     return createValueReader(selectExpressionLanguage(scope, language), scope)
   }
-  const { chosen, others: unselectedEntries } = partitionBySelection(
+  const { chosen, others: unselectedEntries } = splitIntoSelectedAndOtherSteps(
     addTriggerMarkers(made, topology.name),
     topology.only,
   )
   const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
   return {
-    selectedEntries: applyFailureLimits(withDrains, topology),
+    selectedEntries: attachFailedHostLimitsToSteps(withDrains, topology),
     unselectedEntries,
     findings: mergeDuplicateFindings(findings),
     undecided,
@@ -206,7 +206,7 @@ function isPruneStep({ spec }: StepEntry): boolean {
   return spec.actions.some(action => 'keep' in action)
 }
 
-function createSlugLookup(instances: readonly StepInstance[]): (instance: StepInstance) => string {
+function createStepSlugLookup(instances: readonly StepInstance[]): (instance: StepInstance) => string {
   const slugsByFile = new Map<string, ReadonlyMap<string, string>>()
   for (const [filePrefix, instancesInFile] of groupByKey(instances, ({ prefix }) => prefix))
     slugsByFile.set(filePrefix, buildSlugs(instancesInFile.map(({ name }) => name)))
@@ -216,10 +216,10 @@ function createSlugLookup(instances: readonly StepInstance[]): (instance: StepIn
   }
 }
 
-/** Host queries that must be answered before a git or prune step can be built. */
+/** The host queries whose results are needed to build a git step, or a step that deletes extra files from a folder. */
 const GIT_AND_PRUNE_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
 
-function listFactsNeededByGitAndPruneSteps(
+function selectFactsForGitAndFolderCleanupSteps(
   { steps = [] }: Topology,
   facts: Facts,
 ): readonly (readonly [string, Json])[] {
@@ -231,7 +231,6 @@ function listFactsNeededByGitAndPruneSteps(
     : []
 }
 
-/** Returns the host queries that must be answered before the playbook's steps can be built. */
 export function listQueriesNeededToBuildSteps(topology: Topology): readonly FactRef[] {
   const hosts = [...new Set((topology.steps ?? []).flatMap(({ hosts }) => hosts))].sort()
   return [
@@ -292,9 +291,9 @@ function buildHostStep(
   const draft =
     ((scope.itemsOf !== undefined && draftUndecidedStep(context, action, entry, topology, language)) ||
       catchUndecided(
-        () => draftUnlessValueIsMissing(action, context, undecidedConditions.length > 0),
+        () => draftStepToleratingMissingValue(action, context, undecidedConditions.length > 0),
         error => {
-          // The step needs a host query that has not run yet. Save it for the step's goal, so that planning runs it next.
+          // The step cannot be built without the result of a host query. Remember that query, so that planning runs it and tries again.
           if (
             error.missingQuery !== undefined &&
             (GIT_AND_PRUNE_FACTS.has(error.missingQuery.fact) || spec.whole)
@@ -311,8 +310,8 @@ function buildHostStep(
   return [{ ...step, requires: [buildAlwaysFailingCheck(host, slug, null), ...step.requires], given }]
 }
 
-/** Builds a step, but tolerates a missing value while its `when` condition is unknown, since the step may not apply. */
-function draftUnlessValueIsMissing(
+/** Builds a step. Returns undefined instead of throwing if a value is missing but the step's `when` condition may yet turn out false. */
+function draftStepToleratingMissingValue(
   action: ActionSpec,
   context: HostContext,
   isConditionUndecided: boolean,
@@ -341,7 +340,7 @@ function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: Json): C
   return { fact: decidedFact.name, host, args, is: true }
 }
 
-/** Builds a stand-in for a step that needs data from its host first. It lists the step's secrets so that they get loaded. */
+/** Builds a temporary step for use until the host has been queried. It names the real step's secrets, so that they are loaded in time. */
 function draftUndecidedStep(
   context: HostContext,
   action: ActionSpec,
@@ -359,7 +358,7 @@ function draftUndecidedStep(
     requires: [isDecided],
     goal: [
       isDecided,
-      ...listTargetFileChecksToPrefetch(host, action),
+      ...buildPrefetchChecksForTargetFile(host, action),
       ...(missingQuery === undefined ? [] : [{ ...missingQuery, is: {} }]),
     ],
     run: draftUnresolvedOps(action, context, language),
@@ -368,8 +367,8 @@ function draftUndecidedStep(
   }
 }
 
-/** Queries the step's target file before the step can be built, which saves a later round trip to the host. */
-function listTargetFileChecksToPrefetch(host: HostName, action: ActionSpec): readonly Check[] {
+/** Returns a check of the file that a step will write, so that the file is read with the first host queries, saving a round trip. */
+function buildPrefetchChecksForTargetFile(host: HostName, action: ActionSpec): readonly Check[] {
   const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
   if (!isFile || action.path.includes('${{')) return []
   return [{ fact: fileFact.name, host, args: { path: action.path }, is: {} }]
@@ -400,7 +399,7 @@ function assembleStep(
     run: draft.run,
     withinSeconds: draft.withinSeconds,
     takes: draft.takes,
-    ...assessRisk(spec.risk, action, draft),
+    ...determineStepRisk(spec.risk, action, draft),
     inDoubt: draft.inDoubt ?? 'repeat',
     ...(spec.retries !== undefined && { retries: spec.retries }),
     ...(draft.undo !== undefined && !isDeclaredFinal && { undo: draft.undo }),

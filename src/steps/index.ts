@@ -27,10 +27,10 @@ import { guardRebootWithQuorums } from './kinds/reboot.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { hasStepTools } from './language/interpreters.ts'
 
-/** Wraps the user's `steps:` in the same interface as built-in products like Docker. Await `loadStepTools()` before use. */
+/** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
 export function createPlaybookStepsProduct(products: readonly Product[]): Product {
   const placeSteps = (topology: Topology, facts: Facts): Placement =>
-    placePlaybookSteps(topology, facts, buildProductSteps(topology, products, facts), products)
+    insertUserStepsAmongBuiltInSteps(topology, facts, buildProductSteps(topology, products, facts), products)
   return {
     name: 'steps',
     wanted: topology => (topology.steps ?? []).length > 0,
@@ -46,7 +46,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     rules: topology =>
       applyAcceptances(topology, playbookStepPages, [
         ...validatePlaybookSteps(topology),
-        ...(hasStepTools() ? findPlacementErrors(topology, placeSteps) : []),
+        ...(hasStepTools() ? findStepOrderingErrors(topology, placeSteps) : []),
       ]),
     findings: (topology, facts) => [
       ...checkStepsAgainstFacts(topology, facts),
@@ -58,7 +58,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     model: simulatePlaybookCommand,
     place: ({ topology, facts }, stepsByProduct) => [
       ...placeAndGuardReboots(topology, facts, stepsByProduct, products),
-      // Clean up orphaned `onChange` marker files, except with `--only`, where a marker's step may just be unselected.
+      // Discard pending `onChange` actions whose step no longer exists. Skip this with `--only`, where the step may just be unselected.
       ...(topology.only === undefined ? buildMarkerCleanupSteps(topology, facts) : []),
     ],
     listUnselectedHandlers,
@@ -79,32 +79,32 @@ function placeAndGuardReboots(
   )
   const quorums = (): readonly Quorum[] => products.flatMap(product => product.quorums(topology, facts))
   const productSteps = stepsByProduct.filter(({ name }) => name !== 'steps')
-  return placePlaybookSteps(topology, facts, productSteps, products).steps.map(step => {
+  return insertUserStepsAmongBuiltInSteps(topology, facts, productSteps, products).steps.map(step => {
     const runsLast = lastStepIds.has(step.id) && topology.only === undefined
     return guardRebootWithQuorums(step, topology, facts, quorums, runsLast)
   })
 }
 
-function placePlaybookSteps(
+function insertUserStepsAmongBuiltInSteps(
   topology: Topology,
   facts: Facts,
   stepsByProduct: readonly ProductSteps[],
   products: readonly Product[],
 ): Placement {
   const { selectedEntries: expanded } = expandSteps(topology, facts)
-  const listStepKinds = (): ReadonlySet<string> => listProductStepKinds(topology, products)
+  const listStepKinds = (): ReadonlySet<string> => listBuiltInStepKinds(topology, products)
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds)
   const linked = linkRuntimeFacts(steps, expanded, stepsByProduct, topology, listStepKinds)
   return { steps: linked.steps, findings: [...findings, ...linked.findings] }
 }
 
-function listProductStepKinds(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
+function listBuiltInStepKinds(topology: Topology, products: readonly Product[]): ReadonlySet<string> {
   return new Set(
     buildProductSteps(topology, products, new Map()).flatMap(({ steps }) => steps.map(({ kind }) => kind)),
   )
 }
 
-function findPlacementErrors(
+function findStepOrderingErrors(
   topology: Topology,
   placeSteps: (topology: Topology, facts: Facts) => Placement,
 ): readonly Finding[] {

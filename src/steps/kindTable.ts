@@ -82,7 +82,7 @@ export function deletesData(spec: ActionSpec): boolean {
   return kind.deletesData?.(spec) ?? false
 }
 
-/** All facts that playbook steps use, apart from those of the operating system. */
+/** All host queries that playbook steps use, apart from the general ones about the operating system. */
 export const playbookStepFacts: readonly Fact[] = [
   ...[
     existsFact,
@@ -108,7 +108,7 @@ export const playbookStepKindPages: readonly KindPage[] = [
     kind: 'steps.barrier',
     title: 'Wait until a group of steps has finished on all hosts',
     when: 'One of your own steps runs on many hosts, and many steps come before or after it.',
-    does: 'Waits until a group of earlier steps has finished, so that later steps can depend on this one step. It runs no command, and plans count it as already done.',
+    does: 'Waits until a group of earlier steps has finished, so that later steps need one dependency instead of many. This step runs no command, so plans count it as already done.',
     care: 'No host is contacted.',
   },
   {
@@ -122,7 +122,7 @@ export const playbookStepKindPages: readonly KindPage[] = [
     kind: 'steps.forget',
     title: 'Discard the pending `onChange` action of a renamed or deleted step',
     when: 'A step with `onChange` was renamed or deleted while it was still pending.',
-    does: 'Discards a pending `onChange` action whose step is no longer in the playbook, by deleting its marker file on the host (RB0918).',
+    does: 'Discards a pending `onChange` action, such as a restart, whose step is no longer in the playbook. It deletes the file on the host that marks the action as pending (RB0918).',
     care: 'The pending action is not run. Restart the service yourself if it must pick up the change.',
   },
 ]

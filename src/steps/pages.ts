@@ -2,19 +2,19 @@ import { ACTION_KINDS } from '../plan/actionKinds.ts'
 import { createFindingFactory } from '../plan/finder.ts'
 import type { RulePage } from '../plan/finding.ts'
 
-/** Explain pages for findings about playbook steps: RB0901 to RB0949 and RB0960 to RB0979. */
+/** The `runbook explain` pages for errors and warnings about playbook steps: RB0901 to RB0949 and RB0960 to RB0979. */
 export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0901',
     severity: 'error',
-    title: 'A step must have exactly one action',
-    why: 'Each step in a playbook must have exactly one action. With two, runbook could not tell after a failure which of them had finished.',
+    title: 'A step has no action, or more than one',
+    why: 'Each step in a playbook must have exactly one action, such as `command` or `file`. If a step with two actions failed, runbook could not tell which action had finished.',
     fix: `Name exactly one of ${ACTION_KINDS.slice(0, -1).join(', ')} and ${ACTION_KINDS.at(-1) ?? ''}. For two actions, write two steps.`,
   },
   {
     code: 'RB0902',
     severity: 'error',
-    title: 'Every step needs a unique name',
+    title: 'A step in the playbook has no unique name',
     why: 'runbook identifies each step by its name in plans and resumed runs, so names must be unique. Names that differ only in case or punctuation count as the same. Letters of any alphabet are allowed.',
     fix: 'Give each step a unique name with a letter or digit in it.',
   },
@@ -70,8 +70,8 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0910',
     severity: 'error',
-    title: "A step's `before` or `after` key names an unknown product or step type",
-    why: 'The keys `before` and `after` set when a step runs, and must name a product of this playbook or a step type. With an unknown name, the step would be silently skipped.',
+    title: "A step's `before` or `after` key names an unknown component or step type",
+    why: 'The keys `before` and `after` set when a step runs. Each must name either a product that the playbook installs, such as UCP, or a type of step. With an unknown name, the step would be silently skipped.',
     fix: 'Use one of the names in the message, or neither: the step then comes last.',
   },
   {
@@ -84,7 +84,7 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0912',
     severity: 'note',
-    title: 'A step is skipped, because the step that it should run before or after is not in this plan',
+    title: 'A step is skipped because its `before` or `after` key names a step that is not in this plan',
     why: 'The step is set to run `before` or `after` a type of step that this plan does not contain, so it is skipped.',
     fix: 'Nothing, if that is intended. Otherwise name the product, which is always there.',
   },
@@ -142,14 +142,14 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0920',
     severity: 'error',
-    title: 'A command under `facts:` gave no usable value',
+    title: "A command in the playbook's `facts:` section failed or gave unusable output",
     why: 'A command under `facts:` in the playbook failed, or its output does not have the declared `format`. Steps that use its result cannot be planned for that host.',
     fix: 'Correct the command, or give the fact a `default`: its value where the command fails.',
   },
   {
     code: 'RB0921',
     severity: 'error',
-    title: 'A step uses a value from `facts:` before that value has been read',
+    title: "A step uses a value from the playbook's `facts:` section before it is available",
     why: 'An entry under `facts:` that has the key `after` is read only during the run, once the named step has finished. Earlier steps cannot use its value. Paths, names and `forEach` lists cannot use it either, because the plan must know them in advance.',
     fix: "Put the step after the one that the fact names. Use the fact in `when`, a command's argv, env and stdin, a file's content or a template's variables.",
   },
@@ -163,7 +163,7 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0931',
     severity: 'error',
-    title: 'A `forEach` item does not give its step a unique name',
+    title: 'A `forEach` loop creates steps without unique names',
     why: 'A `forEach` loop creates one step for each item, and each of these steps needs a unique name. runbook identifies steps by name, so that removing one item does not affect the others.',
     fix: 'Say in the name of the step what tells the items apart, as in `Account ${{ item.name }}`.',
   },
@@ -198,14 +198,14 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0925',
     severity: 'error',
-    title: 'No file under `varsFiles` exists for a host',
-    why: "An entry under `varsFiles` builds a file name from the host's values, and that file does not exist for this host.",
+    title: "A host has no matching variable file in the playbook's `varsFiles` list",
+    why: "An entry in the playbook's `varsFiles` list names a different variable file for each host, and the file for this host does not exist.",
     fix: 'Write the file, or make the entry a list of names that ends with a default file. The first file that exists is used.',
   },
   {
     code: 'RB0960',
     severity: 'note',
-    title: 'A step that deletes data is always irreversible',
+    title: 'A step deletes data, but its `risk:` key does not say irreversible',
     why: "`runbook rollback` cannot bring back a deleted file, folder, user, group or package. runbook therefore treats a step that deletes one as irreversible, even if the step's `risk:` key says otherwise.",
     fix: 'Delete `risk:` from the step.',
   },
@@ -227,7 +227,7 @@ export const playbookStepPages: readonly RulePage[] = [
   {
     code: 'RB0964',
     severity: 'warning',
-    title: 'A command under `facts:` gave no answer',
+    title: "A command in the playbook's `facts:` section returned no result",
     why: 'A command under `facts:` in the playbook returned no result, so the plan does not list it. The command timed out, the connection was lost, or the snapshot of the hosts was made without it.',
     fix: 'Make the command end within 30 seconds, or delete the fact.',
   },

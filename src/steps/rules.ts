@@ -6,8 +6,8 @@ import type { StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getProperty, requireStringArg } from '../catalog/os/text.ts'
 import { serviceFact } from '../catalog/os/facts.ts'
-import { readFactValues, findFactErrors } from './language/playbookFacts.ts'
-import { findUnansweredFacts } from './language/factCommands.ts'
+import { resolveHostFacts, validatePlaybookFactDefinitions } from './language/playbookFacts.ts'
+import { reportFactCommandsWithoutResult } from './language/factCommands.ts'
 import { validateDrain } from './placing/drain.ts'
 import {
   type StepEntry,
@@ -18,7 +18,7 @@ import {
 } from './entries.ts'
 import { type ExpressionLanguage, getUntypedLanguage } from './language/expression.ts'
 import {
-  getPlaybookLanguage,
+  getCachedExpressionLanguage,
   listVarSets,
   type ExpandedEntry,
   type Expansion,
@@ -26,19 +26,19 @@ import {
 } from './expand.ts'
 import { findingKey } from './duplicateFindings.ts'
 import { StepError, type KeyPath } from './errors.ts'
-import { findUnpinnedBranch } from './kinds/git.ts'
+import { warnIfBranchCommitIsUnknown } from './kinds/git.ts'
 import { HostScopes } from './language/hostScopes.ts'
 import { validateOnChange } from './placing/onChange.ts'
 import { stepFinding } from './pages.ts'
-import { findBareReference, createNameResolver } from './language/missingDollar.ts'
-import { findUnderstatedRisk } from './kinds/risk.ts'
+import { findMissingDollarSign, createNameResolver } from './language/missingDollar.ts'
+import { reportUnderstatedRiskOfDeletion } from './kinds/risk.ts'
 import { findLineConflicts } from './placing/lineConflicts.ts'
 import { findPathConflicts } from './placing/pathConflicts.ts'
 import { findSettingConflicts } from './placing/settingConflicts.ts'
 import { findInactiveFirewalls } from './kinds/firewall.ts'
 import { hasStepTools } from './language/interpreters.ts'
 import { hasExpression } from './language/variables.ts'
-import { withErrorPath, splitExpressions, createVisibleSecretError } from './language/reader.ts'
+import { withDefaultErrorLocation, splitExpressions, createVisibleSecretError } from './language/reader.ts'
 
 /** Secrets are allowed only under these keys of a step, because other users of the host cannot see their values. */
 const KEYS_ALLOWING_SECRETS: readonly RegExp[] = [
@@ -48,16 +48,16 @@ const KEYS_ALLOWING_SECRETS: readonly RegExp[] = [
   /^user\.password$/,
 ]
 
-/** Validates the playbook's steps without contacting a host. Finds nothing unless `loadStepTools` was called before. */
+/** Validates the playbook's steps without contacting a host. Returns no errors unless `loadStepTools` was called first. */
 export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   const steps = topology.steps ?? []
   if (steps.length === 0 || !hasStepTools()) return []
   const entries = listStepEntries(steps)
   const nameErrors = [...findInvalidNames(topology), ...reportExpressionsMissingDollar(entries, topology)]
   if (nameErrors.length > 0) return nameErrors
-  const factErrors = findFactErrors(topology)
+  const factErrors = validatePlaybookFactDefinitions(topology)
   if (factErrors.length > 0) return factErrors.map(error => toFinding(error))
-  const language = getPlaybookLanguage(topology)
+  const language = getCachedExpressionLanguage(topology)
   const groups = listGroupEntries(steps)
   const typeErrors = [...groups, ...entries].flatMap(entry => typeCheckStep(entry, language))
   const reported = new Set(typeErrors.map(({ path }) => pathKey(path)))
@@ -70,11 +70,11 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...groups.flatMap(group => validateDrain(group, topology)),
     ...findIdCollisions(expansion.selectedEntries),
     ...entries.flatMap(entry => validateOnChange(entry, entries)),
-    ...entries.flatMap(findUnderstatedRisk),
+    ...entries.flatMap(reportUnderstatedRiskOfDeletion),
     ...findUrlPasswords(expansion.selectedEntries),
     ...typeErrors,
     ...expansionErrors,
-    ...findInvalidVariables(topology).filter(
+    ...findHostIndependentVariableErrors(topology).filter(
       finding => !expansion.findings.some(other => findingKey(other) === findingKey(finding)),
     ),
     ...findConflictingSteps(expansion),
@@ -135,15 +135,15 @@ function reportExpressionsMissingDollar(
   return entries.flatMap(entry => {
     const resolveName = createNameResolver(entry, topology)
     return entry.spec.actions
-      .flatMap(action => collectStrings(action, [action.kind]))
+      .flatMap(action => listNonTemplateStrings(action, [action.kind]))
       .flatMap(([text, valuePath]) => {
-        const bare = findBareReference(text, resolveName)
+        const bare = findMissingDollarSign(text, resolveName)
         if (bare === undefined) return []
         const { written, intended } = bare
         const message = `'${written}' is no expression and would stay as it is`
         const help = `write \${{ ${intended} }}, or \${{ "${written}" }} where another program reads it`
         const finding = stepFinding('RB0907', [...entry.path, ...valuePath], message, help)
-        // A missing `$` is a warning, because other tools use `{{ … }}` too. Only `{{ vars.NAME }}` is an error.
+        // Report `{{ name }}` without `$` only as a warning, because it may be meant for another tool. `{{ vars.NAME }}` is always an error.
         return [/^\{\{ *vars\.\w+ *\}\}$/.test(written) ? finding : { ...finding, severity: 'warning' }]
       })
   })
@@ -166,9 +166,9 @@ function findInvalidNames({ vars = {}, hostVars = {}, facts = {} }: Topology): r
 }
 
 /** Reports variables that are invalid on every host. Host-specific failures are reported where a step uses the variable. */
-function findInvalidVariables(topology: Topology): readonly Finding[] {
+function findHostIndependentVariableErrors(topology: Topology): readonly Finding[] {
   if (!listVarSets(topology).some(hasExpression)) return []
-  const scopes = new HostScopes(topology, new Map(), host => readFactValues(topology, host, new Map()))
+  const scopes = new HostScopes(topology, new Map(), host => resolveHostFacts(topology, host, new Map()))
   const findingsByPath = new Map<string, Finding>()
   for (const host of Object.keys(topology.hosts))
     for (const error of scopes.of(host).failed?.values() ?? []) {
@@ -189,7 +189,7 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
     steps.flatMap(({ goal, host }) =>
       goal.flatMap(check => [
         ...checkUnitCanBeEnabled(check, path, host, facts),
-        ...findUnpinnedBranch(check, path),
+        ...warnIfBranchCommitIsUnknown(check, path),
       ]),
     ),
   )
@@ -207,14 +207,14 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
   return [
     ...errors.filter(finding => !staticErrors.has(findingKey(finding))),
     ...unanswered,
-    ...findUnansweredFacts(topology, facts),
+    ...reportFactCommandsWithoutResult(topology, facts),
     ...hostFindings,
     ...findInactiveFirewalls(expanded, facts),
-    ...findConflictsRevealedByFacts(staticExpansion, expansion),
+    ...warnOfNewStepConflicts(staticExpansion, expansion),
   ]
 }
 
-function findConflictsRevealedByFacts(withoutFacts: Expansion, withFacts: Expansion): readonly Finding[] {
+function warnOfNewStepConflicts(withoutFacts: Expansion, withFacts: Expansion): readonly Finding[] {
   if (withoutFacts.undecided.length === 0) return []
   const reported = new Set(findConflictingSteps(withoutFacts).map(findingKey))
   return findConflictingSteps(withFacts)
@@ -236,7 +236,7 @@ function checkUnitCanBeEnabled(check: Check, path: KeyPath, host: string, facts:
   return [{ ...stepFinding('RB0915', [...path, 'service'], message, help), host }]
 }
 
-/** Reports step names that give an empty id or the id of another step. */
+/** Reports a step whose id, which is derived from its name, would be empty or the same as another step's id. */
 function findIdCollisions(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const bySlug = new Map<string, ExpandedEntry>()
   const reported = new Set<StepSpec>()
@@ -330,7 +330,7 @@ function typeCheckStep(
   const findings: Finding[] = []
   const check = (keyPath: KeyPath, validate: () => void): void => {
     try {
-      withErrorPath(keyPath, validate)
+      withDefaultErrorLocation(keyPath, validate)
     } catch (error) {
       if (!(error instanceof StepError)) throw error
       findings.push(toFinding(error))
@@ -353,7 +353,7 @@ function typeCheckStep(
     })
   }
   for (const action of spec.actions) {
-    for (const [text, keyPath] of collectStrings(action, [action.kind])) {
+    for (const [text, keyPath] of listNonTemplateStrings(action, [action.kind])) {
       const fullPath = [...path, ...keyPath]
       check(fullPath, () => {
         for (const piece of splitExpressions(text, fullPath)) {
@@ -370,13 +370,13 @@ function typeCheckStep(
 }
 
 /** Returns every string of an action with its key path, except the text of a template file. */
-function collectStrings(value: unknown, path: KeyPath): readonly (readonly [string, KeyPath])[] {
+function listNonTemplateStrings(value: unknown, path: KeyPath): readonly (readonly [string, KeyPath])[] {
   if (typeof value === 'string') return [[value, path]]
   if (typeof value !== 'object' || value === null) return []
-  if (Array.isArray(value)) return value.flatMap((child, i) => collectStrings(child, [...path, i]))
+  if (Array.isArray(value)) return value.flatMap((child, i) => listNonTemplateStrings(child, [...path, i]))
   const isTemplateBody = (key: string): boolean =>
     path[0] === 'template' && path.length === 1 && (key === 'text' || key === 'candidates')
   return Object.entries(value).flatMap(([key, child]) =>
-    isTemplateBody(key) ? [] : collectStrings(child, [...path, key]),
+    isTemplateBody(key) ? [] : listNonTemplateStrings(child, [...path, key]),
   )
 }

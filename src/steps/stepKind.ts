@@ -15,7 +15,7 @@ export interface HostContext {
   readonly facts?: Facts
   /** Where to find the files that mark this step as pending. Set only for a reboot or a step with `onChange`. */
   readonly trigger?: ChangeTrigger
-  /** The paths that other steps create, which a step that deletes extra files must keep. Undefined if not known yet. */
+  /** The paths that other steps create, so that a folder cleanup does not delete them. Undefined if they are not known yet. */
   readonly createdPaths?: readonly CreatedPath[] | undefined
 }
 
@@ -27,7 +27,7 @@ export interface StepDraft extends Change {
   readonly risk?: Risk
   readonly undo?: Change
   readonly touches?: Touches
-  /** True if the step has no goal to check, and therefore runs on every apply. */
+  /** True if runbook cannot check whether the step is needed, so the step runs on every apply. */
   readonly opaque?: true
 }
 
@@ -44,7 +44,7 @@ export interface StepKind<Spec> extends Pick<KindPage, 'title' | 'does' | 'care'
   readonly simulate?: CommandModel
 }
 
-export function listGoalArguments(
+export function listCheckedValues(
   { goal }: Pick<StepDraft, 'goal'>,
   argumentName: 'name' | 'path',
 ): readonly string[] {

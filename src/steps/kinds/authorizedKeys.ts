@@ -7,7 +7,7 @@ import { readSimulatedHostState } from './simulatedState.ts'
 import {
   scriptCommand,
   scriptOp,
-  parseSameOrOtherOutput,
+  parseComparisonScriptOutput,
   parseScriptCall,
   type CommandSimulator,
 } from './scripts.ts'
@@ -62,7 +62,7 @@ export const keysFact: Fact<'same' | 'other'> = {
       requireStringArg(args, 'name'),
       requireStringArg(args, 'keys'),
     ]),
-  parse: parseSameOrOtherOutput,
+  parse: parseComparisonScriptOutput,
 }
 
 export function draftAuthorizedKeys(

@@ -1,7 +1,11 @@
 import { mapValues } from '../../plan/collections.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
 import type { Exit, Fact } from '../../plan/fact.ts'
-import { buildDeleteMarkerFilesOp, markerAbsentCheck, deleteMarkersOnSuccess } from '../../plan/markers.ts'
+import {
+  buildOpToClearPendingHandler,
+  markerAbsentCheck,
+  clearPendingMarkOnSuccess,
+} from '../../plan/markers.ts'
 import { findAccessedPaths, runsUnknownCode } from '../../plan/commandPaths.ts'
 import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
 import type { CommandLine, CommandSpec, LookSpec } from '../../playbook/steps.ts'
@@ -11,7 +15,7 @@ import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
-import { buildGlobsForCommandResult } from './shellChecks.ts'
+import { buildExitAndOutputGlobs } from './shellChecks.ts'
 import { upgradesFact, versionsFact } from './upgrade.ts'
 
 /** Longer output is truncated, because it is shown in plans and reports. */
@@ -41,7 +45,7 @@ export const commandFact: Fact = {
     const output = actual === wanted ? actual : masked(actual).slice(0, MAX_OUTPUT_CHARS)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
-  shellCheck: buildGlobsForCommandResult,
+  shellCheck: buildExitAndOutputGlobs,
 }
 
 /** A command step without `goal`, `creates`, `unless` or `onChange` runs on every apply. */
@@ -81,10 +85,10 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
       markerAbsentCheck(markerHost, trigger.markerName),
     )
     const runAndClearMarkers = (command: Command): readonly Op[] => [
-      { exec: deleteMarkersOnSuccess(command, trigger.markerName), timeoutSeconds },
+      { exec: clearPendingMarkOnSuccess(command, trigger.markerName), timeoutSeconds },
       ...trigger.markerHosts
         .filter(markerHost => markerHost !== host)
-        .map(markerHost => buildDeleteMarkerFilesOp(markerHost, trigger.markerName)),
+        .map(markerHost => buildOpToClearPendingHandler(markerHost, trigger.markerName)),
     ]
     return {
       goal: [...goal, ...noTriggerPending],

@@ -9,11 +9,11 @@ export interface CreatedPath {
   readonly hasUnknownFiles: boolean
 }
 
-/** The checks of steps that create a whole tree of files: archive extraction and git checkout. */
+/** The names of the host queries used by steps that create a whole folder tree: archive extraction and git checkout. */
 const TREE_FACTS: ReadonlySet<string> = new Set(['step.unpacked', 'step.git'])
 const ABSOLUTE_PATH = /(?<![\w.])\/[^\s'"`;|&<>()]+/g
 
-export function listCreatedPaths(
+export function listPathsCreatedOnHost(
   host: HostName,
   expanded: readonly ExpandedEntry[],
 ): readonly CreatedPath[] | undefined {

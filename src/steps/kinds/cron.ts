@@ -42,7 +42,7 @@ function isValidCronListItem(item: string, field: ScheduleField): boolean {
   const [first = Number.NaN, last, ...extraBounds] = range
     .split('-')
     .map(bound => parseCronFieldValue(bound, field))
-  // A single number is valid even with a step size, because some cron versions read it as the start of a range.
+  // Accept a single number followed by an interval, because some cron versions read the number as the start of a range.
   if (last === undefined) return first >= min && first <= max
   return extraBounds.length === 0 && min <= first && first <= last && last <= max
 }
@@ -72,7 +72,7 @@ function validateSchedule(schedule: string, keyPath: KeyPath): void {
 /** Debian's cron ignores the whole crontab file if one command exceeds this length. */
 const MAX_COMMAND_BYTES = 998
 
-/** Escapes each '%' that is not escaped yet: to cron a bare '%' ends the command [man 5 crontab]. */
+/** Escapes each unescaped '%', because cron would treat it as the end of the command [man 5 crontab]. */
 function escapePercent(command: string): string {
   return command.replaceAll(/\\.|%/g, match => (match === '%' ? String.raw`\%` : match))
 }

@@ -13,9 +13,9 @@ import { replaceText } from './replaceText.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 import type { KeyPath } from '../errors.ts'
-import { scriptOp, parseSameOrOtherOutput, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { scriptOp, parseComparisonScriptOutput, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
-/** The arguments of a file edit. With the key `with`, it is a search and replace; without it, whole lines are edited. */
+/** The arguments of a file edit. An edit that has the key `with` is a search and replace. Any other edit changes whole lines. */
 export type Edit = { readonly [name: string]: string | true }
 
 const LINES_SCRIPT_NAME = 'runbook-step-line'
@@ -28,7 +28,7 @@ export const lineFact: Fact<'same' | 'other'> = {
     "Whether an edit would leave a file as it is, args {path, text or with, state?, create?, name?, section?, match?, after?, before?, at?, occurrence?, begin?, end?}: 'same' or 'other'; null if there is no file.",
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', ...selectEditScript(args), 'look', ...buildEditArguments(args)] }),
-  parse: parseSameOrOtherOutput,
+  parse: parseComparisonScriptOutput,
   shellCheck: (_, is) =>
     is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
 }

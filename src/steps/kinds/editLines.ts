@@ -10,7 +10,7 @@ export interface LineEdit {
   /** Finds the line next to which new text is inserted. */
   readonly anchor?: (line: string) => boolean
   readonly isBeforeAnchor?: boolean
-  /** Inserts at the start instead of the end if there is no anchor. */
+  /** True to insert new text at the start instead of the end when no line matches `anchor`. */
   readonly isAtStart?: boolean
 }
 

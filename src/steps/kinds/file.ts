@@ -7,7 +7,7 @@ import { simulateLinks, draftLinkStep, linkFact } from './link.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { isSystemFolder } from './systemFolders.ts'
 import { draftUploadStep } from './upload.ts'
-import { simulateExtraFiles, extraFilesFact, draftPruneStep, listSideEffectsOfPruneStep } from './prune.ts'
+import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPathsDeletedByCleanup } from './prune.ts'
 import { validateArchiveMember, draftExtraction } from './unpack.ts'
 import { buildValidatedWrite } from './validatedWrite.ts'
 import {
@@ -125,7 +125,7 @@ function resolveSourceFile(
   const sourcePath = [...keyPath, 'source']
   const name = read.text(sourceOf.name, sourcePath)
   const source = sourceOf.files.find(({ file }) => posix.normalize(file) === posix.normalize(name))
-  // If the host was not queried, the source file cannot be chosen yet. Show its name in place of its content.
+  // The choice of source file depends on a host that was not queried, so display the file's name as a stand-in for its content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
     throw invalidKeys(
@@ -164,7 +164,7 @@ export const fileKind: StepKind<FileSpec> = {
   care: 'An existing file is replaced atomically.',
   facts: [linkFact, extraFilesFact],
   draft: draftFileStep,
-  touches: draft => listSideEffectsOfPruneStep(draft) ?? { goalPaths: true },
+  touches: draft => listPathsDeletedByCleanup(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   simulate: (line, host, simulation) =>
     simulateLinks(line, host, simulation) ?? simulateExtraFiles(line, host, simulation),

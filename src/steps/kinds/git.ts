@@ -11,8 +11,8 @@ import { stepFinding } from '../pages.ts'
 import { readAccountName, readPath } from './paths.ts'
 import {
   scriptOp,
-  scriptProbe,
-  parseSameOrOtherOutput,
+  createScriptProbe,
+  parseComparisonScriptOutput,
   parseScriptCall,
   simulateComparison,
   type CommandSimulator,
@@ -85,7 +85,7 @@ export const branchFact: Fact<Branch> = {
   about:
     'The newest commit of args {branch} in the git repository at args {url}: {commit}, empty if there is no such branch; with {lacksGit: true} if the host cannot ask yet.',
   scope: 'host',
-  probe: scriptProbe(BRANCH_SCRIPT, BRANCH_SCRIPT_NAME, ['url', 'branch', 'path', 'owner']),
+  probe: createScriptProbe(BRANCH_SCRIPT, BRANCH_SCRIPT_NAME, ['url', 'branch', 'path', 'owner']),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     if (stdout.trim() === 'no-git') return { commit: '', lacksGit: true }
@@ -99,8 +99,8 @@ export const gitFact: Fact<'same' | 'other'> = {
   about:
     "Whether the git checkout at args {path} comes from args {url} and is at args {version}, without changes: 'same' or 'other'; null if nothing is there.",
   scope: 'host',
-  probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'url', 'version']),
-  parse: parseSameOrOtherOutput,
+  probe: createScriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'url', 'version']),
+  parse: parseComparisonScriptOutput,
 }
 
 function draftGitStep(
@@ -188,7 +188,7 @@ function resolveBranchToCommit(
 }
 
 /** Warns if the plan cannot show which commit will be checked out, because git is not installed on the host yet. */
-export function findUnpinnedBranch(check: Check, path: KeyPath): readonly Finding[] {
+export function warnIfBranchCommitIsUnknown(check: Check, path: KeyPath): readonly Finding[] {
   const version = check.fact === gitFact.name ? requireStringArg(check.args, 'version') : ''
   if (!version.startsWith(REMOTE_BRANCH)) return []
   const { host } = check

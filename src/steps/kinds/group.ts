@@ -2,7 +2,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { GroupSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { requireStringArg } from '../../catalog/os/text.ts'
-import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
@@ -86,12 +86,12 @@ const simulateGroups: CommandSimulator = (line, host, simulation) => {
 }
 
 export const groupKind: StepKind<GroupSpec> = {
-  title: 'Create or remove a group',
-  does: 'Manages the group with groupadd, groupmod and groupdel. To add members, list the group under `groups` in a `user` step.',
+  title: 'Create or remove a Unix group',
+  does: 'Creates, changes or removes a Unix group with groupadd, groupmod and groupdel. To add members, list the group under `groups` in a `user` step.',
   care: "Files keep the old number when a group gets another id. A group that is some user's own cannot be removed.",
   facts: [groupFact],
   draft: draftGroupStep,
-  touches: draft => ({ names: listGoalArguments(draft, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
+  touches: draft => ({ names: listCheckedValues(draft, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),
   deletesData: spec => spec.state === 'absent',
   simulate: simulateGroups,
 }

@@ -111,8 +111,8 @@ export const lineKind: StepKind<LineSpec> = {
 }
 
 export const blockKind: StepKind<BlockSpec> = {
-  title: 'Keep a block of lines between two markers',
-  does: 'Keeps a block of text between two marker lines in a file, and adds the markers if they are missing. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
+  title: 'Ensure that a file contains a block of lines',
+  does: 'Ensures that a file contains the given text between two marker comments, which are added if they are missing. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
   care: 'The default marker has the name of the step, so set `marker` if the step may be renamed. Empty content removes the block. A start marker without an end marker makes the step fail.',
   draft: draftBlockStep,
   touches: () => ({ goalPaths: true }),

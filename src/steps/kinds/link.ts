@@ -5,7 +5,7 @@ import { exit } from '../../catalog/os/model.ts'
 import type { StepDraft, HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { readPath } from './paths.ts'
-import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const READ_LINK_SCRIPT = 'stat -c %F -- "$1" || exit; readlink -- "$1" || :'
 const READ_LINK_SCRIPT_NAME = 'runbook-step-link'
@@ -20,7 +20,7 @@ export const linkFact: Fact<{ readonly target: string }> = {
   about:
     'Where the link at args {path} leads: null if nothing is there, or {target}; empty for what is no link.',
   scope: 'host',
-  probe: scriptProbe(READ_LINK_SCRIPT, READ_LINK_SCRIPT_NAME, ['path']),
+  probe: createScriptProbe(READ_LINK_SCRIPT, READ_LINK_SCRIPT_NAME, ['path']),
   parse(result) {
     if (result.code !== 0) return isPathMissing(result) ? null : undefined
     return { target: result.stdout.split('\n').slice(1, -1).join('\n') }

@@ -4,7 +4,7 @@ import type { HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { requireStringArg } from '../../catalog/os/text.ts'
-import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseMountFlags, parseNfsSettings } from './mountOptions.ts'
 import { MOUNT_SCRIPT } from './mountScript.ts'
@@ -15,7 +15,7 @@ import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 const LIST_MOUNTS_SCRIPT =
   'cat /proc/self/mounts && echo "# fstab" && if [ -e /etc/fstab ]; then cat /etc/fstab; fi && echo "# end"'
 
-/** The current mount (`now`) and the /etc/fstab entry (`boot`) of a path. Each is null if there is none. */
+/** Reads what is mounted at a path (`now`) and the path's fstab entry (`boot`). Each is null if there is none. */
 export const mountFact: Fact = {
   name: 'step.mount',
   about:
@@ -46,7 +46,7 @@ function summarizeMountSettings(mount: MountEntry, fstabEntry: MountEntry | unde
   const type = normalizeFsType(mount.type)
   const flags = { ...DEFAULT_FLAGS, ...parseMountFlags(mount.options) }
   if (type !== 'nfs') return { source: mount.source, type, flags }
-  // The kernel does not know the options of a FUSE NFS client, so take them from /etc/fstab.
+  // The kernel does not report the options of a FUSE NFS mount, so take them from the fstab entry.
   const { options } = mount.type === 'fuse.nfs' && fstabEntry ? fstabEntry : mount
   return { source: mount.source, type, flags, nfs: { ...NFS_DEFAULTS, ...parseNfsSettings(options) } }
 }
@@ -107,7 +107,7 @@ function draftMountStep(spec: MountSpec, { host, read }: HostContext, keyPath: K
   return draftMount(host, { path, source, type, options })
 }
 
-/** Mounts a file system now and at every boot. All values must be valid fields of /etc/fstab. */
+/** Builds a step that mounts a file system now and at every boot. All values must be valid fstab fields. */
 export function draftMount(host: HostName, mount: MountEntry & { readonly path: string }): StepDraft {
   const { path, source, type, options } = mount
   const nfs = normalizeFsType(type) === 'nfs' ? parseNfsSettings(options) : {}
@@ -173,7 +173,7 @@ export const mountKind: StepKind<MountSpec> = {
   facts: [mountFact],
   draft: draftMountStep,
   touches: draft => ({
-    paths: [...listGoalArguments(draft, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
+    paths: [...listCheckedValues(draft, 'path'), '/etc/fstab', '/etc/mtab', '/proc/mounts', '/proc/self'],
   }),
   simulate: simulateMounts,
 }

@@ -14,7 +14,7 @@ const OPPOSITE_FLAGS: ReadonlyMap<string, string> = new Map([
 
 /** Parses mount options such as 'ro,nosuid'. If options contradict each other, the last one wins. */
 export function parseMountFlags(options: string): MountSettings {
-  return mergeMountOptions(options, name => {
+  return parseMountOptionsWith(options, name => {
     if (name === 'defaults') return DEFAULT_FLAGS
     const opposite = OPPOSITE_FLAGS.get(name)
     if (opposite !== undefined) return { [opposite]: false }
@@ -22,7 +22,7 @@ export function parseMountFlags(options: string): MountSettings {
   })
 }
 
-/** The default NFS mount options, which the kernel does not list in /proc/mounts [nfs(5)]. */
+/** The default NFS mount options, which the kernel omits from its list of mounts [nfs(5)]. */
 export const NFS_DEFAULTS = {
   lookupcache: 'all',
   ac: true,
@@ -40,7 +40,7 @@ const CACHE_TIMES = ['acregmin', 'acregmax', 'acdirmin', 'acdirmax']
 export function parseNfsSettings(options: string): MountSettings {
   const cacheTimes = (seconds: number): MountSettings =>
     Object.fromEntries(CACHE_TIMES.map(name => [name, seconds]))
-  const settings = mergeMountOptions(options, (name, value) => {
+  const settings = parseMountOptionsWith(options, (name, value) => {
     if (name === 'lookupcache') return { lookupcache: value === 'positive' ? 'pos' : value }
     if (name === 'actimeo') return cacheTimes(Number(value))
     if (CACHE_TIMES.includes(name)) return { [name]: Number(value) }
@@ -51,7 +51,7 @@ export function parseNfsSettings(options: string): MountSettings {
   return settings['ac'] === false ? { ...settings, ...cacheTimes(0) } : settings
 }
 
-function mergeMountOptions(
+function parseMountOptionsWith(
   options: string,
   parse: (name: string, value: string) => MountSettings,
 ): MountSettings {

@@ -5,7 +5,7 @@ import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { HAS_APT, RPM_INSTALL, RPM_TOOL } from '../../catalog/os/rpm.ts'
 import { getProperty } from '../../catalog/os/text.ts'
-import { type StepKind, type StepDraft, listGoalArguments, type HostContext } from '../stepKind.ts'
+import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from '../stepKind.ts'
 import { simulateUpgrades, draftUpgrade, upgradesFact, versionsFact } from './upgrade.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { rebootNeededFact } from './reboot.ts'
@@ -135,14 +135,14 @@ function draftPackageStep(
   }
 }
 
-/** A package installs files, accounts and services that are usually named after it. */
+/** Lists what a package step may change, assuming that a package's files, accounts and services are named after it. */
 function listSideEffectsOfPackageStep(draft: StepDraft): Touches {
   const upgraded = draft.goal.flatMap(
     ({ args }) => (getProperty(args, 'packages') ?? []) as readonly string[],
   )
   const upgradedNames = upgraded.map(entry => entry.replace(/[:=].*/, ''))
   return {
-    names: [...new Set([...listGoalArguments(draft, 'name'), ...upgradedNames])],
+    names: [...new Set([...listCheckedValues(draft, 'name'), ...upgradedNames])],
     facts: [upgradesFact.name, versionsFact.name, rebootNeededFact.name],
     addsUnknown: true,
     programs: { spare: [] },

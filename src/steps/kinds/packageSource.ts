@@ -88,7 +88,7 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
         `baseurl=${url}`,
         'enabled=1',
         ...(key ? ['gpgcheck=1', `gpgkey=file://${key.path}`] : ['gpgcheck=0']),
-        // Make zypper check only the packages' signatures, as dnf does. Many repositories lack the signed index it
+        // Make zypper verify package signatures but not the repository index, which is often unsigned. dnf does the same.
         // expects.
         ...(isSuse ? ['autorefresh=1', ...(key ? ['repo_gpgcheck=0', 'pkg_gpgcheck=1'] : [])] : []),
       ]

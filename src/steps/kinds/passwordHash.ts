@@ -6,7 +6,7 @@ import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { StepError, type KeyPath } from '../errors.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import {
-  parseSameOrOtherOutput,
+  parseComparisonScriptOutput,
   parseScriptCall,
   simulateComparison,
   type CommandSimulator,
@@ -15,7 +15,7 @@ import {
 const CHECK_SCRIPT_NAME = 'runbook-step-password'
 const SET_SCRIPT_NAME = 'runbook-step-password-set'
 
-/** Compares the hash on standard input with the user's entry in /etc/shadow. */
+/** Shell script that compares the password hash on standard input with the user's entry in the shadow file. */
 const CHECK_SCRIPT = `read -r hash || [ -n "$hash" ] || exit 3
 line=$(getent shadow "$1")
 case $? in
@@ -50,7 +50,7 @@ export const passwordFact: Fact<'same' | 'other'> = {
     argv: ['sh', '-c', CHECK_SCRIPT, CHECK_SCRIPT_NAME, requireStringArg(args, 'name')],
     stdin: (getProperty(args, 'hash') ?? '') as unknown as Value,
   }),
-  parse: parseSameOrOtherOutput,
+  parse: parseComparisonScriptOutput,
 }
 
 export function draftPasswordHash(

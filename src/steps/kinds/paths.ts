@@ -259,7 +259,7 @@ export const simulateFileCommands: CommandSimulator = (line, host, simulation) =
       return exit(1, '', `chown: cannot access '${path}': No such file or directory\n`)
     const [user = 'root', group = 'root'] = ownerOf(path)
     const [newUser = '', newGroup = ''] = ownership.split(':')
-    // Accept the new owner if an installed package is named after that user, because packages usually create such users.
+    // The simulation assumes that a user exists if an installed package is named after it, because packages often create such users.
     const isOfPackage = Object.keys(getOsState(simulation, host).packages).some(name =>
       name.startsWith(newUser),
     )

@@ -4,11 +4,11 @@ import type { PermissionsSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import type { Simulation } from '../../twin/simulation.ts'
-import { type HostContext, listGoalArguments, type StepDraft, type StepKind } from '../stepKind.ts'
+import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { holdsSystemFiles } from './systemFolders.ts'
+import { isSystemCriticalFolder } from './systemFolders.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 import { scriptCommand, scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
@@ -104,7 +104,7 @@ function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, keyPa
       : readMode(read, spec.directoryMode, [...keyPath, 'directoryMode'])
   if (Object.keys(permissions).length === 0 && directoryMode === undefined && !spec.create)
     throw invalidKeys(keyPath, 'the step sets no permission', "add 'mode', 'owner' or 'group'")
-  if (spec.recursive && holdsSystemFiles(path))
+  if (spec.recursive && isSystemCriticalFolder(path))
     throw invalidValue(
       [...keyPath, 'path'],
       `'${path}' is a system folder, which cannot be changed recursively`,
@@ -163,7 +163,7 @@ const simulatePermissions: CommandSimulator = (line, host, simulation) => {
   const top = files[`${path}/`] === undefined ? path : `${path}/`
   const below = Object.keys(files).filter(entry => isRecursive && entry.startsWith(`${path}/`))
   if (script.name === SET_SCRIPT_NAME) {
-    // Set the permissions of each entry. A missing file is created, because the simulation lacks the files of packages.
+    // Set the permissions of each path. Create missing files, because simulated packages do not install their files.
     for (const entry of [top, ...below]) {
       const permissions = { mode: entry.endsWith('/') ? folderMode : mode, owner, group }
       setSimulatedPermissions(simulation, host, entry, permissions, undoRecord)
@@ -188,7 +188,7 @@ export const permissionsKind: StepKind<PermissionsSpec> = {
   draft: draftPermissionsStep,
   touches: draft =>
     draft.goal.some(({ args }) => getProperty(args, 'tree') !== undefined)
-      ? { paths: listGoalArguments(draft, 'path') }
+      ? { paths: listCheckedValues(draft, 'path') }
       : { goalPaths: true },
   simulate: simulatePermissions,
 }

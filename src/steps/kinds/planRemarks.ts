@@ -1,10 +1,10 @@
-/** Host queries that add explanatory remarks to the steps of a plan. They do not affect the steps or the plan's digest. */
+/** Host queries that only add details to a displayed plan, such as the extra packages a step installs. They never change the plan. */
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { formatJsonValue, getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { gitFact, RUN_AS_OWNER } from './git.ts'
-import { scriptCommand, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { scriptCommand, createScriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const PACKAGES_SCRIPT_NAME = 'runbook-step-dependencies'
 const COMMIT_SCRIPT_NAME = 'runbook-step-commit'
@@ -46,7 +46,7 @@ const commitFact: Fact<{ readonly commit: string }> = {
     'The commit that is checked out at args {path}: {commit}, or null. Used only to show what will change.',
   scope: 'host',
   volatile: true,
-  probe: scriptProbe(COMMIT_SCRIPT, COMMIT_SCRIPT_NAME, ['path']),
+  probe: createScriptProbe(COMMIT_SCRIPT, COMMIT_SCRIPT_NAME, ['path']),
   parse({ code, stdout }) {
     if (stdout === 'none\n') return null
     return code === 0 && /^\S+\n$/.test(stdout) ? { commit: stdout.trim() } : undefined
@@ -55,7 +55,7 @@ const commitFact: Fact<{ readonly commit: string }> = {
 
 export const planNoteFacts: readonly Fact[] = [dependenciesFact, commitFact]
 
-/** A host query, and a function that turns its answer into a remark that the plan shows beside a step. */
+/** A host query, and a function that turns its result into an explanatory line that the plan shows beside a step. */
 interface NoteQuery {
   readonly ref: FactRef
   readonly describe: (answer: Json) => string
@@ -109,7 +109,7 @@ function describeExtraPackages(
   ].join('; ')
 }
 
-/** On a simulated host, packages have no dependencies, and a checkout's revision is stored in `.git/HEAD`. */
+/** Simulates the queries for a step's extra packages (always none) and for the current commit of a git checkout. */
 export const simulatePlanNotes: CommandSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name === PACKAGES_SCRIPT_NAME) return exit(0, 'end\n')

@@ -31,7 +31,7 @@ cd -- "$1" && all=$(find . -mindepth 1) || exit 3
 }
 END { print "end" }'`
 
-/** The entries of a folder that are not in `keep`. A name with a trailing slash keeps its whole subtree. */
+/** Lists a folder's entries, except those named in the argument `keep`. A name with a trailing slash also covers its subtree. */
 export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
   name: 'step.others',
   about: `What is in the folder at args {path} besides args {keep}: {others}, at most ${MAX_PRUNED_FILES + 1} names.`,
@@ -114,7 +114,7 @@ export function draftPruneStep(
   return { goal: [{ ...query, is: { others: [] } }], run, withinSeconds: 5, takes }
 }
 
-export function listSideEffectsOfPruneStep(draft: StepDraft): Touches | undefined {
+export function listPathsDeletedByCleanup(draft: StepDraft): Touches | undefined {
   if (draft.goal[0]?.fact !== extraFilesFact.name) return undefined
   const args = listStepCommands(draft).flatMap(({ argv }) => argv)
   return { paths: args.filter((arg): arg is string => typeof arg === 'string' && arg.startsWith('/')) }

@@ -11,7 +11,7 @@ import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
 import type { StepKind, StepDraft, HostContext } from '../stepKind.ts'
 import { mountFact } from './mount.ts'
-import { writeSimulatedMarker } from '../placing/markerFacts.ts'
+import { markSimulatedHandlerPending } from '../placing/markerFacts.ts'
 import { getMutableSimulatedHostState } from './simulatedState.ts'
 import { sysctlFact } from './sysctl.ts'
 import { systemFact } from './system.ts'
@@ -139,7 +139,7 @@ const simulateReboot: CommandModel = (line, host, simulation, within) => {
     return exit(0, simulatedHost.files['/run/reboot-required'] === undefined ? 'no\n' : 'yes\n')
   if (script?.name !== REBOOT_SCRIPT_NAME) return undefined
   const [step = '', run = ''] = script.args
-  writeSimulatedMarker(simulation, host, step, 'itself', run)
+  markSimulatedHandlerPending(simulation, host, step, 'itself', run)
   const { services } = getOsState(simulation, host)
   for (const [name, unit] of Object.entries(services))
     if (unit.active) within?.({ ...line, argv: ['systemctl', 'stop', name] })

@@ -1,5 +1,5 @@
 import type { ReplaceSpec } from '../../playbook/steps.ts'
-import { type HostContext, listGoalArguments, type StepDraft, type StepKind } from '../stepKind.ts'
+import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { draftEditStep } from './editFile.ts'
 import { compilePattern } from './pattern.ts'
@@ -33,5 +33,5 @@ export const replaceKind: StepKind<ReplaceSpec> = {
   care: 'The step fails, and changes nothing, if a second replacement would change the file again. The host needs perl 5.26 or later.',
   draft: draftReplaceStep,
   // A replacement may add or remove text that a later step looks for, so count the whole file as changed.
-  touches: draft => ({ goalPaths: true, paths: listGoalArguments(draft, 'path') }),
+  touches: draft => ({ goalPaths: true, paths: listCheckedValues(draft, 'path') }),
 }

@@ -1,9 +1,9 @@
-import { buildDeleteMarkerFilesOp, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
+import { buildOpToClearPendingHandler, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Change, Op } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 import type { StepDraft, HostContext } from '../stepKind.ts'
 import type { ChangeTrigger } from '../placing/onChange.ts'
-import { whenSimulatedCommandSucceeds, deleteSimulatedMarkers } from '../placing/markerFacts.ts'
+import { whenSimulatedCommandSucceeds, clearSimulatedPendingHandler } from '../placing/markerFacts.ts'
 import { scriptOp, parseScriptCall } from './scripts.ts'
 
 /**
@@ -20,7 +20,7 @@ const RESTART_VERBS = { restarted: 'restart', reloaded: 'reload-or-restart' } as
 /** systemctl verbs for a rollback, which leave a stopped unit stopped. */
 const UNDO_VERBS = { restarted: 'try-restart', reloaded: 'reload-or-try-restart' } as const
 
-/** Builds a step that keeps a unit running, and restarts or reloads it after a step under `onChange` has changed something. */
+/** Builds a step that starts a systemd unit, and restarts or reloads it when a step listed under `onChange` has changed something. */
 export function draftRestartStep(
   name: string,
   state: keyof typeof RESTART_VERBS,
@@ -33,7 +33,7 @@ export function draftRestartStep(
   const markerLocation = otherHosts.length > 0 ? 'elsewhere' : 'here'
   const restart = (verb: string): readonly Op[] => [
     scriptOp(RESTART_SCRIPT, RESTART_SCRIPT_NAME, [verb, name, markerLocation, marker], 180),
-    ...otherHosts.map(markerHost => buildDeleteMarkerFilesOp(markerHost, marker)),
+    ...otherHosts.map(markerHost => buildOpToClearPendingHandler(markerHost, marker)),
   ]
   const undo: Change = { goal: noTriggerPending, run: restart(UNDO_VERBS[state]), withinSeconds: 10 }
   return {
@@ -54,7 +54,7 @@ export const simulateRestart: CommandModel = (line, host, simulation, within) =>
     within?.({ ...line, argv: ['systemctl', verb, name] }),
     simulation,
     now => {
-      deleteSimulatedMarkers(now, host, step)
+      clearSimulatedPendingHandler(now, host, step)
     },
   )
 }

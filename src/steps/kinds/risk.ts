@@ -12,7 +12,7 @@ import { stepFinding } from '../pages.ts'
  * A step that deletes data is irreversible whatever its `risk:` says, so that users cannot bypass approvals.
  * Command steps are the exception: deletion is only guessed there, so `risk:` or `undo:` overrides the guess.
  */
-export function assessRisk(
+export function determineStepRisk(
   declaredRisk: StepSpec['risk'],
   action: ActionSpec,
   draft: StepDraft,
@@ -26,7 +26,7 @@ export function assessRisk(
     : { risk: declaredRisk ?? draft.risk ?? 'none' }
 }
 
-export function findUnderstatedRisk({ spec, path }: StepEntry): readonly Finding[] {
+export function reportUnderstatedRiskOfDeletion({ spec, path }: StepEntry): readonly Finding[] {
   const { risk, name, actions } = spec
   if (risk === undefined || risk === 'irreversible' || !actions.some(deletesData)) return []
   const message = `step '${name}' deletes data, so it is irreversible although it says 'risk: ${risk}'`

@@ -15,7 +15,7 @@ export function scriptOp(script: string, name: string, args: readonly Value[], t
 }
 
 /** Returns a fact's `probe` function, which passes the named arguments of a host query to a shell script. */
-export function scriptProbe(script: string, name: string, argNames: readonly string[]) {
+export function createScriptProbe(script: string, name: string, argNames: readonly string[]) {
   return (queryArgs: Json | undefined): Command => {
     const scriptArgs = argNames.map(argName => requireStringArg(queryArgs, argName))
     return scriptCommand(script, name, scriptArgs)
@@ -23,7 +23,7 @@ export function scriptProbe(script: string, name: string, argNames: readonly str
 }
 
 /** Parses the output of a script that prints `same`, `other`, or `none` if the compared thing does not exist. */
-export function parseSameOrOtherOutput({ code, stdout }: Exit): 'same' | 'other' | null | undefined {
+export function parseComparisonScriptOutput({ code, stdout }: Exit): 'same' | 'other' | null | undefined {
   const output = stdout.trim()
   if (code !== 0) return undefined
   if (output === 'none') return null

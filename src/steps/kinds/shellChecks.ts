@@ -24,12 +24,12 @@ export function pathShellCheck(expected: Json, isStatOnly: boolean): ShellCheck 
   const type = typeof kind === 'string' ? FILE_TYPE_GLOBS[kind] : undefined
   const contentLine = expectedOutputOfContentCheck(expected)
   if (type === undefined || contentLine === undefined) return undefined
-  // Give up if the command cannot decide the check: `stat` alone cannot compare content, and only regular files have content.
+  // Build no pattern unless command and check agree on comparing content. `stat` alone cannot, and only regular files have content.
   if (isStatOnly ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
   const mode = modeGlob(expected['mode'])
   const statGlobs = [type, mode, ...['owner', 'group'].map(name => accountGlob(expected[name]))]
   if (statGlobs.includes(undefined)) return undefined
-  // Accept only results with exit code 0, which guarantees that the digest or comparison after the `stat` line is complete.
+  // Match only exit code 0, which guarantees that the command finished hashing or comparing the file's content.
   const conclusive = anyStatus('same' in expected ? CONTENT_GLOBS.same : CONTENT_GLOBS.sha256)
   return buildShellCheck(
     `0|${statGlobs.join('|')}${isStatOnly ? '' : '\n'}${contentLine}|*`,
@@ -66,7 +66,7 @@ function buildShellCheck(holds: string, known: readonly [string, string], isStat
   return { holds, known, ...(isStatOnly && { quick: true as const }) }
 }
 
-export function buildGlobsForCommandResult(args: Json | undefined, expected: Json): ShellCheck | undefined {
+export function buildExitAndOutputGlobs(args: Json | undefined, expected: Json): ShellCheck | undefined {
   if (!isObject(expected)) return undefined
   const { exit: exitCode, output, ...otherMembers } = expected
   if (typeof exitCode !== 'number' || Object.keys(otherMembers).length > 0) return undefined

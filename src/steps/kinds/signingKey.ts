@@ -12,7 +12,7 @@ import { scriptOp, parseScriptCall, type CommandSimulator } from './scripts.ts'
 /** The part of a `packageSource` step that puts the signing key on the host. */
 interface SigningKey extends Pick<Change, 'goal' | 'run'> {
   readonly path: string
-  /** Comments for the repository file with the key's URL and digest, so that changing either downloads the key again. */
+  /** Comment lines that record the signing key's URL and digest in the repository file. If either changes, the key is downloaded again. */
   readonly comments?: readonly string[]
 }
 
@@ -28,7 +28,7 @@ else
   printf '%s\\n\\n' '-----BEGIN PGP PUBLIC KEY BLOCK-----' && base64 -w 64 "$part" && echo '-----END PGP PUBLIC KEY BLOCK-----'
 fi >"$part.asc" && chmod 0644 "$part.asc" && mv -f -- "$part.asc" "$path"`
 
-/** Installs a package repository's signing key, at `path` if it is ASCII-armored. Returns undefined if there is no key. */
+/** Builds the checks and operations that install a package repository's signing key. Returns undefined if the step has no key. */
 export function draftSigningKey(
   spec: PackageSourceSpec,
   path: string,

@@ -15,7 +15,7 @@ export interface SimulatedStepState {
       password?: string
     }
   }
-  /** Group ids by name, without the users' personal groups. */
+  /** The id of each Unix group on the simulated host, by name. The groups that are created automatically for users are not listed. */
   groups?: { readonly [name: string]: number }
   /** Time zone, locale and loaded kernel modules. */
   system?: { readonly [name: string]: string }

@@ -2,7 +2,6 @@ import { listAcceptedExitCodes, unwrapCommand } from '../../plan/wrapped.ts'
 import type { Exit } from '../../plan/fact.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 
-/** Simulates a command that is wrapped to run as another user, or to treat extra exit codes as success. */
 export const simulateWrappedCommand: CommandModel = (line, _host, _simulation, within) => {
   const argv = unwrapCommand(line.argv)
   if (argv.length === line.argv.length) return undefined

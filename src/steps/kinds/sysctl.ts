@@ -3,7 +3,7 @@ import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { SysctlSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { requireStringArg } from '../../catalog/os/text.ts'
-import { type StepKind, type StepDraft, listGoalArguments, type HostContext } from '../stepKind.ts'
+import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from '../stepKind.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
@@ -89,7 +89,7 @@ export const sysctlKind: StepKind<SysctlSpec> = {
   draft: draftSysctlStep,
   touches: draft => ({
     goalPaths: true,
-    paths: listGoalArguments(draft, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
+    paths: listCheckedValues(draft, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
   }),
   simulate: simulateSysctl,
 }

@@ -3,11 +3,11 @@ import type { Check, Op } from '../../plan/step.ts'
 import type { SystemSpec } from '../../playbook/steps.ts'
 import { getOsState } from '../../catalog/os/bareHost.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildFileContentCheck } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-system'
 const SET_SCRIPT_NAME = 'runbook-step-system-set'
@@ -56,7 +56,7 @@ export const systemFact: Fact<string> = {
   about:
     "Whether args {name} (hostname, timezone, locale or module) of the host is args {value}: 'same', or what it is, now and at boot.",
   scope: 'host',
-  probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['name', 'value']),
+  probe: createScriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['name', 'value']),
   parse: ({ code, stdout }) => (code === 0 && stdout.trim() !== '' ? stdout.trim() : undefined),
 }
 
@@ -140,7 +140,7 @@ export const systemKind: StepKind<SystemSpec> = {
   draft: draftSystemStep,
   touches: draft => ({
     goalPaths: true,
-    paths: listGoalArguments(draft, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
+    paths: listCheckedValues(draft, 'name').flatMap(name => SETTING_PATHS[name] ?? []),
   }),
   simulate: simulateSystemSettings,
 }

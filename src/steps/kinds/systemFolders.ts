@@ -16,7 +16,7 @@ export function isSystemFolder(path: string): boolean {
 }
 
 /** True for a system folder in which a recursive chown or chmod would break the host. */
-export function holdsSystemFiles(path: string): boolean {
+export function isSystemCriticalFolder(path: string): boolean {
   return (
     /^\/(|bin|boot|dev|etc|home|lib|lib64|proc|run|sbin|sys|usr|var)$/.test(path) ||
     PROTECTED_FOLDERS.includes(path)

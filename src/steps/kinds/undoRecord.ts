@@ -3,7 +3,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Change, HostName, Json } from '../../plan/step.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 /**
  * Shell functions for undo records: folders on the host in which a step saves the old state for `runbook rollback`.
@@ -28,7 +28,7 @@ export const undoableFact: Fact<boolean> = {
   about:
     'Whether the host has the undo note args {note}, from which a step can be rolled back: true or false.',
   scope: 'host',
-  probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['note']),
+  probe: createScriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['note']),
   parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),
 }
 

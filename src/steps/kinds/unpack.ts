@@ -6,8 +6,8 @@ import { invalidValue, type KeyPath } from '../errors.ts'
 import type { FileTarget } from './paths.ts'
 import {
   scriptOp,
-  scriptProbe,
-  parseSameOrOtherOutput,
+  createScriptProbe,
+  parseComparisonScriptOutput,
   parseScriptCall,
   simulateComparison,
   type CommandSimulator,
@@ -16,7 +16,7 @@ import {
 const CHECK_SCRIPT_NAME = 'runbook-step-unpacked'
 const EXTRACT_SCRIPT_NAME = 'runbook-step-unpack'
 
-/** Shell code that finds the host's record of an extracted archive: its digest, and each file's size, time and name. */
+/** Shell code that locates the file in which runbook recorded an archive's digest and the files extracted from it. */
 const LOCATE_RECORD = `records=$HOME/.runbook/unpacked
 [ ! -O /var/lib/runbook ] || records=/var/lib/runbook/unpacked
 record=$records/$(printf %s "$path" | sha256sum | cut -c1-32)
@@ -78,8 +78,8 @@ export const unpackedFact: Fact<'same' | 'other'> = {
   about:
     "Whether what is at args {path} is member args {member} of the archive with the digest args {sha256}, unchanged: 'same' or 'other'; null if nothing is there.",
   scope: 'host',
-  probe: scriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'sha256', 'member']),
-  parse: parseSameOrOtherOutput,
+  probe: createScriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'sha256', 'member']),
+  parse: parseComparisonScriptOutput,
 }
 
 export function validateArchiveMember(name: string, keyPath: KeyPath): string {
@@ -87,7 +87,7 @@ export function validateArchiveMember(name: string, keyPath: KeyPath): string {
   throw invalidValue(keyPath, `'${name}' is not a relative path inside an archive`)
 }
 
-/** Extracts a member and deletes the archive. By default the files keep the archive's modes and belong to root. */
+/** Builds a step that extracts a file or folder and deletes the archive. By default, files keep their modes and belong to root. */
 export function draftExtraction(
   { path, owner = '', group = '' }: FileTarget,
   mode: string,

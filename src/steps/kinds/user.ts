@@ -3,13 +3,13 @@ import type { Op, Touches } from '../../plan/step.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getProperty } from '../../catalog/os/text.ts'
-import { listGoalArguments, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
+import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from '../stepKind.ts'
 import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authorizedKeys.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { validateAccountName, readAccountName, readPath } from './paths.ts'
 import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { scriptOp, scriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
+import { scriptOp, createScriptProbe, parseScriptCall, type CommandSimulator } from './scripts.ts'
 
 const READ_USER_SCRIPT =
   'getent passwd "$1"; rc=$?; [ $rc = 2 ] && { echo none; exit 0; }; [ $rc = 0 ] && id -nG -- "$1"'
@@ -25,7 +25,7 @@ export const userFact: Fact = {
   name: 'step.user',
   about: 'A user account on the host, args {name}: null, or {uid, shell, home, groups: {name: true}}.',
   scope: 'host',
-  probe: scriptProbe(READ_USER_SCRIPT, 'runbook-step-user', ['name']),
+  probe: createScriptProbe(READ_USER_SCRIPT, 'runbook-step-user', ['name']),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     if (stdout.trim() === 'none') return null
@@ -46,7 +46,7 @@ export const accountFact: Fact<{ readonly group: string; readonly comment: strin
   name: 'step.account',
   about: 'The own group and the comment of a user on the host, args {name}: null, or {group, comment}.',
   scope: 'host',
-  probe: scriptProbe(READ_ACCOUNT_SCRIPT, 'runbook-step-account', ['name']),
+  probe: createScriptProbe(READ_ACCOUNT_SCRIPT, 'runbook-step-account', ['name']),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     if (stdout.trim() === 'none') return null
@@ -119,21 +119,21 @@ function draftSshKeysAndPassword(
   { host, read }: HostContext,
   keyPath: KeyPath,
 ) {
-  const keysAt = [...keyPath, 'authorizedKeys']
-  const passwordAt = [...keyPath, 'password']
+  const keysPath = [...keyPath, 'authorizedKeys']
+  const passwordPath = [...keyPath, 'password']
   const { authorizedKeys: keys, password } = spec
   return [
-    ...(keys === undefined ? [] : [draftAuthorizedKeys(host, name, read.list(keys, keysAt), keysAt)]),
+    ...(keys === undefined ? [] : [draftAuthorizedKeys(host, name, read.list(keys, keysPath), keysPath)]),
     ...(password === undefined
       ? []
-      : [draftPasswordHash(host, name, read.value(password, passwordAt), passwordAt)]),
+      : [draftPasswordHash(host, name, read.value(password, passwordPath), passwordPath)]),
   ]
 }
 
 const ACCOUNT_FILES = ['passwd', 'shadow', 'group', 'gshadow', 'subuid', 'subgid'].map(name => `/etc/${name}`)
 
 function listSideEffectsOfUserStep(draft: StepDraft): Touches {
-  const [name = ''] = listGoalArguments(draft, 'name')
+  const [name = ''] = listCheckedValues(draft, 'name')
   const home = getProperty(draft.goal[0]?.is, 'home')
   const defaultHome = name === 'root' ? '/root' : `/home/${name}`
   return { names: [name], paths: [...ACCOUNT_FILES, typeof home === 'string' ? home : defaultHome] }

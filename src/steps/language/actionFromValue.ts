@@ -20,20 +20,20 @@ export function evaluateWholeAction({ whole = [] }: StepSpec, read: ValueReader)
       `'${keys}' is ${describeType(value)}, and a map is wanted`,
       'as in { name: ann }',
     )
-  const action = parseComputedAction(kind, toPlaybookSyntax(value))
+  const action = parseComputedAction(kind, serializeToPlaybookValue(value))
   if ('kind' in action) return action
   const { itemAt } = read.scope
   throw new StepError(action.code, [kind], action.message, action.help, itemAt && [...itemAt, ...action.path])
 }
 
 /** Converts a value back to playbook syntax. A literal `${{` is escaped, and secrets become references again. */
-function toPlaybookSyntax(value: Data): Json {
+function serializeToPlaybookValue(value: Data): Json {
   if (isDeferred(value)) {
     const isFact = typeof value.value === 'object' && 'fact' in value.value
     return `\${{ ${isFact ? value.reference : `secret(${JSON.stringify(value.reference)})`} }}`
   }
   if (typeof value === 'string') return value.includes('${{') ? `\${{ ${JSON.stringify(value)} }}` : value
   if (typeof value !== 'object' || value === null) return value
-  if (isList(value)) return value.map(toPlaybookSyntax)
-  return mapValues(value, toPlaybookSyntax)
+  if (isList(value)) return value.map(serializeToPlaybookValue)
+  return mapValues(value, serializeToPlaybookValue)
 }

@@ -8,7 +8,7 @@ interface Deferred {
   readonly value: Value
 }
 
-/** Name of the host query that reads a user-defined fact during the run, once the step that it waits for has finished. */
+/** Name of the host query that runs a command from the playbook's `facts:` during apply, after the step named by its `after` key. */
 export const LATER_FACT = 'step.later'
 export const CONDITION_FACT = 'step.condition'
 
@@ -80,7 +80,7 @@ export function findCommonType(types: readonly string[]): string {
   return others.length === 0 ? first : 'dyn'
 }
 
-/** Maps converted lists and maps back to their originals, so that passing one through an expression keeps its identity. */
+/** Maps each list or map that was converted for CEL back to its original, so that an expression can return the very same object. */
 const originalByCelValue = new WeakMap<object, readonly Data[] | DataMap>()
 
 const celValueByOriginal = new WeakMap<object, object>()

@@ -8,7 +8,7 @@ import type { Scope } from './scope.ts'
 /** A step's `when` condition that can be evaluated only during the run. `seen` holds the variables that it reads. */
 export type DeferredCondition = { readonly when: string; readonly seen: { readonly [name: string]: Json } }
 
-/** The variables, facts and top-level names that an expression uses. The fact name '' stands for all facts. */
+/** The names that an expression reads: variables, entries of `facts:` and top-level identifiers. '' stands for all of `facts:`. */
 interface ExpressionInputs {
   readonly varNames: readonly string[]
   readonly factNames: readonly string[]
@@ -16,7 +16,7 @@ interface ExpressionInputs {
 }
 
 /** Returns the inputs that are known only at run time, by their name in the expression, such as 'facts.token'. */
-export function findRuntimeInputs(
+export function findExpressionInputsKnownOnlyAtRunTime(
   { varNames, factNames }: ExpressionInputs,
   { vars, facts }: Scope,
 ): ReadonlyMap<string, DeferredValue> {
@@ -33,7 +33,7 @@ export function findRuntimeInputs(
   return runtimeInputs
 }
 
-/** Resolves an expression that names a value known only at run time, or a field of it. Any computation with it is an error. */
+/** Turns an expression such as `facts.token` into a reference that is resolved at run time. Throws if it computes with that value. */
 export function resolveRuntimeReference(
   source: string,
   runtimeInputs: ReadonlyMap<string, DeferredValue>,
@@ -77,14 +77,14 @@ export function snapshotInputs(
   return Object.fromEntries(
     Object.entries(inputs)
       .filter(([name, value]) => names.has(name) && value !== undefined)
-      .map(([name, value]) => [name, serializeConditionInput(value as Data)]),
+      .map(([name, value]) => [name, serializeConditionInputRejectingSecrets(value as Data)]),
   )
 }
 
-function serializeConditionInput(value: Data): Json {
+function serializeConditionInputRejectingSecrets(value: Data): Json {
   if (isDeferred(value)) {
     const runtimeValue = value.value
-    // True if the value is an entire fact and not one of its fields. It can then be read as JSON, which keeps its type.
+    // True if the expression names a whole entry of `facts:` rather than a field of it. A whole entry is passed as JSON to keep its type.
     const isWholeFact =
       typeof runtimeValue === 'object' && 'fact' in runtimeValue && runtimeValue.pick === value.reference
     if (isWholeFact && isKnownOnlyAtRunTime(runtimeValue))
@@ -96,6 +96,6 @@ function serializeConditionInput(value: Data): Json {
     )
   }
   if (typeof value !== 'object' || value === null) return value
-  if (isList(value)) return value.map(serializeConditionInput)
-  return mapValues(value, serializeConditionInput)
+  if (isList(value)) return value.map(serializeConditionInputRejectingSecrets)
+  return mapValues(value, serializeConditionInputRejectingSecrets)
 }

@@ -14,7 +14,7 @@ import { StepError, UndecidedError } from '../errors.ts'
 import {
   resolveRuntimeReference,
   type DeferredCondition,
-  findRuntimeInputs,
+  findExpressionInputsKnownOnlyAtRunTime,
   snapshotInputs,
 } from './deferredExpressions.ts'
 import { HOST_TYPES, MACHINE_TYPES, type Scope } from './scope.ts'
@@ -35,7 +35,7 @@ export interface ExpressionLanguage {
 
 export const MAX_EXPRESSION_CHARS = 2_000
 const SECRET_REFERENCE = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)$/
-/** Name of a variant of CEL's `matches` that runs in linear time. The built-in one can be very slow and cannot be overridden. */
+/** Name of runbook's linear-time replacement for the CEL function `matches`, which can be very slow and cannot be overridden. */
 const SAFE_MATCHES = 'matches_in_bounded_time'
 
 /** Creates a CEL type checker and evaluator. Variable types are inferred from the playbook's and the hosts' `vars`. */
@@ -110,7 +110,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
     evaluate(source, scope, lookUpLocal) {
       const expression = parseAndCheckInputs(source, scope)
       const { run, type, factNames, names } = expression
-      const runtimeInputs = findRuntimeInputs(expression, scope)
+      const runtimeInputs = findExpressionInputsKnownOnlyAtRunTime(expression, scope)
       if (runtimeInputs.size > 0) return resolveRuntimeReference(source, runtimeInputs)
       try {
         const context = toCelContext(scope)
@@ -141,7 +141,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
     },
     deferConditionToRunTime(source, scope) {
       const expression = parseAndCheckInputs(source, scope)
-      return findRuntimeInputs(expression, scope).size === 0
+      return findExpressionInputsKnownOnlyAtRunTime(expression, scope).size === 0
         ? undefined
         : { when: source.trim(), seen: snapshotInputs(expression, scope) }
     },
@@ -165,7 +165,7 @@ function parseExpression(
   environment: Environment,
   { vars, facts = {} }: Declarations,
 ): ParsedExpression {
-  const invalid = (problem: string, help = describeAvailableNames(vars, facts)): ParsedExpression => ({
+  const invalid = (problem: string, help = describeCelVariables(vars, facts)): ParsedExpression => ({
     type: '',
     names: new Set(),
     varNames: [],
@@ -343,7 +343,7 @@ function summarizeError(error: unknown): string {
   return error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error)
 }
 
-function describeAvailableNames(vars: CelTypes = {}, facts: CelTypes = {}): string {
+function describeCelVariables(vars: CelTypes = {}, facts: CelTypes = {}): string {
   const names = Object.keys(vars)
   const factNames = Object.keys(facts)
   return [

@@ -1,4 +1,4 @@
-/** Makes the commands under a playbook's `facts:` visible to reviewers. They run on hosts, but belong to no step. */
+/** Lists the commands of a playbook's `facts:` section in the plan. Reviewers would miss them otherwise, as they belong to no step. */
 import { visitNestedObjects } from '../../plan/collections.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
@@ -35,7 +35,7 @@ export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescr
 }
 
 /** Reports each command under the playbook's `facts:` that gave no result, although its host was reachable. */
-export function findUnansweredFacts(topology: Topology, facts: Facts): readonly Finding[] {
+export function reportFactCommandsWithoutResult(topology: Topology, facts: Facts): readonly Finding[] {
   if (topology.facts === undefined) return []
   const answeringHosts = new Set([...facts.keys()].map(key => parseFactKey(key).host))
   const stepHosts = new Set(topology.steps?.flatMap(({ hosts }) => hosts))

@@ -12,7 +12,7 @@ export function isSecret(value: unknown): value is DeferredValue {
 }
 
 export function listEntries(map: unknown): readonly (readonly [string, unknown])[] {
-  if (!isMapValue(map)) throw new Error(`a map is wanted, and this is ${describeKind(map)}`)
+  if (!isMapValue(map)) throw new Error(`a map is wanted, and this is ${getTypeNameOfValue(map)}`)
   return map instanceof Map ? [...(map as Map<string, unknown>)] : Object.entries(map)
 }
 
@@ -22,7 +22,7 @@ export function listItems(value: unknown): readonly unknown[] {
   return typeof value === 'string' ? Array.from(value) : listEntries(value).map(([key]) => key)
 }
 
-export function describeKind(value: unknown): string {
+export function getTypeNameOfValue(value: unknown): string {
   if (value === null) return 'null'
   if (Array.isArray(value)) return 'list'
   if (typeof value === 'bigint') return 'number'
@@ -82,9 +82,9 @@ export function printJson(value: unknown, indent?: number, depth = 0): string {
 }
 
 export function compareValues(a: unknown, b: unknown): number {
-  const kind = describeKind(a)
-  if (kind !== describeKind(b) || (kind !== 'number' && typeof a !== 'string'))
-    throw new Error(`cannot compare ${kind} with ${describeKind(b)}`)
+  const kind = getTypeNameOfValue(a)
+  if (kind !== getTypeNameOfValue(b) || (kind !== 'number' && typeof a !== 'string'))
+    throw new Error(`cannot compare ${kind} with ${getTypeNameOfValue(b)}`)
   return Number((a as string) > (b as string)) - Number((a as string) < (b as string))
 }
 

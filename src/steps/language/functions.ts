@@ -3,7 +3,7 @@ import type { Environment } from '@marcbachmann/cel-js'
 import { StepError } from '../errors.ts'
 import {
   compareValues,
-  describeKind,
+  getTypeNameOfValue,
   isMapValue,
   isSecret,
   isTruthy,
@@ -27,8 +27,8 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
     allowed.includes(value)
       ? value
       : refuse(`'${printValue(value)}' has no step: the playbook has steps for ${printJson(allowed)}`),
-  'kindOf(dyn): string': describeKind,
-  'label(dyn): string': buildUniqueItemLabel,
+  'kindOf(dyn): string': getTypeNameOfValue,
+  'label(dyn): string': buildUniqueLoopItemLabel,
   'truthy(dyn): bool': isTruthy,
   'isYes(dyn): bool': (value: unknown) =>
     value === true || value === 1n || (typeof value === 'string' && /^(yes|on|1|true)$/i.test(value)),
@@ -89,7 +89,7 @@ function refuse(message: string): never {
 }
 
 /** Returns a label for a loop item. Unless the item is a plain word, a hash is appended to keep step ids unique. */
-function buildUniqueItemLabel(item: unknown): string {
+function buildUniqueLoopItemLabel(item: unknown): string {
   const flattenToTexts = (value: unknown): readonly string[] => {
     if (isSecret(value)) return []
     if (Array.isArray(value)) return value.flatMap(flattenToTexts)

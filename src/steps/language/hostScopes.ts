@@ -25,7 +25,7 @@ export class HostScopes {
     this.#topology = topology
     this.#facts = facts
     this.#playbookFactsOf = playbookFactsOf
-    const plain = listHostViews(topology.hosts)
+    const plain = listSortedHostsForExpressions(topology.hosts)
     const { vars = {}, hostVars } = topology
     const hasValues = Object.keys(vars).length > 0 || hostVars !== undefined
     this.#hosts = hasValues ? plain.map(view => this.#withLazyVars(view)) : plain
@@ -54,7 +54,7 @@ export class HostScopes {
       host: toHostView(definition),
       machine,
       ...this.#playbookFactsOf(host),
-      hosts: listHostViews(hosts),
+      hosts: listSortedHostsForExpressions(hosts),
       roles,
     }
   }
@@ -72,7 +72,7 @@ export function buildHostScope(topology: Topology, host: HostName, facts: Facts)
 
 const hostViewCache = new WeakMap<Topology['hosts'], readonly HostView[]>()
 
-function listHostViews(hosts: Topology['hosts']): readonly HostView[] {
+function listSortedHostsForExpressions(hosts: Topology['hosts']): readonly HostView[] {
   return getOrCompute(hostViewCache, hosts, () =>
     Object.keys(hosts)
       .sort()

@@ -35,10 +35,10 @@ export async function loadToolsToRun({ steps }: Pick<Plan, 'steps'>): Promise<vo
 }
 
 async function loadInterpreters(needsCel: boolean, needsLiquid: boolean, needsRe2: boolean): Promise<void> {
-  const tools = (loaded ??= {})
-  if (needsCel) tools.cel ??= await import('@marcbachmann/cel-js')
-  if (needsLiquid) tools.liquid ??= await import('liquidjs')
-  if (needsRe2) tools.re2js ??= await import('re2js')
+  const interpreters = (loaded ??= {})
+  if (needsCel) interpreters.cel ??= await import('@marcbachmann/cel-js')
+  if (needsLiquid) interpreters.liquid ??= await import('liquidjs')
+  if (needsRe2) interpreters.re2js ??= await import('re2js')
 }
 
 function hasEditAction(spec: StepSpec): boolean {

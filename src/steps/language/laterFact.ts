@@ -4,7 +4,7 @@ import { getProperty, requireStringArg } from '../../catalog/os/text.ts'
 import { playbookFact } from './playbookFacts.ts'
 import { LATER_FACT } from './data.ts'
 
-/** Reads a user-defined fact that is available only after a certain step. It is read during the run, just before use. */
+/** Runs a command from the playbook's `facts:` that must wait for a certain step. It runs during apply, just before its value is used. */
 export const laterFact: Fact = {
   name: LATER_FACT,
   subject: (_, host) => `what a command under 'facts' says on ${host}`,

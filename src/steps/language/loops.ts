@@ -7,7 +7,7 @@ import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
 import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import type { Scope } from './scope.ts'
 import { buildSlugs } from '../placing/slug.ts'
-import { evaluateFileVars, type RawVars } from './variables.ts'
+import { evaluateIncludedFileVariables, type RawVars } from './variables.ts'
 import { type ValueReader, createValueReader } from './reader.ts'
 
 /** A playbook step for one combination of items of its enclosing loops. */
@@ -57,7 +57,7 @@ function expandSpecs(
     const entry: StepEntry = { spec, path: [...parentPath, 'steps', i], groups }
     const frames =
       spec.forEach === undefined
-        ? [restrictFrameToStepHosts(spec, frame)]
+        ? [restrictLoopScopesToStepHosts(spec, frame)]
         : buildItemFrames(entry, spec.forEach, frame, loopContext)
     return frames.flatMap((itemFrame): readonly StepInstance[] => {
       const { prefix, items, scopes } = itemFrame
@@ -98,7 +98,7 @@ function enterIncludedFile(entry: StepEntry, frame: LoopFrame, loopContext: Loop
         evaluateExpressionsDeep(value, read, ['with', key]),
       )
       const pathOf = (key: string): KeyPath => [...path, Object.hasOwn(uses.with, key) ? 'with' : 'vars', key]
-      const values = evaluateFileVars(uses.vars, passedVars, baseScope, pathOf)
+      const values = evaluateIncludedFileVariables(uses.vars, passedVars, baseScope, pathOf)
       scopes.set(host, { ...baseScope, ...values, open, later, pathOf })
     } catch (error) {
       if (error instanceof UndecidedError) loopContext.reportUndecided(path, host, error)
@@ -110,7 +110,7 @@ function enterIncludedFile(entry: StepEntry, frame: LoopFrame, loopContext: Loop
   return { labels: [], items: frame.items, prefix: `${frame.prefix}${slug}.`, scopes }
 }
 
-function restrictFrameToStepHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFrame {
+function restrictLoopScopesToStepHosts({ hosts }: StepSpec, frame: LoopFrame): LoopFrame {
   const scopes = new Map<HostName, Scope>()
   for (const host of hosts) {
     const scope = frame.scopes.get(host)
@@ -128,19 +128,19 @@ function buildItemFrames(
 ): readonly LoopFrame[] {
   const { spec, path } = entry
   const frames = new Map<string, Map<HostName, Scope>>()
-  for (const [host, scope] of restrictFrameToStepHosts(spec, frame).scopes) {
+  for (const [host, scope] of restrictLoopScopesToStepHosts(spec, frame).scopes) {
     const usedLabels = new Set<string>()
     const fail = (error: unknown, where?: KeyPath): void => {
       if (error instanceof UndecidedError) {
         loopContext.reportUndecided(path, host, error)
-        // The loop's list is not known yet, so a single placeholder step stands for all its items.
+        // The `forEach` list is unknown until the host has been queried, so create one temporary iteration in place of all its items.
         const itemsOf = typeof forEach === 'string' ? forEach : JSON.stringify(forEach)
         frames.set('', (frames.get('') ?? new Map<HostName, Scope>()).set(host, { ...scope, itemsOf }))
       } else if (error instanceof StepError) loopContext.reportError(where ?? [...path, ...error.path], error)
       else throw error
     }
     try {
-      if (!mayStepApplyBeforeLooping(entry, scope, loopContext)) continue
+      if (!mayConditionHoldForSomeLoopItem(entry, scope, loopContext)) continue
       for (const { item, itemKey } of evaluateLoopItems(forEach, scope, loopContext)) {
         const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
         const where = findSourcePathOfLoopItem(forEach, itemKey, path, pathOf)
@@ -172,7 +172,7 @@ function buildItemFrames(
 }
 
 /** A `when` that does not use `item` is evaluated before the loop, so hosts that skip the step need not define the list. */
-function mayStepApplyBeforeLooping(
+function mayConditionHoldForSomeLoopItem(
   { spec: { when } }: StepEntry,
   scope: Scope,
   { language }: LoopContext,
@@ -237,7 +237,7 @@ function findSourcePathOfLoopItem(
   return [...pathOfVariable(variable), ...memberPath.split('.').slice(1), itemKey]
 }
 
-/** Returns the label that tells a loop item's step from the others: the step's name if it uses `item`, else the item's name. */
+/** Returns the label of one loop iteration: the step's evaluated name if that name uses `item`, otherwise the item's own name. */
 function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
   const { item = null } = scope
   if (mentionsItem(spec.name))

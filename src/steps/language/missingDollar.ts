@@ -34,7 +34,7 @@ export function createNameResolver({ spec, groups }: StepEntry, topology: Topolo
   }
 }
 
-export function findBareReference(text: string, resolveName: NameResolver): BareReference | undefined {
+export function findMissingDollarSign(text: string, resolveName: NameResolver): BareReference | undefined {
   for (const piece of text.includes('{{') ? trySplitExpressions(text) : []) {
     if (typeof piece !== 'string') continue
     for (const [written, name = ''] of piece.matchAll(/\{\{ *([A-Za-z_]\w*(?:\.\w+)*) *\}\}/g)) {

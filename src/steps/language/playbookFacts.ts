@@ -77,7 +77,7 @@ export const secretPlaybookFact: Fact<{ readonly value: string }> = {
   parse: result => (result.code === 0 && !didNotFinish(result) ? { value: result.stdout.trim() } : undefined),
 }
 
-export function listFactTypes({ facts = {} }: Topology): { readonly [name: string]: string } {
+export function getFactCelTypes({ facts = {} }: Topology): { readonly [name: string]: string } {
   const types = { text: 'string', lines: 'list<string>', json: 'dyn' }
   return Object.fromEntries(
     Object.entries(facts).map(([name, { secret, format }]) => [name, secret ? 'Secret' : types[format]]),
@@ -88,14 +88,14 @@ export type FactQueries = ReadonlyMap<string, ReadonlyMap<HostName, FactRef | St
 
 const queryCache = new WeakMap<Topology, FactQueries>()
 
-/** Returns the query for each playbook fact and host, or the error that prevents the query. */
+/** For each entry of the playbook's `facts:` and each host, returns the query to run, or the error from building it. */
 export function listFactQueries(topology: Topology): FactQueries {
   return getOrCompute(queryCache, topology, () => {
     const { facts = {}, ...withoutFacts } = topology
     // The commands of playbook facts are built before any host is queried, so they cannot use other facts.
     const scopes = new HostScopes(withoutFacts, new Map())
     const { vars = {}, hostVars = {} } = topology
-    const language = createLanguageWithFacts(listFactTypes(topology), vars, ...Object.values(hostVars))
+    const language = createLanguageWithFacts(getFactCelTypes(topology), vars, ...Object.values(hostVars))
     return new Map(
       Object.entries(facts).map(([name, spec]) => {
         const queryByHost = new Map<HostName, FactRef | StepError>()
@@ -153,14 +153,14 @@ export function listPlanTimeFactQueries(topology: Topology, hosts: readonly Host
   )
 }
 
-/** Returns the value of `facts` in a host's expressions. A failed fact becomes an error only when a step uses it. */
-export function readFactValues(topology: Topology, host: HostName, facts: Facts): FactValues {
+/** Returns the results of the playbook's `facts:` commands on a host. A failed command is reported only if a step uses its result. */
+export function resolveHostFacts(topology: Topology, host: HostName, facts: Facts): FactValues {
   if (topology.facts === undefined) return {}
   const values: { [name: string]: Data } = {}
   const failed = new Map<string, Error>()
   for (const [name, queryByHost] of listFactQueries(topology)) {
     const query = queryByHost.get(host)
-    // Skip a fact that is to be read from an unknown host. Another validation rule reports that error.
+    // Skip a `facts:` entry that names an unknown host to run on. Validation reports that error elsewhere.
     if (query === undefined) continue
     const value =
       query instanceof StepError ? query : resolveFactValue(name, query, topology.facts[name]?.default, facts)
@@ -190,7 +190,7 @@ function resolveFactValue(
   return new StepError('RB0920', [], message, help, ['facts', name])
 }
 
-export function findFactErrors(topology: Topology): readonly StepError[] {
+export function validatePlaybookFactDefinitions(topology: Topology): readonly StepError[] {
   const commandErrors = [...listFactQueries(topology).values()].flatMap(
     queryByHost => [...queryByHost.values()].find(query => query instanceof StepError) ?? [],
   )

@@ -76,13 +76,13 @@ export interface ValueReader {
   condition(source: string, path: KeyPath): boolean
   /** Prepares a `when` condition for evaluation during the run. Returns undefined if it can be evaluated now. */
   deferConditionToRunTime(source: string, path: KeyPath): DeferredCondition | undefined
-  /** Stand-ins for the `machine` variables. Set only when a step is displayed without querying its host. */
+  /** Placeholder values for `machine` (the host's system details), used to display a step when its host has not been queried. */
   readonly unseen?: { readonly [name: string]: DeferredValue }
 }
 
 export function createValueReader(language: ExpressionLanguage, scope: Scope): ValueReader {
   const evaluate = (source: string, path: KeyPath): Data =>
-    withErrorPath(path, () => fromCel(language.evaluate(source, scope), source, path))
+    withDefaultErrorLocation(path, () => fromCel(language.evaluate(source, scope), source, path))
   const evaluateSingle = (input: Interpolated, path: KeyPath): Data => {
     const [only] = splitExpressions(input, path)
     return typeof only === 'object' ? evaluate(only.expression, path) : input
@@ -104,7 +104,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
   const text = (input: Interpolated, path: KeyPath): string => {
     const result = value(input, path)
     if (typeof result === 'string') return result
-    throw createDeferredValueError(path, result)
+    throw createErrorForRuntimeValueOrSecret(path, result)
   }
   const values = (input: readonly Interpolated[], path: KeyPath): readonly Value[] =>
     input.flatMap((word, i) => {
@@ -119,7 +119,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
           : [value(word, itemPath)]
       for (const item of items)
         if (typeof item !== 'string' && !isKnownOnlyAtRunTime(item))
-          throw createDeferredValueError(itemPath, item)
+          throw createErrorForRuntimeValueOrSecret(itemPath, item)
       return items
     })
   return {
@@ -130,7 +130,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
     list: (input, path) =>
       values(input, path).map((item): string => {
         if (typeof item === 'string') return item
-        throw createDeferredValueError(path, item)
+        throw createErrorForRuntimeValueOrSecret(path, item)
       }),
     number(input, path) {
       if (typeof input === 'number') return toInteger(input, input, path)
@@ -142,7 +142,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
       if (isSingleExpression(given, path)) return evaluateSingle(given, path)
       const result = value(given, path)
       if (typeof result === 'string') return result
-      if (isKnownOnlyAtRunTime(result)) throw createDeferredValueError(path, result)
+      if (isKnownOnlyAtRunTime(result)) throw createErrorForRuntimeValueOrSecret(path, result)
       throw new StepError(
         'RB0906',
         path,
@@ -151,7 +151,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
       )
     },
     condition(source, path) {
-      const result = withErrorPath(path, () => language.evaluate(source, scope))
+      const result = withDefaultErrorLocation(path, () => language.evaluate(source, scope))
       if (typeof result === 'boolean') return result
       throw new StepError(
         'RB0904',
@@ -160,7 +160,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
       )
     },
     deferConditionToRunTime: (source, path) =>
-      withErrorPath(path, () => language.deferConditionToRunTime(source, scope)),
+      withDefaultErrorLocation(path, () => language.deferConditionToRunTime(source, scope)),
   }
 }
 
@@ -185,7 +185,7 @@ function toInteger(result: Data, source: Interpolated | number, path: KeyPath): 
   throw new StepError('RB0905', path, `'${String(source)}' is not a whole number`, help)
 }
 
-function createDeferredValueError(path: KeyPath, value: Value): StepError {
+function createErrorForRuntimeValueOrSecret(path: KeyPath, value: Value): StepError {
   if (isKnownOnlyAtRunTime(value))
     return new StepError(
       'RB0921',
@@ -208,7 +208,7 @@ function isSingleExpression(text: Interpolated, path: KeyPath): boolean {
   return rest.length === 0 && typeof first === 'object'
 }
 
-export function withErrorPath<T>(path: KeyPath, compute: () => T): T {
+export function withDefaultErrorLocation<T>(path: KeyPath, compute: () => T): T {
   try {
     return compute()
   } catch (error) {

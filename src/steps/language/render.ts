@@ -72,7 +72,7 @@ class SecretPlaceholder {
 /** Thrown when a template prints a map, which would render as '[object Object]'. */
 class UnprintableError extends Error {}
 
-function formatTemplateOutput(value: unknown): string {
+function toPrintableTemplateValueOrThrow(value: unknown): string {
   if (value instanceof SecretPlaceholder) return SecretPlaceholder.mark(value)
   if (containsMap(value)) throw new UnprintableError('is a map, which cannot be printed as text')
   return value as string
@@ -115,7 +115,7 @@ function getLiquidEngine(): Liquid {
     memoryLimit: MAX_TEMPLATE_BYTES,
     parseLimit: MAX_TEMPLATE_BYTES,
     renderLimit: MAX_RENDER_MS,
-    outputEscape: formatTemplateOutput,
+    outputEscape: toPrintableTemplateValueOrThrow,
   })
   for (const name of NONDETERMINISTIC_FILTERS) {
     created.registerFilter(name, () => {
@@ -242,7 +242,7 @@ function hasSecret(value: Data): boolean {
   return value instanceof DeferredValue || Object.values(value).some(child => hasSecret(child as Data))
 }
 
-/** Drops the run-time facts that a template does not mention, so that they do not prevent rendering it during planning. */
+/** Drops the `facts:` values that are known only at run time and that the template never mentions, so it can be rendered now. */
 function dropUnusedRuntimeFacts(template: string, facts: DataMap): DataMap {
   const isNeeded = ([name, value]: readonly [string, Data]): boolean =>
     !(value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) || template.includes(name)

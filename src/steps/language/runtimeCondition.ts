@@ -14,7 +14,7 @@ function isRuntimeReference(value: unknown): value is RuntimeReference {
   return typeof pick === 'string' && fact?.fact === LATER_FACT
 }
 
-function serializeWithRuntimePlaceholders(args: Json): Value {
+function splitJsonAroundRuntimeReferences(args: Json): Value {
   const references: RuntimeReference[] = []
   const text = JSON.stringify(args, (_, value: unknown) =>
     isRuntimeReference(value) ? `\0${references.push(value) - 1}\0` : value,
@@ -35,7 +35,7 @@ export const conditionFact: Fact = {
   about:
     'Whether all conditions hold that ask what is known only after a step, args {all: [{when, seen}]}: each with the values that it reads.',
   scope: 'cluster',
-  probe: args => ({ argv: ['cat'], stdin: serializeWithRuntimePlaceholders(getProperty(args, 'all') ?? []) }),
+  probe: args => ({ argv: ['cat'], stdin: splitJsonAroundRuntimeReferences(getProperty(args, 'all') ?? []) }),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     const conditions = JSON.parse(stdout) as readonly DeferredCondition[]

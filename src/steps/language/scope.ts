@@ -23,9 +23,9 @@ export interface Scope {
   readonly itemsOf?: string
   /** Returns where in the playbook a variable is defined. Only set inside an included (`uses`) file. */
   readonly pathOf?: (name: string) => KeyPath
-  /** Conditions of the enclosing `uses` steps that cannot be evaluated until the host has been queried. */
+  /** The `when` conditions on the steps that include this file, if they cannot be evaluated until the host has been queried. */
   readonly open?: readonly string[]
-  /** Conditions of the enclosing `uses` steps that are evaluated at run time. */
+  /** The `when` conditions on the steps that include this file, if they can be evaluated only at run time. */
   readonly later?: readonly DeferredCondition[]
   /** The playbook path of the current `forEach` item. */
   readonly itemAt?: KeyPath
@@ -52,7 +52,7 @@ export const HOST_TYPES = {
   site: 'string',
 } as const
 
-/** The CEL types of the members of `machine`, which come from the `os.machine` fact. */
+/** The CEL types of the fields of `machine`, the variable through which expressions read a host's system details. */
 export const MACHINE_TYPES = {
   hostname: 'string',
   distribution: 'string',
@@ -74,7 +74,7 @@ export function readMachineFacts(host: HostName, facts: Facts): Scope['machine']
   return { ...machine, family }
 }
 
-/** The families of distributions, by the `ID` in /etc/os-release. */
+/** Maps each family of Linux distributions to a pattern for the `ID` field of the os-release file. */
 const FAMILIES = {
   debian: /^(debian|ubuntu|raspbian|linuxmint|pop|kali|devuan)$/,
   redhat: /^(rhel|centos|rocky|almalinux|ol|fedora|amzn)$/,

@@ -31,7 +31,7 @@ export function draftUnresolvedOps(
       unseen,
       plain(value, path) {
         const result = read.plain(value, path)
-        // Treat the placeholder like a secret, so that templates can print it but not compute with it.
+        // Wrap an unevaluated expression in the same way as a secret, so that templates can print it but not compute with it.
         return typeof result === 'string' && placeholders.isPlaceholder(result)
           ? new DeferredValue(result)
           : result
@@ -40,7 +40,7 @@ export function draftUnresolvedOps(
   }
   const hasMode = 'mode' in action
   return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
-    // Placeholders are treated like secrets, which gives a file mode 0600. Use 0644 unless the file has a real secret.
+    // A file with unevaluated expressions gets mode 0600, as if they were secrets. Display 0644 unless it contains a real secret.
     const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
     return isPublic ? { ...op, mode: '0644' } : op
   })
@@ -124,18 +124,18 @@ class Placeholders {
     )
   }
 
-  /** Converts placeholders back to references to host facts. In a printed plan, the operator fills in their values by hand. */
+  /** Replaces the temporary tokens by references to the host's values, which an operator fills in when running a plan by hand. */
   #toReferences(value: Value): Value {
     if (typeof value === 'object') {
       if ('secret' in value && this.isPlaceholder(value.secret)) return this.#toReferences(value.secret)
-      return 'join' in value ? joinValues(value.join.map(part => this.#toReferences(part))) : value
+      return 'join' in value ? concatValues(value.join.map(part => this.#toReferences(part))) : value
     }
     const parts = value.split(/unseen(\d+)x0/)
-    return joinValues(parts.map((part, i) => (i % 2 === 0 ? part : (this.#sources[Number(part)] ?? ''))))
+    return concatValues(parts.map((part, i) => (i % 2 === 0 ? part : (this.#sources[Number(part)] ?? ''))))
   }
 }
 
-function joinValues(parts: readonly Value[]): Value {
+function concatValues(parts: readonly Value[]): Value {
   const flattened = parts.flatMap(part => (typeof part === 'object' && 'join' in part ? part.join : [part]))
   const nonEmpty = flattened.filter(part => part !== '')
   const [first = ''] = nonEmpty

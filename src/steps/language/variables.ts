@@ -35,7 +35,7 @@ export function evaluateHostVars(
 }
 
 /** Evaluates the variables of an included file. Its defaults may refer to the values that the including step passes. */
-export function evaluateFileVars(
+export function evaluateIncludedFileVariables(
   defaults: RawVars,
   passedValues: DataMap,
   baseScope: Omit<Scope, 'vars'>,

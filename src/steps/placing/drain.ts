@@ -1,6 +1,6 @@
 import {
-  buildDeleteMarkerFilesOp,
-  buildWriteMarkerFilesOp,
+  buildOpToClearPendingHandler,
+  buildOpToMarkHandlersPending,
   markerAbsentCheck,
   type MarkerName,
   markerPresentCheck,
@@ -28,7 +28,7 @@ import type { ValueReader } from '../language/reader.ts'
 /** Timeout of the user's own commands that take a host out of a load balancer and put it back. */
 const USER_COMMAND_SECONDS = 120
 
-/** Returns the user-written commands of a step that drains a host. They are the only commands with this exact timeout. */
+/** Returns the user-written commands of a load balancer drain step. They are recognized by their timeout, which no other command has. */
 export function listUserDrainCommands({ run }: Step): readonly Command[] {
   return run.flatMap(op => ('exec' in op && op.timeoutSeconds === USER_COMMAND_SECONDS ? [op.exec] : []))
 }
@@ -138,7 +138,7 @@ function hasExactlyOneDrainMethod(drain: DrainSpec | boolean): boolean {
 
 export function validateDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
   const { drain, name } = spec
-  if (drain === undefined) return warnOfMissingDrain({ spec, path, groups }, topology)
+  if (drain === undefined) return warnIfGroupLacksDrain({ spec, path, groups }, topology)
   if (drain === false) return []
   const reject = (message: string, help: string) => [stepFinding('RB0903', [...path, 'drain'], message, help)]
   if (drain === true && !spec.hosts.some(host => isPoolMember(topology, host)))
@@ -159,7 +159,7 @@ export function validateDrain({ spec, path, groups }: StepEntry, topology: Topol
 }
 
 /** Reports a rolling group (`atOnce`) without `drain` whose hosts keep receiving traffic while they change. */
-function warnOfMissingDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
+function warnIfGroupLacksDrain({ spec, path, groups }: StepEntry, topology: Topology): readonly Finding[] {
   const { name, atOnce: batchSize, hosts, steps = [] } = spec
   if (batchSize === undefined || groups.some(({ drain }) => drain !== undefined)) return []
   const changesNothing = steps.every(
@@ -191,12 +191,12 @@ function buildDrainStep(target: DrainTarget, changingSteps: readonly Step[]): St
     ...buildCommonFields(target, 'out', `Take ${host} out of ${describeBalancer(target)}`),
     goal: isOut,
     run: [
-      buildWriteMarkerFilesOp('out', [undrainMarker]),
+      buildOpToMarkHandlersPending('out', [undrainMarker]),
       ...out,
-      ...(mark === undefined ? [] : [buildWriteMarkerFilesOp('out', [mark])]),
+      ...(mark === undefined ? [] : [buildOpToMarkHandlersPending('out', [mark])]),
     ],
     leaves: [markerPresentCheck(host, undrainMarker)],
-    // Drain the host only if some step in the group has an unmet goal. If a step has no goal, always drain.
+    // Drain the host only if a step in the group has something to change. If a step cannot be checked in advance, always drain.
     ...(changingSteps.every(({ goal }) => goal.length > 0) && {
       onlyFor: changingSteps.flatMap(({ goal }) => goal),
     }),
@@ -212,8 +212,8 @@ function buildUndrainStep(target: DrainTarget): Step {
     goal: [markerAbsentCheck(host, undrainMarker)],
     run: [
       ...back,
-      ...(mark === undefined ? [] : [buildDeleteMarkerFilesOp(host, mark)]),
-      buildDeleteMarkerFilesOp(host, undrainMarker),
+      ...(mark === undefined ? [] : [buildOpToClearPendingHandler(host, mark)]),
+      buildOpToClearPendingHandler(host, undrainMarker),
     ],
     withinSeconds: 10,
   }

@@ -3,7 +3,7 @@ import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { CommandModel } from '../../twin/simulation.ts'
 import { exit } from '../../catalog/os/model.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from '../kinds/simulatedState.ts'
-import { scriptCommand, scriptProbe, parseScriptCall } from '../kinds/scripts.ts'
+import { scriptCommand, createScriptProbe, parseScriptCall } from '../kinds/scripts.ts'
 
 /** Identifies a server in a backend of an external HAProxy, by its name or its address. */
 export interface BackendMember {
@@ -56,7 +56,7 @@ export const balancerFact: Fact<{ readonly out: boolean; readonly up: boolean }>
   about:
     'Whether HAProxy sends requests to args {server, address} in args {backend}: null if it has no such server, or {out, up}. out: drained or in maintenance.',
   scope: 'cluster',
-  probe: scriptProbe(STATE_SCRIPT, STATE_SCRIPT_NAME, ['backend', 'server', 'address']),
+  probe: createScriptProbe(STATE_SCRIPT, STATE_SCRIPT_NAME, ['backend', 'server', 'address']),
   parse({ code, stdout }) {
     const lines = stdout.split('\n').filter(line => line !== '')
     if (code !== 0 || lines.at(-1) !== 'end') return undefined

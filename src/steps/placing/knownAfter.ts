@@ -5,13 +5,13 @@ import type { FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ProductSteps } from '../../catalog/product.ts'
 import { listFactQueries } from '../language/playbookFacts.ts'
-import { listStepEntries, listGroupEntries, matchesNameVisibleFrom } from '../entries.ts'
+import { listStepEntries, listGroupEntries, isNamedWithinScopeOf } from '../entries.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { StepError } from '../errors.ts'
 import { stepFinding } from '../pages.ts'
 import { findReachable, type Placement } from './place.ts'
 
-/** A playbook fact with `after`, which has a value only once certain steps have run. */
+/** An entry of the playbook's `facts:` with the key `after`. Its command can run only once the named steps have finished. */
 interface RuntimeFact {
   readonly name: string
   readonly after: string
@@ -19,7 +19,7 @@ interface RuntimeFact {
   readonly steps: readonly StepId[]
 }
 
-/** Records the steps that must finish before a fact with `after` can be read, and reports steps that use it too early. */
+/** Links each step that uses a `facts:` value to the steps named by that value's `after` key, and reports uses that come too early. */
 export function linkRuntimeFacts(
   allSteps: readonly Step[],
   expanded: readonly ExpandedEntry[],
@@ -58,11 +58,11 @@ export function linkRuntimeFacts(
   })
   return {
     steps,
-    findings: [...reportFactsThatWaitForUnknownStep(topology, products, stepKinds()), ...tooEarly],
+    findings: [...reportUnknownAfterTargetsOfFacts(topology, products, stepKinds()), ...tooEarly],
   }
 }
 
-function reportFactsThatWaitForUnknownStep(
+function reportUnknownAfterTargetsOfFacts(
   { facts = {}, steps = [] }: Topology,
   products: readonly ProductSteps[],
   stepKinds: ReadonlySet<string>,
@@ -94,7 +94,7 @@ function indexRuntimeFactsByKey(
   return factsByKey
 }
 
-/** Returns the steps to wait for before a fact is read on a host: those on that host, or all of them if it has none. */
+/** Returns the ids of the given steps that run on the host. If none runs there, returns the ids of all of them. */
 function selectProducerIds(host: HostName, producers: readonly Step[]): readonly StepId[] {
   const onHost = producers.filter(step => step.host === host)
   return (onHost.length > 0 ? onHost : producers).map(({ id }) => id)
@@ -107,7 +107,7 @@ function findStepsByNameProductOrKind(
   products: readonly ProductSteps[],
 ): readonly Step[] {
   const matching = expanded
-    .filter(entry => matchesNameVisibleFrom(entry, name, { groups: [] }))
+    .filter(entry => isNamedWithinScopeOf(entry, name, { groups: [] }))
     .flatMap(({ steps }) => steps)
   if (matching.length > 0) return matching
   return (

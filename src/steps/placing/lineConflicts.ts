@@ -80,19 +80,19 @@ function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly n
     applyAllAndListChanged()
     return applyAllAndListChanged()
   } catch {
-    // The edits threw because one removed a block's end marker. That step fails later with its own error, so report nothing.
+    // An edit throws if another edit removed its block's end marker. That step fails with its own error at run time, so report nothing.
     return []
   }
 }
 
-function removesLineThatOtherEditWants({ args: edit }: Check, { args: wanted }: Check): boolean {
+function removesLineThatOtherEditWants({ args: edit }: Check, { args: otherEdit }: Check): boolean {
   const isPlainLine = (args: Check['args']): boolean =>
     ['with', 'begin', 'occurrence'].every(name => getProperty(args, name) === undefined)
-  if (!isPlainLine(edit) || !isPlainLine(wanted)) return false
-  const text = requireStringArg(wanted, 'text')
+  if (!isPlainLine(edit) || !isPlainLine(otherEdit)) return false
+  const text = requireStringArg(otherEdit, 'text')
   const differs = (name: string): boolean =>
-    formatJsonValue(getProperty(edit, name)) !== formatJsonValue(getProperty(wanted, name))
-  if (getProperty(wanted, 'state') === 'absent' || text.includes('\n')) return false
+    formatJsonValue(getProperty(edit, name)) !== formatJsonValue(getProperty(otherEdit, name))
+  if (getProperty(otherEdit, 'state') === 'absent' || text.includes('\n')) return false
   if (getProperty(edit, 'section') !== undefined && differs('section')) return false
   const pattern = getProperty(edit, 'match')
   const matchesWantedLine = typeof pattern === 'string' && compileLinePattern(pattern, [])(text)

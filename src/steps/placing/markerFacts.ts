@@ -10,7 +10,7 @@ import {
 import type { Json } from '../../plan/step.ts'
 import type { Simulation, CommandModel, PendingCommand } from '../../twin/simulation.ts'
 import { exit } from '../../catalog/os/model.ts'
-import { scriptProbe, parseScriptCall } from '../kinds/scripts.ts'
+import { createScriptProbe, parseScriptCall } from '../kinds/scripts.ts'
 
 const LIST_SCRIPT = `${SET_MARKER_FOLDER}
 case $1 in *+boot) runbook_owed=${REBOOT_MARKER_FOLDER} ;; esac
@@ -23,7 +23,7 @@ echo end`
 const LIST_SCRIPT_NAME = 'runbook-owed-list'
 
 /** Parses `NAME RUN` lines. The last line must be `end`, which proves that the output is complete. */
-function parseMarkerList({ code, stdout }: Exit): { readonly [name: string]: string } | null | undefined {
+function parseRunIdsByName({ code, stdout }: Exit): { readonly [name: string]: string } | null | undefined {
   const lines = stdout.split('\n')
   if (code !== 0 || lines.at(-2) !== 'end') return undefined
   const markers = lines.slice(0, -2).map(line => line.split(' '))
@@ -39,8 +39,8 @@ export const pendingMarkersFact: Fact<{ readonly [cause: string]: string }> = {
     'Whether the step args {step} is owed on this host (PLAYBOOK/STEP@HOST): null, or the run that left the note by the name of the step that changed something.',
   scope: 'host',
   quick: true,
-  probe: scriptProbe(LIST_SCRIPT, LIST_SCRIPT_NAME, ['step']),
-  parse: parseMarkerList,
+  probe: createScriptProbe(LIST_SCRIPT, LIST_SCRIPT_NAME, ['step']),
+  parse: parseRunIdsByName,
   shellCheck: (_, is: Json) =>
     is === null ? { holds: '0|end|*', known: ['0|*end|*', ''], quick: true } : undefined,
 }
@@ -65,11 +65,11 @@ export const allMarkersFact: Fact<PendingMarkers> = {
     'All that is owed on this host to steps of the playbook args {playbook}: null, or the run that left the note by STEP@HOST.',
   scope: 'host',
   quick: true,
-  probe: scriptProbe(LIST_ALL_SCRIPT, LIST_ALL_SCRIPT_NAME, ['playbook']),
-  parse: parseMarkerList,
+  probe: createScriptProbe(LIST_ALL_SCRIPT, LIST_ALL_SCRIPT_NAME, ['playbook']),
+  parse: parseRunIdsByName,
 }
 
-/** Finds leftover `onChange` marker files when the playbook has no such steps any more. Does not affect the plan's digest. */
+/** Lists the `onChange` actions still pending on a host after all `onChange` steps were deleted. Does not affect the plan's digest. */
 export const leftoverMarkersFact: Fact<PendingMarkers> = {
   ...allMarkersFact,
   name: 'step.oldNotes',
@@ -80,7 +80,7 @@ function markerFolder(step: string): string {
   return `${step.endsWith('+boot') ? REBOOT_MARKER_FOLDER : '/var/lib/runbook/owed'}/${step}`
 }
 
-export function writeSimulatedMarker(
+export function markSimulatedHandlerPending(
   simulation: Simulation,
   host: string,
   marker: string,
@@ -91,7 +91,7 @@ export function writeSimulatedMarker(
   files[`${markerFolder(marker)}/${triggeringStep}`] ??= { content: `${runId}\n`, mode: '0600' }
 }
 
-export function deleteSimulatedMarkers(simulation: Simulation, host: string, marker: string): void {
+export function clearSimulatedPendingHandler(simulation: Simulation, host: string, marker: string): void {
   const files = simulation.hosts[host]?.files ?? {}
   for (const path of Object.keys(files))
     if (path.startsWith(`${markerFolder(marker)}/`)) Reflect.deleteProperty(files, path)
@@ -127,14 +127,14 @@ export const simulateMarkerCommands: CommandModel = (line, host, simulation, wit
       return exit(0, `${notes.join('')}end\n`)
     }
     case WRITE_MARKERS_SCRIPT_NAME:
-      for (const step of rest) writeSimulatedMarker(simulation, host, step, second, first)
+      for (const step of rest) markSimulatedHandlerPending(simulation, host, step, second, first)
       return exit(0)
     case CLEAR_MARKERS_SCRIPT_NAME:
-      deleteSimulatedMarkers(simulation, host, first)
+      clearSimulatedPendingHandler(simulation, host, first)
       return exit(0)
     case RUN_AND_CLEAR_SCRIPT_NAME:
       return whenSimulatedCommandSucceeds(within?.({ ...line, argv: [second, ...rest] }), simulation, now => {
-        deleteSimulatedMarkers(now, host, first)
+        clearSimulatedPendingHandler(now, host, first)
       })
     default:
       return undefined

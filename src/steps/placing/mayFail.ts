@@ -4,7 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { ExpandedEntry } from '../expand.ts'
 
 /** Sets on each step how many hosts may fail, from the playbook-wide limit or else from the innermost group with `mayFail`. */
-export function applyFailureLimits(
+export function attachFailedHostLimitsToSteps(
   expanded: readonly ExpandedEntry[],
   { mayFail }: Topology,
 ): readonly ExpandedEntry[] {

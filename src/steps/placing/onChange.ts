@@ -1,9 +1,9 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { buildWriteMarkerFilesOp, type MarkerName, markerPresentCheck } from '../../plan/markers.ts'
+import { buildOpToMarkHandlersPending, type MarkerName, markerPresentCheck } from '../../plan/markers.ts'
 import type { Change, Check, HostName, Op, Step } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
-import { type StepEntry, matchesNameVisibleFrom, listActions } from '../entries.ts'
+import { type StepEntry, isNamedWithinScopeOf, listActions } from '../entries.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { ExpandedEntry } from '../expand.ts'
 import { stepFinding } from '../pages.ts'
@@ -12,7 +12,7 @@ import { VALIDATE_SCRIPT_NAME } from '../kinds/validatedWrite.ts'
 /** Where to find the marker files that record an `onChange` handler as pending on one host. */
 export interface ChangeTrigger {
   readonly markerName: MarkerName
-  /** The hosts that hold the files marking the `onChange` step as pending: its own host, or else those of its triggering steps. */
+  /** The hosts that record this `onChange` step as pending: the step's own host, or else the hosts of the steps that trigger it. */
   readonly markerHosts: readonly HostName[]
   /** False for a reboot without `onChange`, which runs only when the operating system asks for it. */
   readonly hasOnChange: boolean
@@ -20,7 +20,7 @@ export interface ChangeTrigger {
 
 const PASSIVE_KINDS: readonly string[] = ['waitFor', 'pause']
 
-export function buildChangeTrigger(
+export function locatePendingMarkersOfHandler(
   entry: StepEntry,
   { host, slug }: { readonly host: HostName; readonly slug: string },
   entries: readonly StepEntry[],
@@ -28,11 +28,11 @@ export function buildChangeTrigger(
 ): ChangeTrigger | undefined {
   const hasOnChange = entry.spec.onChange !== undefined
   if (!hasOnChange && !isReboot(entry)) return undefined
-  const markerHosts = findTriggeringSteps(entry, entries).flatMap(triggeringEntry =>
+  const markerHosts = findEarlierStepsNamedInOnChange(entry, entries).flatMap(triggeringEntry =>
     listHostsThatTriggerHandler(triggeringEntry, entry, host),
   )
   return {
-    markerName: buildMarkerName(entry, slug, host, playbookName),
+    markerName: buildPendingHandlerMarkerName(entry, slug, host, playbookName),
     markerHosts: [...new Set(markerHosts)].sort(),
     hasOnChange,
   }
@@ -42,7 +42,7 @@ function isReboot({ spec }: StepEntry): boolean {
   return listActions(spec).some(({ kind }) => kind === 'reboot')
 }
 
-export function buildMarkerName(
+export function buildPendingHandlerMarkerName(
   entry: StepEntry,
   slug: string,
   host: HostName,
@@ -51,21 +51,20 @@ export function buildMarkerName(
   return `${playbook}/${slug}@${host}${isReboot(entry) ? '+boot' : ''}`
 }
 
-/** Returns the earlier steps that `onChange` names, directly or through a group. */
-function findTriggeringSteps<Entry extends StepEntry>(
+function findEarlierStepsNamedInOnChange<Entry extends StepEntry>(
   handler: StepEntry,
   entries: readonly Entry[],
 ): readonly Entry[] {
   const { spec, path } = handler
   const { onChange = [] } = spec
   if (onChange.length === 0) return []
-  // Find the steps written before the handler. Compare playbook paths, because a loop repeats one step in several entries.
+  // Find the steps above the `onChange` step in the playbook. Compare YAML positions, because a loop turns one step into several.
   const paths = new Set(entries.map(other => other.path.join()))
   const earlierPaths = [...paths].slice(0, [...paths].indexOf(path.join()))
   return entries.filter(
     other =>
       earlierPaths.includes(other.path.join()) &&
-      onChange.some(name => matchesNameVisibleFrom(other, name, handler)),
+      onChange.some(name => isNamedWithinScopeOf(other, name, handler)),
   )
 }
 
@@ -95,28 +94,28 @@ export function addTriggerMarkers(
 ): readonly ExpandedEntry[] {
   const markersByCause = new Map<ExpandedEntry, Map<HostName, MarkerName[]>>()
   for (const handler of expanded)
-    for (const triggeringEntry of findTriggeringSteps(handler, expanded)) {
+    for (const triggeringEntry of findEarlierStepsNamedInOnChange(handler, expanded)) {
       if (!isInSameIteration(handler, triggeringEntry)) continue
       const markersByHost = getOrCompute(markersByCause, triggeringEntry, () => new Map())
       for (const { host } of handler.steps)
         for (const markerHost of listHostsThatTriggerHandler(triggeringEntry, handler, host))
           getOrCompute(markersByHost, markerHost, () => []).push(
-            buildMarkerName(handler, handler.slug, host, playbook),
+            buildPendingHandlerMarkerName(handler, handler.slug, host, playbook),
           )
     }
   return expanded.map(entry => {
     const markersByHost = markersByCause.get(entry)
     if (markersByHost === undefined) return entry
     const steps = entry.steps.map(step =>
-      markHandlersPendingBeforeStep(step, entry.slug, markersByHost.get(step.host) ?? []),
+      addOpThatMarksHandlersPending(step, entry.slug, markersByHost.get(step.host) ?? []),
     )
     return { ...entry, steps }
   })
 }
 
-function markHandlersPendingBeforeStep(step: Step, slug: string, markerNames: readonly MarkerName[]): Step {
+function addOpThatMarksHandlersPending(step: Step, slug: string, markerNames: readonly MarkerName[]): Step {
   if (markerNames.length === 0) return step
-  const writeMarkersOp = buildWriteMarkerFilesOp(slug, markerNames)
+  const writeMarkersOp = buildOpToMarkHandlersPending(slug, markerNames)
   const pendingChecks: readonly Check[] = markerNames.map(name => markerPresentCheck(step.host, name))
   const { undo } = step
   return {
@@ -129,7 +128,7 @@ function markHandlersPendingBeforeStep(step: Step, slug: string, markerNames: re
   }
 }
 
-/** The marker is written as late as possible, so that a failed validation of a file does not trigger the handler. */
+/** Inserts the operation that marks `onChange` steps as pending just before the first change, so a failed validation triggers nothing. */
 function insertBeforeFirstChange(markerOp: Op, run: readonly Op[]): readonly Op[] {
   const index = run.findIndex(op => !isHarmlessOp(op))
   return index < 0 ? run : [...run.slice(0, index), markerOp, ...run.slice(index)]
@@ -168,10 +167,10 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
   for (const [i, name] of spec.onChange.entries()) {
     const report = (message: string, help: string) =>
       findings.push(stepFinding('RB0917', [...path, 'onChange', i], message, help))
-    const causes = earlier.filter(other => matchesNameVisibleFrom(other, name, entry))
+    const causes = earlier.filter(other => isNamedWithinScopeOf(other, name, entry))
     const [triggeringEntry] = causes
     if (triggeringEntry === undefined) {
-      const isLater = entries.some(other => matchesNameVisibleFrom(other, name, entry))
+      const isLater = entries.some(other => isNamedWithinScopeOf(other, name, entry))
       const earlierNames = earlier.flatMap(other => [other.spec, ...other.groups]).map(step => step.name)
       const help = isLater
         ? 'what follows a change stands after it in the list'

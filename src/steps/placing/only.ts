@@ -8,7 +8,7 @@ export function isSelectedByName({ spec, groups }: StepEntry, { steps }: Selecte
   return steps === undefined || [...groups, spec].some(({ name }) => steps.includes(name))
 }
 
-export function partitionBySelection(
+export function splitIntoSelectedAndOtherSteps(
   expanded: readonly ExpandedEntry[],
   selection: SelectedScope | undefined,
 ): { readonly chosen: readonly ExpandedEntry[]; readonly others: readonly ExpandedEntry[] } {
@@ -24,7 +24,7 @@ export function partitionBySelection(
 }
 
 /** True if a problem at this playbook path and host concerns a step that `--only` selects. */
-export function affectsSelection(
+export function isLocationInSelectedSteps(
   path: StepEntry['path'],
   host: HostName,
   entries: readonly StepEntry[],

@@ -1,6 +1,6 @@
 import { lookUpAnswer, factQuery, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { Finding } from '../../plan/finding.ts'
-import { buildDeleteMarkerFilesOp, markerAbsentCheck } from '../../plan/markers.ts'
+import { buildOpToClearPendingHandler, markerAbsentCheck } from '../../plan/markers.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries } from '../entries.ts'
@@ -60,7 +60,7 @@ export function buildMarkerCleanupSteps(topology: Topology, facts: Facts): reado
       requires: [],
       during: [],
       goal: [markerAbsentCheck(host, markerName)],
-      run: [buildDeleteMarkerFilesOp(host, markerName)],
+      run: [buildOpToClearPendingHandler(host, markerName)],
       withinSeconds: 5,
       takes: { p50Seconds: 1, p90Seconds: 1 },
       risk: 'none',

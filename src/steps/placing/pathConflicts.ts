@@ -33,7 +33,7 @@ const PATH_FACTS: ReadonlySet<string> = new Set([
  */
 export function findPathConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const goals = expanded.flatMap(listPathGoals)
-  const attributeConflicts = findAttributeConflicts([...goals, ...listGoalsInheritedFromParentFolders(goals)])
+  const attributeConflicts = findAttributeConflicts([...goals, ...listInheritedPermissions(goals)])
   return [...attributeConflicts, ...findRemovalConflicts(goals)].map(finding => ({
     ...finding,
     severity: 'warning',
@@ -62,8 +62,8 @@ function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
   )
 }
 
-/** Applies recursive permissions to the files and folders that other steps put below their path. */
-function listGoalsInheritedFromParentFolders(goals: readonly PathGoal[]): readonly PathGoal[] {
+/** Returns the permissions that paths get from another step that sets permissions recursively on a parent folder. */
+function listInheritedPermissions(goals: readonly PathGoal[]): readonly PathGoal[] {
   const recursiveGoals = goals.filter(goal => goal.tree !== undefined)
   const recursiveGoalsByHost = groupByKey(recursiveGoals, goal => goal.host)
   return goals.flatMap(({ host, path, is: expected }) =>

@@ -31,7 +31,7 @@ export function insertPlaybookSteps(
   const graph = new StepGraph(productSteps)
   const windowOf = (key: 'after' | 'before', anchorName: string): InsertionWindow | 'unknown' | 'none' => {
     const index = products.findIndex(({ name }) => name === anchorName)
-    if (index >= 0) return findInsertionWindowAtProduct(key, index, products)
+    if (index >= 0) return findNeighbourStepsForInsertion(key, index, products)
     const ofKind = productSteps.filter(step => step.kind === anchorName)
     if (ofKind.length > 0) return { [key]: idsOf(ofKind) }
     return kinds().has(anchorName) ? 'none' : 'unknown'
@@ -78,7 +78,7 @@ export function insertPlaybookSteps(
   return { steps: graph.steps(), findings }
 }
 
-/** Above this number of dependency edges between two stages, a barrier step is inserted. Smaller plans read better without one. */
+/** If linking two sets of steps directly needs more dependencies than this, one intermediate step is inserted between them instead. */
 const MAX_DIRECT_DEPENDENCIES = 1000
 
 interface InsertionWindow {
@@ -86,8 +86,8 @@ interface InsertionWindow {
   readonly before?: readonly StepId[]
 }
 
-/** Finds where to insert a step before or after a product such as UCP, or next to its neighbour if it has no steps. */
-function findInsertionWindowAtProduct(
+/** Finds the dependencies that place a step before or after the setup of, say, UCP. If that setup has no steps, the nearest one is used. */
+function findNeighbourStepsForInsertion(
   side: 'after' | 'before',
   productIndex: number,
   products: readonly ProductSteps[],
@@ -153,14 +153,14 @@ function insertGroup(
 
 /** Merges the iterations of a `forEach` step into one entry, so that hosts need not wait for each other after every item. */
 function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
-  const stages: ExpandedEntry[] = []
+  const mergedEntries: ExpandedEntry[] = []
   for (const entry of expanded) {
-    const last = stages.at(-1)
+    const last = mergedEntries.at(-1)
     const continuesLoop = last?.path.join() === entry.path.join() && entry.spec.forEach !== undefined
-    if (continuesLoop) stages.splice(-1, 1, { ...last, steps: [...last.steps, ...entry.steps] })
-    else stages.push(entry)
+    if (continuesLoop) mergedEntries.splice(-1, 1, { ...last, steps: [...last.steps, ...entry.steps] })
+    else mergedEntries.push(entry)
   }
-  return stages
+  return mergedEntries
 }
 
 function isSameHostList(hosts: readonly HostName[], others: readonly HostName[]): boolean {
@@ -211,7 +211,7 @@ class StepGraph {
   dependenciesOfFirst(ids: readonly StepId[]): readonly StepId[] {
     return [...new Set(this.firstOf(ids).flatMap(id => this.#steps.get(id)?.needs ?? []))]
   }
-  /** Returns the earliest steps that depend on the given steps, except those that a given step depends on in turn. */
+  /** Returns the steps that directly follow the given steps. A step that lies between two of the given steps does not count. */
   firstDependentsOf(ids: readonly StepId[]): readonly StepId[] {
     const set = new Set(ids)
     const before = this.#transitiveDependencies(ids)

@@ -64,7 +64,7 @@ function readSetting({ fact, args, is }: Check): Setting | undefined {
   return SETTINGS[fact]?.(name => formatJsonValue(getProperty(args, name) ?? ''), is)
 }
 
-/** Describes both sides of the first contradiction. Lists, such as a user's groups, add up and never contradict each other. */
+/** Describes the first value on which two steps disagree. Lists, such as a user's groups, are additive and never conflict. */
 function describeFirstConflictingValues(
   first: Json,
   second: Json,

@@ -12,10 +12,10 @@ export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, str
   const names = [...new Set(allNames)]
   const namesBySlug = groupByKey(names, toAsciiSlug)
   const collides = (name: string): boolean => (namesBySlug.get(toAsciiSlug(name))?.length ?? 0) > 1
-  return new Map(names.map(name => [name, buildSlug(name, collides(name))]))
+  return new Map(names.map(name => [name, buildAsciiSlugWithHashIfAmbiguous(name, collides(name))]))
 }
 
-function buildSlug(name: string, collidesWithOtherName: boolean): string {
+function buildAsciiSlugWithHashIfAmbiguous(name: string, collidesWithOtherName: boolean): string {
   const [ascii, unicode] = [toAsciiSlug(name), toUnicodeSlug(name)]
   // Add a hash only where needed, so that existing step ids stay the same.
   if (ascii === unicode || (ascii !== '' && !collidesWithOtherName) || !/[\p{L}\p{N}]/u.test(unicode))

@@ -3,9 +3,9 @@ import type { ChangeHandler } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listPendingHandlerQueries } from './orphanedMarkers.ts'
 import { expandSteps } from '../expand.ts'
-import { buildMarkerName } from './onChange.ts'
+import { buildPendingHandlerMarkerName } from './onChange.ts'
 
-/** Lists the `onChange` handlers that `--only` excludes, each with the run that triggered it if it is already pending. */
+/** Lists the `onChange` steps that `--only` excludes. A step that is already pending has the id of the run that triggered it. */
 export function listUnselectedHandlers(topology: Topology, facts: Facts): readonly ChangeHandler[] {
   const runIdByMarker = new Map(
     listPendingHandlerQueries(topology).flatMap(query => Object.entries(lookUpAnswer(query, facts) ?? {})),
@@ -14,7 +14,7 @@ export function listUnselectedHandlers(topology: Topology, facts: Facts): readon
     entry.spec.onChange === undefined
       ? []
       : entry.steps.map(({ host }) => {
-          const markerName = buildMarkerName(entry, entry.slug, host, topology.name)
+          const markerName = buildPendingHandlerMarkerName(entry, entry.slug, host, topology.name)
           const triggeringRun = runIdByMarker.get(markerName.slice(topology.name.length + 1))
           return {
             owed: markerName,
