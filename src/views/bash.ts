@@ -14,7 +14,7 @@ import { getStepPosition } from './stepLookup.ts'
 export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): string {
   const report = escapeReportForDisplay(rawReport)
   const pending = overview.listPendingSteps(report)
-  // Use the raw hosts, not those escaped for display, because the exported script connects to them.
+  // The exported script connects to these hosts, so take them from the original report, which is not escaped for display.
   const { hosts } = rawReport.plan
   const script = new ScriptScope(pending, hosts, facts)
   return [
@@ -97,20 +97,20 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
   const { goal, requires } = getManualChecks(step)
   const body = [
     `title ${quote(`${number}. ${step.title}`)}`,
-    ...(step.given === undefined ? [] : [`${renderBashConditionPrompt(step.given, script)} || return 0`]),
+    ...(step.given === undefined ? [] : [`${renderConditionQuestionInBash(step.given, script)} || return 0`]),
     ...(goal.length === 0
       ? []
       : [
-          `if ${goal.map(check => renderBashCheckPrompt(check, script, 'held', 0)).join(' && ')}; then return 0; fi`,
+          `if ${goal.map(check => renderCheckQuestionInBash(check, script, 'held', 0)).join(' && ')}; then return 0; fi`,
         ]),
     ...requires.map(check =>
-      orStop(renderBashCheckPrompt(check, script, 'needs', 30), `${step.id} may not begin`),
+      orStop(renderCheckQuestionInBash(check, script, 'needs', 30), `${step.id} may not begin`),
     ),
     ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
     ...step.run.flatMap(op => renderOperation(op, step, script)),
     ...goal.map(check =>
       orStop(
-        renderBashCheckPrompt(check, script, 'until', step.withinSeconds),
+        renderCheckQuestionInBash(check, script, 'until', step.withinSeconds),
         `${step.id} did not reach its goal`,
       ),
     ),
@@ -132,7 +132,7 @@ function renderOperation(op: Op, step: Step, script: ScriptScope): readonly stri
   if ('await' in op)
     return op.await.map(check =>
       orStop(
-        renderBashCheckPrompt(check, script, 'until', op.withinSeconds),
+        renderCheckQuestionInBash(check, script, 'until', op.withinSeconds),
         `${step.id}: it did not come true in time`,
       ),
     )
@@ -143,25 +143,24 @@ function renderOperation(op: Op, step: Step, script: ScriptScope): readonly stri
   if ('write' in op)
     return [
       ...renderRuntimeLookups([op.content], script),
-      `input=${renderBashValue(op.content, script)}`,
+      `input=${renderValueAsBashWord(op.content, script)}`,
       `put ${on} ${quoteForBash(op.write)} ${op.mode} || stop ${quote(`${step.id}: ${escapeToOneLine(op.write)} could not be written`)}`,
     ]
   return [
     ...renderRuntimeLookups(listCommandValues(op.exec), script),
-    ...renderCommandVariables(op.exec, script),
+    ...renderCommandAsBashVariables(op.exec, script),
     `on ${on} ${op.timeoutSeconds} ${quoteForBash(op.failsOn ?? '')} || stop ${quote(`${step.id}: a command failed on ${op.on ?? step.host}`)}`,
   ]
 }
 
-/** Renders a command as three bash variables, which the exported script's helper functions read to run the command. */
-function renderCommandVariables(command: Command, script: ScriptScope): readonly string[] {
+function renderCommandAsBashVariables(command: Command, script: ScriptScope): readonly string[] {
   const env = Object.entries(command.env ?? {}).map(
-    ([name, value]) => `${quote(name)} ${renderBashValue(value, script)}`,
+    ([name, value]) => `${quote(name)} ${renderValueAsBashWord(value, script)}`,
   )
   return [
-    `words=(${command.argv.map(value => renderBashValue(value, script)).join(' ')})`,
+    `words=(${command.argv.map(value => renderValueAsBashWord(value, script)).join(' ')})`,
     `vars=(${env.join(' ')})`,
-    `input=${command.stdin === undefined ? "''" : renderBashValue(command.stdin, script)}`,
+    `input=${command.stdin === undefined ? "''" : renderValueAsBashWord(command.stdin, script)}`,
   ]
 }
 
@@ -180,45 +179,50 @@ function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): re
     if (definition === undefined) return [`stop ${quote(`no question is called ${fact.fact}`)}`]
     const filter = definition.picks?.[pick] ?? ''
     return [
-      ...renderCommandVariables(definition.probe(fact.args), script),
+      ...renderCommandAsBashVariables(definition.probe(fact.args), script),
       `late ${name} ${quote(fact.host)} ${quote(`${fact.fact} ${pick}`)} ${definition.secret === true ? 'secret' : 'open'} ${quote(filter)}`,
     ]
   })
 }
 
-function renderBashCheckPrompt(check: Check, script: ScriptScope, mode: string, waitSeconds: number): string {
+function renderCheckQuestionInBash(
+  check: Check,
+  script: ScriptScope,
+  phase: string,
+  waitSeconds: number,
+): string {
   const probeCommand = script.facts.get(check.fact)?.probe(check.args)
   if (probeCommand === undefined) return `stop ${quote(`unknown fact ${check.fact}`)}`
-  const assignments = [
+  const bashAssignments = [
     ...renderRuntimeLookups(listCommandValues(probeCommand), script),
-    ...renderCommandVariables(probeCommand, script),
+    ...renderCommandAsBashVariables(probeCommand, script),
   ].join('; ')
-  return `{ ${assignments}; judge ${mode} ${quote(check.host)} ${waitSeconds} ${quote(showCheck(check))}; }`
+  return `{ ${bashAssignments}; judge ${phase} ${quote(check.host)} ${waitSeconds} ${quote(showCheck(check))}; }`
 }
 
 /** Renders bash code that prints a query's output and asks the operator whether the step's condition is true. */
-function renderBashConditionPrompt(
+function renderConditionQuestionInBash(
   { ask: query, condition }: NonNullable<Step['given']>,
   script: ScriptScope,
 ) {
   const probeCommand = script.facts.get(query.fact)?.probe(query.args)
-  const assignments =
-    probeCommand === undefined ? '' : `${renderCommandVariables(probeCommand, script).join('; ')}; `
-  return `{ ${assignments}judge held ${quote(query.host)} 0 ${quote(condition)}; }`
+  const bashAssignments =
+    probeCommand === undefined ? '' : `${renderCommandAsBashVariables(probeCommand, script).join('; ')}; `
+  return `{ ${bashAssignments}judge held ${quote(query.host)} 0 ${quote(condition)}; }`
 }
 
 function listCommandValues({ argv, env = {}, stdin }: Command): readonly Value[] {
   return [...argv, ...Object.values(env), ...(stdin === undefined ? [] : [stdin])]
 }
 
-function renderBashValue(value: Value, script: ScriptScope): string {
+function renderValueAsBashWord(value: Value, script: ScriptScope): string {
   if (typeof value === 'string') return quoteForBash(value)
   if ('secret' in value) return `"$${script.secret(value.secret)}"`
   if ('fact' in value) return `"$${script.runtimeValue(value.fact, value.pick)}"`
   if ('file' in value) return `"$${script.file(value.file, value.sha256)}"`
-  if ('join' in value) return value.join.map(part => renderBashValue(part, script)).join('') || "''"
+  if ('join' in value) return value.join.map(part => renderValueAsBashWord(part, script)).join('') || "''"
   if ('run' in value) return 'by-hand'
-  return `"$(json ${renderBashValue(value.json, script)})"`
+  return `"$(json ${renderValueAsBashWord(value.json, script)})"`
 }
 
 /** Quotes text for bash. Invisible characters become hex escapes, so that a reader sees what the script really does. */

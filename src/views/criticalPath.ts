@@ -29,7 +29,7 @@ export function measureCriticalPath(
   run: Run,
   tookSeconds: number,
 ): MeasuredPath | undefined {
-  /** A step that did no work (a barrier or a skipped step) gets the timing of its last-finishing dependency. */
+  /** Start and end time of each step. A step that did no work inherits the times of the dependency that ended last. */
   const timings = new Map<StepId, StepTiming | undefined>()
   const timingsByResource = new Map<string, StepTiming[]>()
   for (const step of steps) {
@@ -48,10 +48,10 @@ export function measureCriticalPath(
   }
   const last = findLastEnded([...timings.values()])
   if (last === undefined) return undefined
-  // Steps of zero duration can share timestamps, so track visited steps to avoid a cycle.
+  // Track the visited steps: two steps with identical timestamps could otherwise each count as the other's predecessor.
   const visited = new Set<StepTiming>()
   for (const holders of timingsByResource.values()) holders.sort((a, b) => a.endedMs - b.endedMs)
-  // Finds the last step that used a host or lock before the given time. Removes later steps from the resource's list.
+  // Finds the last step that used the resource (a host or lock) before `beforeMs`, and forgets the steps after it.
   const findPreviousHolder = (resource: string, beforeMs: number): StepTiming | undefined => {
     const holders = timingsByResource.get(resource) ?? []
     holders.length = holders.findLastIndex(holder => !(holder.endedMs > beforeMs || visited.has(holder))) + 1

@@ -17,7 +17,7 @@ export function renderPlanDiffText(diff: PlanDifference, paint: Paint = noPaint)
     ...added.map(id => paint.green(`+ ${id}`)),
     ...changed.flatMap(change => [
       paint.yellow(`~ ${change.step}: ${change.members.join(', ')}`),
-      ...diffCommands(change.commands).map(line => `    ${colourDiffLine(line, paint)}`),
+      ...renderCommandDiffLines(change.commands).map(line => `    ${colourDiffLine(line, paint)}`),
     ]),
     '',
   ].join('\n')
@@ -33,7 +33,7 @@ export function renderPlanDiffMarkdown(diff: PlanDifference): string {
     ...removed.map(id => `- removed \`${id}\``),
     ...added.map(id => `- added \`${id}\``),
     ...changed.flatMap(change => {
-      const lines = diffCommands(change.commands)
+      const lines = renderCommandDiffLines(change.commands)
       const ticks = chooseFence(lines.join('\n'))
       return [
         `- changed \`${change.step}\`: ${change.members.join(', ')}`,
@@ -55,7 +55,7 @@ function formatChangeCounts({ added, removed, changed }: PlanDifference): string
 }
 
 /** Shows only the changed lines with two lines of context, so that a small edit in a long script stands out. */
-function diffCommands({ removed, added }: ChangedStep['commands']): readonly string[] {
+function renderCommandDiffLines({ removed, added }: ChangedStep['commands']): readonly string[] {
   const joinLines = (commands: readonly string[]): string => commands.map(command => `${command}\n`).join('')
   const { hunks } = structuredPatch('', '', joinLines(removed), joinLines(added), '', '', { context: 2 })
   return hunks.flatMap((hunk, i) => [

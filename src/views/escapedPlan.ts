@@ -15,12 +15,12 @@ export function escapePlanForDisplay(plan: Plan): Plan {
       quorum.mayBreak === undefined ? quorum : { ...quorum, mayBreak: escapeStringsDeep(quorum.mayBreak) },
     ),
     steps: plan.steps.map(escapeStepLabels),
-    ...(plan.only && { only: escapeOnlyFlagSelection(plan.only) }),
+    ...(plan.only && { only: escapeSelectedNamesForDisplay(plan.only) }),
   }
 }
 
-/** Escapes the names that are displayed for the `--only` flag. `hosts` is used for lookups, so it stays unescaped. */
-function escapeOnlyFlagSelection({
+/** Escapes control characters in the names selected with `--only`. `hosts` holds lookup keys, so it stays as it is. */
+function escapeSelectedNamesForDisplay({
   chosen: selectedNames,
   hosts,
   follow: deferredHandlers,

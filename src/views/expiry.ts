@@ -4,7 +4,6 @@ export const DAY_MS = 86_400_000
 /** Warn this many days ahead, which leaves enough time to get a new certificate signed or to buy a licence. */
 const EXPIRY_WARNING_DAYS = 30
 
-/** Marks a status row as degraded if its certificate or licence has expired or expires soon. */
 export function flagUpcomingExpiry(row: StatusRow, nowMs: number): StatusRow {
   if (row.endsAt === undefined) return row
   const days = daysUntil(row.endsAt, nowMs)

@@ -6,8 +6,7 @@ import type { PlanReport } from './text.ts'
 
 export const FACT_COMMANDS_HEADING = "Commands of the playbook's facts"
 
-/** Lists each command under the playbook's `facts:` once, with its hosts. The texts are escaped for display. */
-export function groupFactCommands({
+export function listFactCommandsWithTheirHosts({
   plan,
   facts,
   describer,

@@ -1,7 +1,7 @@
 import { canonicalJson } from '../plan/canonical.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Failure } from '../run/event.ts'
-import { abbreviateCommand, formatDuration } from './layout.ts'
+import { collapseMultilineArguments, formatDuration } from './layout.ts'
 
 export function describeFailure(failure: Failure): string {
   switch (failure.why) {
@@ -46,7 +46,7 @@ export function listFailureDetails(failure: Failure): readonly string[] {
     case 'timeout':
     case 'fatal-line':
     case 'in-doubt':
-      return [`ran: ${abbreviateCommand(failure.shown)}`]
+      return [`ran: ${collapseMultilineArguments(failure.shown)}`]
   }
 }
 

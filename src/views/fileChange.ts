@@ -34,7 +34,7 @@ export type CurrentFiles = ReadonlyMap<string, string | null>
 export function listFileChanges(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
   return [
     ...step.run.flatMap(op => ('write' in op ? [describeFileWrite(step, op, currentFiles)] : [])),
-    ...listInPlaceFileEdits(step, currentFiles),
+    ...listFileChangesFromLineEdit(step, currentFiles),
   ]
 }
 
@@ -42,16 +42,16 @@ export function findLineEditCheck({ goal }: Step): Check | undefined {
   return goal.find(({ fact }) => fact === 'step.line')
 }
 
-function listInPlaceFileEdits(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
+function listFileChangesFromLineEdit(step: Step, currentFiles: CurrentFiles): readonly FileChange[] {
   const editCheck = findLineEditCheck(step)
   const diff = currentFiles.get(step.id)
   const path = isObject(editCheck?.args) ? editCheck.args['path'] : undefined
   if (editCheck === undefined || typeof path !== 'string' || typeof diff !== 'string') return []
-  return [{ step: step.id, host: editCheck.host, path, ...summarizeDiff(diff) }]
+  return [{ step: step.id, host: editCheck.host, path, ...toPatchWithLineCounts(diff) }]
 }
 
 /** Returns a unified diff with secrets masked. For a file that only its owner may read, context lines are omitted. */
-export function diffEditedFile(
+export function diffFileWithSecretsMasked(
   path: string,
   before: string | null,
   after: string,
@@ -70,18 +70,18 @@ function describeFileWrite(
   const path = op.replaces ?? op.write
   const target = { step: step.id, host, path, mode: op.mode }
   if (isOwnerOnlyMode(op.mode) && hasSecret(op.content))
-    return { ...target, ...summarizeDiff(''), note: 'secret content, not shown' }
+    return { ...target, ...toPatchWithLineCounts(''), note: 'secret content, not shown' }
   if (typeof op.content === 'object' && 'file' in op.content)
     return {
       ...target,
-      ...summarizeDiff(currentFiles.get(step.id) ?? ''),
+      ...toPatchWithLineCounts(currentFiles.get(step.id) ?? ''),
       source: op.content.file,
       note: escapeForDisplay(`copy of ${op.content.file}, sha256 ${op.content.sha256.slice(0, 12)}`),
     }
   const before = currentFiles.get(`${host}:${path}`)
   const after = showValue(op.content)
   if (lastPatch?.path !== path || lastPatch.before !== before || lastPatch.after !== after)
-    lastPatch = { path, before, after, patch: buildMaskedPatch(path, before, after) }
+    lastPatch = { path, before, after, patch: buildPatchWithSecretsMasked(path, before, after) }
   return { ...target, ...lastPatch.patch }
 }
 
@@ -90,11 +90,11 @@ type Patch = Pick<FileChange, 'isNew' | 'added' | 'removed' | 'diff' | 'note'>
 /** Caches the last diff, because consecutive hosts often receive the same file. */
 let lastPatch: { path: string; before: string | null | undefined; after: string; patch: Patch } | undefined
 
-function buildMaskedPatch(path: string, before: string | null | undefined, after: string): Patch {
+function buildPatchWithSecretsMasked(path: string, before: string | null | undefined, after: string): Patch {
   const maskedBefore = maskOldText(before ?? '', after)
   return {
     ...buildUnifiedDiff(path, before === null || before === undefined, maskedBefore, after, 3),
-    ...explainIncompleteDiff(before, maskedBefore),
+    ...noteWhatDiffDoesNotShow(before, maskedBefore),
   }
 }
 
@@ -109,10 +109,10 @@ function buildUnifiedDiff(
   const patch = createTwoFilesPatch(oldName, `b${path}`, before, maskSecrets(after), '', '', { context })
   const diff = patch.split('\n').slice(1).join('\n')
   const hasHunks = diff.includes('\n@@')
-  return summarizeDiff(hasHunks ? escapeForDisplay(diff.trimEnd()) : '')
+  return toPatchWithLineCounts(hasHunks ? escapeForDisplay(diff.trimEnd()) : '')
 }
 
-function summarizeDiff(diff: string): Patch {
+function toPatchWithLineCounts(diff: string): Patch {
   const body = diff.split('\n').slice(2)
   return {
     isNew: diff.startsWith('--- /dev/null'),
@@ -122,7 +122,7 @@ function summarizeDiff(diff: string): Patch {
   }
 }
 
-function explainIncompleteDiff(
+function noteWhatDiffDoesNotShow(
   before: string | null | undefined,
   maskedBefore: string,
 ): Pick<FileChange, 'note'> {

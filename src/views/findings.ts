@@ -10,9 +10,9 @@ export interface FindingEntry extends Pick<Finding, 'code' | 'severity' | 'messa
   readonly where: string
 }
 
-/** Lists findings, most severe first. Inherited findings are those that predate the playbook change under review. */
+/** Lists the plan's problems, most severe first. `withInherited` adds warnings that the previous playbook already had. */
 export function listFindings({ findings }: PlanReport, withInherited: boolean): readonly FindingEntry[] {
-  const shown = findings.filter(placed => withInherited || !isCountedOnly(placed))
+  const shown = findings.filter(placed => withInherited || !isPreexistingNonError(placed))
   return groupBy(shown, ({ finding: { code, severity, message, help, host } }) => {
     const text = `${message}\n${help ?? ''}`
     return `${code} ${severity} ${host === undefined ? text : text.replaceAll(host, '\0')}`
@@ -31,20 +31,21 @@ export function listFindings({ findings }: PlanReport, withInherited: boolean): 
     .sort(compareSeverity)
 }
 
-/** Warnings that predate the playbook change are only counted, not listed. Errors block the plan and are always listed. */
-function isCountedOnly({ finding, inherited }: PlacedFinding): boolean {
+/** True for a warning or note that the previous playbook version already had. Views count these instead of listing them. */
+function isPreexistingNonError({ finding, inherited }: PlacedFinding): boolean {
   return inherited === true && finding.severity !== 'error'
 }
 
-export function summarizeInheritedFindings({ findings }: PlanReport): string {
-  const counts = groupBy(findings.filter(isCountedOnly), ({ finding }) => finding.severity).map(group => {
-    const codes = new Set(group.map(({ finding }) => finding.code))
-    return `${pluralize(group.length, group[0].finding.severity)} (${[...codes].join(', ')})`
-  })
+export function summarizePreexistingFindings({ findings }: PlanReport): string {
+  const counts = groupBy(findings.filter(isPreexistingNonError), ({ finding }) => finding.severity).map(
+    group => {
+      const codes = new Set(group.map(({ finding }) => finding.code))
+      return `${pluralize(group.length, group[0].finding.severity)} (${[...codes].join(', ')})`
+    },
+  )
   return counts.length === 0 ? '' : `Not caused by this change: ${counts.join(', ')}.`
 }
 
-/** Marks as `inherited` each finding that the previous version of the playbook already had. */
 export function markInheritedFindings(
   findings: readonly PlacedFinding[],
   earlier: readonly Finding[],

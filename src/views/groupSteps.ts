@@ -36,7 +36,12 @@ export function groupSteps(
   const open = new Map<string, OpenGroup>()
   let section: string | undefined
   for (const step of steps) {
-    const key = JSON.stringify([step.kind, splitTitleAtHosts(plan, step).parts, step.risk, distinguish(step)])
+    const key = JSON.stringify([
+      step.kind,
+      splitStepTitleAtHostNamesAndIds(plan, step).parts,
+      step.risk,
+      distinguish(step),
+    ])
     const member = `${step.host} ${step.title}`
     let group = step.section === section ? open.get(key) : undefined
     if (step.section !== section || step.risk === 'irreversible') open.clear()
@@ -52,7 +57,7 @@ export function groupSteps(
 }
 
 export function describeGroup(plan: Plan, steps: StepGroup['steps']): StepGroup {
-  const templates = steps.map(step => splitTitleAtHosts(plan, step))
+  const templates = steps.map(step => splitStepTitleAtHostNamesAndIds(plan, step))
   const [first = '', ...parts] = templates[0]?.parts ?? []
   let title = first
   let namesOwnHost = false
@@ -92,8 +97,7 @@ function formatHostsKeepingOrder(names: readonly string[]): string {
   return isSorted ? formatHostRanges(names) : names.join(', ')
 }
 
-/** Splits a step's title at host names and hex ids, so that titles can be compared across hosts. */
-function splitTitleAtHosts({ hosts }: Plan, step: Step): TitleTemplate {
+function splitStepTitleAtHostNamesAndIds({ hosts }: Plan, step: Step): TitleTemplate {
   const { title, host } = step
   if (isPlaybookAction(step))
     return title.endsWith(` on ${host}`)

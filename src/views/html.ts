@@ -1,7 +1,7 @@
 import { isMajorityLost } from '../plan/quorum.ts'
 import type { Host } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
+import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import { listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { pluralize } from './layout.ts'
@@ -10,7 +10,7 @@ import { getPlanOutline, type OutlineEntry } from './outline.ts'
 import * as overview from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
 import { formatQuorumCell } from './quorumText.ts'
-import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
+import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'
 import { formatRuntimeValueName, listRuntimeValues, describeWhenKnown } from './unknowns.ts'
 import { mergeStepDetails, type Variant } from './variants.ts'
@@ -50,7 +50,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
 <header>
 <h1>${escapeHtml(title)}</h1>
 ${impact.length === 0 ? '' : `<ul>${impact.join('')}</ul>`}
-<p class="dim">${escapeHtml(`${overview.describeUnlistedSteps(report)} ${overview.describeCriticalPath(report)}`.trim())} Plan <code>${report.digest}</code> of ${escapeHtml(playbook)}, ${escapeHtml(overview.describePlanSource(report))}.</p>
+<p class="dim">${escapeHtml(`${overview.describeOmittedStepCounts(report)} ${overview.describeCriticalPathAndEstimateSource(report)}`.trim())} Plan <code>${report.digest}</code> of ${escapeHtml(playbook)}, ${escapeHtml(overview.describePlanSource(report))}.</p>
 </header>
 <main>
 ${sections.filter(section => section !== '').join('\n')}
@@ -97,24 +97,24 @@ function renderEntries(
     const commands = mergeStepDetails(
       report.plan,
       steps,
-      step => listAllDetails(report, step, programs),
+      step => listCommandsAndDiffs(report, step, programs),
       true,
     )
     return [
       rolling === undefined ? '' : `<p><strong>${escapeHtml(rolling)}:</strong></p>`,
       `<article><span>${numbers} ${marker}</span><div><h3 class="${steps[0].risk}">${escapeHtml(entry.title)}</h3>`,
       remarks.length === 0 ? '' : `<p><em>${escapeHtml(remarks.join('; '))}</em></p>`,
-      renderStepDetailVariants(changes),
+      renderStepDetailsByHostGroup(changes),
       commands.length === 0
         ? ''
-        : `<details><summary>All commands</summary>${renderStepDetailVariants(commands)}</details>`,
+        : `<details><summary>All commands</summary>${renderStepDetailsByHostGroup(commands)}</details>`,
       `</div><span>${escapeHtml(hosts)}${duration === '' ? '' : ` <span class="dim">· ${duration}</span>`}</span></article>`,
     ].join('')
   })
   return articles.length === 0 ? '' : renderSection(title, articles.join('\n'))
 }
 
-function renderStepDetailVariants(variants: readonly Variant[]): string {
+function renderStepDetailsByHostGroup(variants: readonly Variant[]): string {
   const renderVariant = ({ scope, details }: Variant): string =>
     (scope === undefined ? '' : `<p>${escapeHtml(scope)}:</p>`) + details.map(renderDetail).join('')
   return variants.map(renderVariant).join('')
@@ -126,7 +126,7 @@ function renderDetail({ type, text }: Detail): string {
 }
 
 function renderFactCommands(report: PlanReport): string {
-  const blocks = groupFactCommands(report).map(
+  const blocks = listFactCommandsWithTheirHosts(report).map(
     ({ hosts, command }) => `<p>on ${escapeHtml(hosts)}:</p><pre>${escapeHtml(`$ ${command}`)}</pre>`,
   )
   return blocks.length === 0 ? '' : renderSection(FACT_COMMANDS_HEADING, blocks.join('\n'))

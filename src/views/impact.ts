@@ -7,7 +7,7 @@ import { formatStepNumbers } from './groupSteps.ts'
 import { formatApproxDuration, formatMinutes, pluralize } from './layout.ts'
 import { getPlanOutline, type OutlineEntry } from './outline.ts'
 import {
-  describeIdlePlan,
+  formatNoChangesOrRefusal,
   describeSatisfiedSteps,
   estimatePlanDuration,
   listPendingSteps,
@@ -19,7 +19,7 @@ import { groupBy } from './lists.ts'
 /** One line of the impact summary at the top of a printed plan, such as a warning about an interrupted service. */
 export interface ImpactLine {
   readonly severity: 'error' | 'warning' | 'note'
-  /** The words that views emphasize, such as 'cannot be undone'. */
+  /** The start of the line, which is printed with emphasis, such as 'cannot be undone'. */
   readonly label: string
   readonly text: string
 }
@@ -27,8 +27,8 @@ export interface ImpactLine {
 /** Returns a line such as '8 changes and 5 checks on 4 hosts, about 5 min (slow: 29 min)'. */
 export function formatPlanHeadline(report: PlanReport): string {
   const pending = listPendingSteps(report)
-  const planVerdict = describeIdlePlan(report)
-  if (pending.length === 0) return `${planVerdict}, ${describeSatisfiedSteps(report)}`
+  const noChangesOrRefusal = formatNoChangesOrRefusal(report)
+  if (pending.length === 0) return `${noChangesOrRefusal}, ${describeSatisfiedSteps(report)}`
   const { changes, checks } = getPlanOutline(report)
   const conditionalCount = countSteps(changes.filter(({ marker }) => marker === '?'))
   const certainChanges = pluralize(countSteps(changes) - conditionalCount, 'change')
@@ -38,7 +38,7 @@ export function formatPlanHeadline(report: PlanReport): string {
   const { p50Seconds, p90Seconds } = estimatePlanDuration(report)
   const duration = `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (slow: ${formatMinutes(p90Seconds)})`}`
   const headline = `${certainChanges}${conditionalNote}${checksNote} on ${hosts}, ${duration}`
-  return planVerdict === 'no changes' ? headline : `${planVerdict}, ${headline}`
+  return noChangesOrRefusal === 'no changes' ? headline : `${noChangesOrRefusal}, ${headline}`
 }
 
 function countSteps(entries: readonly OutlineEntry[]): number {
@@ -48,7 +48,7 @@ function countSteps(entries: readonly OutlineEntry[]): number {
 /** Summarizes a plan's impact: interrupted services, irreversible steps, quorum changes and the result of a simulated run. */
 export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
   if (listPendingSteps(report).length === 0)
-    return [...listQuorumChanges(report), ...describeRehearsal(report)]
+    return [...listQuorumChanges(report), ...listRehearsalResultLines(report)]
   const { changes } = getPlanOutline(report)
   const interruptions = listInterruptedServices(report, changes)
   const irreversible = changes.filter(
@@ -57,7 +57,7 @@ export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
   const hasOwnCommands = changes.some(
     ({ steps: [step] }) => step.kind === 'step.command' && step.risk === 'none',
   )
-  // A user-defined step has only one risk level, so a step marked 'irreversible' might also interrupt a service.
+  // A user-defined step can declare only one risk, so 'irreversible' does not rule out that it also interrupts a service.
   const mayInterrupt = irreversible.some(({ steps: [step] }) => isPlaybookAction(step))
   const harmless = [
     ...(interruptions.length === 0 && !mayInterrupt ? ['interrupts nobody'] : []),
@@ -71,7 +71,7 @@ export function listPlanImpacts(report: PlanReport): readonly ImpactLine[] {
     ...(mayInterrupt ? [note("the playbook's irreversible steps may also interrupt a service")] : []),
     ...(harmless === '' ? [] : [note(harmless + caveat)]),
     ...listQuorumChanges(report),
-    ...describeRehearsal(report),
+    ...listRehearsalResultLines(report),
   ]
 }
 
@@ -88,7 +88,7 @@ function listInterruptedServices(
     const steps = group.flatMap(member => member.entry.steps)
     const text =
       service === undefined
-        ? describeStepGroup(report, entry)
+        ? formatStepGroupWithHosts(report, entry)
         : `${service} (${formatStepRefs(report, steps)})`
     return { severity: 'warning', label: 'interrupts', text }
   })
@@ -113,17 +113,17 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
     return {
       severity: risk === 'irreversible' ? 'error' : 'warning',
       label: undo === undefined ? 'cannot be undone' : 'marked irreversible, with an undo',
-      text: describeStepGroup(report, first) + rest + explainHint,
+      text: formatStepGroupWithHosts(report, first) + rest + explainHint,
     }
   })
 }
 
-function describeStepGroup(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
+function formatStepGroupWithHosts(report: PlanReport, { title, hosts, steps }: OutlineEntry): string {
   const [step] = steps
   const isUserDefined = isPlaybookAction(step)
-  // A cluster-wide step runs on an arbitrary host, so naming that host would mislead the reader.
+  // Name the host only if the step affects that host. A cluster-wide step runs on an arbitrary host.
   const isHostSpecific = isUserDefined || (title !== step.title && !hosts.startsWith('via '))
-  // The title of a user-defined step is free text and may not say what the step does, so its goal is shown too.
+  // Also show the state that a user-defined step should reach, because its free-text title may not say what it does.
   const [goal] = isUserDefined ? (report.describer?.goalLines(step, report.facts, new Set()) ?? []) : []
   const goalNote = goal === undefined ? '' : `, ${escapeToOneLine(goal)}`
   return `${title}${goalNote} (${formatStepRefs(report, steps)}${isHostSpecific ? ` on ${hosts}` : ''})`
@@ -133,7 +133,7 @@ function formatStepRefs({ plan }: PlanReport, steps: readonly Step[]): string {
   return `${steps.length === 1 ? 'step' : 'steps'} ${formatStepNumbers(plan, steps)}`
 }
 
-/** Describes how the quorums change. Quorums with identical changes share one line. */
+/** Describes how the plan changes the member counts of each cluster. Clusters with identical changes share one line. */
 function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
   const now = computeQuorumMargins(report.plan.quorums, report.facts)
   const lines = Object.entries(now).flatMap(([name, before]): ImpactLine[] => {
@@ -164,7 +164,7 @@ function describeQuorumState(quorum: Margin): string {
 
 const MAX_REHEARSAL_PROBLEMS = 20
 
-function describeRehearsal({ rehearsed }: PlanReport): readonly ImpactLine[] {
+function listRehearsalResultLines({ rehearsed }: PlanReport): readonly ImpactLine[] {
   if (rehearsed === undefined) return []
   const problems = [...rehearsed.stuck, ...rehearsed.diverged, ...rehearsed.wrong]
   const omitted = problems.length - MAX_REHEARSAL_PROBLEMS

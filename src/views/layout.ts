@@ -87,8 +87,7 @@ export function wrapCommand(command: string, width: number): readonly string[] {
   return [...lines, line]
 }
 
-/** Shortens a command to one line by replacing each multi-line argument with its line count. */
-export function abbreviateCommand(command: string): string {
+export function collapseMultilineArguments(command: string): string {
   return splitShellWords(command)
     .map(word => (word.includes('\n') ? `'(${word.split('\n').length} lines)'` : word))
     .join(' ')
@@ -117,7 +116,6 @@ export function truncate(text: string, width: number): string {
   return width <= 3 ? text.slice(0, Math.max(0, width)) : `${text.slice(0, width - 3)}...`
 }
 
-/** Pads the cells of each row so that the columns line up, two spaces apart. */
 export function alignColumns(rows: readonly (readonly string[])[]): readonly string[] {
   const widths: number[] = []
   for (const row of rows)

@@ -2,7 +2,7 @@ import { factKey } from '../plan/fact.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
 import { describeFailure } from './failure.ts'
-import { abbreviateCommand, pluralize, formatDuration } from './layout.ts'
+import { collapseMultilineArguments, pluralize, formatDuration } from './layout.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { View } from './view.ts'
 import { type FactDescriptions, describeWait } from './waiting.ts'
@@ -68,7 +68,7 @@ export function createLogView(
           const before = active.awaited
           active.awaited = factKey(event.for)
           active.waitsFor = describeWait(event.for, event.seen, subjects)
-          // Log a 'waiting' event only if the step now waits for a different condition. Heartbeat lines report the rest.
+          // Do not log a 'waiting' event if the step is still waiting for the same condition as before.
           return before === active.awaited ? undefined : logEvent(event, active.waitsFor)
         }
         case 'step-done':
@@ -76,7 +76,7 @@ export function createLogView(
         case 'step-failed':
           return logEnd(event, 'FAILED', `: ${describeFailure(event.failure)}`)
         default: {
-          const text = describeEvent(event)
+          const text = formatRunEventAsLogLine(event)
           if (text !== undefined) logEvent(event, text)
         }
       }
@@ -97,11 +97,11 @@ export function createLogView(
   }
 }
 
-function describeEvent(event: Event): string | undefined {
+function formatRunEventAsLogLine(event: Event): string | undefined {
   if (event.kind === 'run-started')
     return `run ${event.run} ${event.resumed ? 'resumes' : 'begins'}: ${event.name}, ${pluralize(event.steps, 'step')}`
   if (event.kind === 'run-ended') return `run ended: ${event.outcome}`
-  if (event.kind === 'op-started') return `$ ${abbreviateCommand(event.shown)}`
+  if (event.kind === 'op-started') return `$ ${collapseMultilineArguments(event.shown)}`
   if (event.kind === 'output') return `| ${event.line}`
   if (event.kind === 'op-ended' && event.code !== 0) return `exit code ${event.code}`
   if (event.kind === 'answered') return `answered by ${event.by}`

@@ -2,8 +2,8 @@ import { arePlansEqual, comparePlans } from '../plan/difference.ts'
 import { quote } from '../plan/quote.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
-import { summarizeInheritedFindings, listFindings } from './findings.ts'
+import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
+import { summarizePreexistingFindings, listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { renderChangeTable, renderEntryDetails } from './markdownEntries.ts'
 import {
@@ -18,7 +18,7 @@ import { getPlanOutline } from './outline.ts'
 import * as overview from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
 import { formatQuorumCell } from './quorumText.ts'
-import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
+import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import type { PlanReport } from './text.ts'
 import { describeWhenKnown, formatRuntimeValueName, listRuntimeValues } from './unknowns.ts'
 import { mergeStepDetails } from './variants.ts'
@@ -36,7 +36,7 @@ export interface MarkdownOptions {
   readonly previous?: Plan
   /** Steps that are also in the base branch's plan, and are therefore not caused by the pull request. */
   readonly drift?: readonly StepId[]
-  /** Age of the host data, already formatted by the caller so that rendering needs no clock. */
+  /** How long ago the hosts were read, as text. The caller formats it, so that rendering needs no clock. */
   readonly age?: string
   readonly link?: string
   /** Maximum number of entries per table or list. The rest are only counted. */
@@ -53,14 +53,14 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
   const { changes, checks } = getPlanOutline(report)
   const programs = new ShellPrograms()
   const listDetails = (step: Step): readonly Detail[] =>
-    showsAllDetails ? listAllDetails(report, step, programs) : listChangeDetails(report, step, true)
+    showsAllDetails ? listCommandsAndDiffs(report, step, programs) : listChangeDetails(report, step, true)
   const entries = [...changes, ...checks].map(entry => ({
     entry,
     variants:
       detail === 'titles' ? [] : mergeStepDetails(report.plan, entry.steps, listDetails, showsAllDetails),
   }))
   const paragraphs = [
-    renderImpact(report, rows),
+    renderPlanHeadlineAndImpacts(report, rows),
     renderChangeTable(entries.slice(0, changes.length), rows, !showsAllDetails),
     renderVerificationSteps(report, rows),
     ...entries.map(detailed => renderEntryDetails(detailed, !showsAllDetails)),
@@ -68,7 +68,7 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
     renderFindings(report, showsAllDetails, rows),
     ...describeDeferredHandlers(report).map(line => [escapeMarkdown(line)]),
     renderChangesSinceLastPush(report, options),
-    renderDrift(options),
+    renderPreexistingDriftSection(options),
     ...(showsAllDetails ? [renderQuorumTimeline(report), renderRuntimeValues(report)] : []),
     ...programs
       .list()
@@ -98,19 +98,19 @@ export function renderMarkdownWithinBudget(
   return text
 }
 
-function getSeverityEmoji(report: PlanReport): string {
+function getEmojiForWorstPlanSeverity(report: PlanReport): string {
   const severities = new Set(listPlanImpacts(report).map(({ severity }) => severity))
   if (report.findings.some(({ finding }) => finding.severity === 'error')) return '🔴'
   if (overview.listPendingSteps(report).length === 0) return '⚪'
   return severities.has('error') ? '🔴' : severities.has('warning') ? '🟠' : '🟢'
 }
 
-function renderImpact(report: PlanReport, maxRows: number): readonly string[] {
+function renderPlanHeadlineAndImpacts(report: PlanReport, maxRows: number): readonly string[] {
   const impact = listPlanImpacts(report)
   // If the list must be cut short, sort it by severity so that errors and warnings remain.
   const lines = impact.length <= maxRows ? impact : impact.toSorted(compareSeverity)
   return [
-    `### ${getSeverityEmoji(report)} runbook plan · ${escapeMarkdown(`${report.plan.name}: ${formatPlanHeadline(report)}`)}`,
+    `### ${getEmojiForWorstPlanSeverity(report)} runbook plan · ${escapeMarkdown(`${report.plan.name}: ${formatPlanHeadline(report)}`)}`,
     ...lines.slice(0, maxRows).map(({ severity, label, text }) => {
       const emoji = severity === 'note' ? '' : `${severityEmojis[severity]} `
       const subject = severity === 'note' ? escapeMarkdown(label) : `**${escapeMarkdown(label)}**`
@@ -132,7 +132,7 @@ function renderVerificationSteps(report: PlanReport, maxRows: number): readonly 
 }
 
 function renderFactCommands(report: PlanReport): readonly (readonly string[])[] {
-  const paragraphs = groupFactCommands(report).flatMap(({ hosts, command }) => [
+  const paragraphs = listFactCommandsWithTheirHosts(report).flatMap(({ hosts, command }) => [
     [`_on ${escapeMarkdown(hosts)}:_`],
     renderCodeBlock('sh', `$ ${command}`),
   ])
@@ -153,8 +153,10 @@ function renderFindings(report: PlanReport, showsAllDetails: boolean, maxRows: n
 function renderFooter(report: PlanReport, options: MarkdownOptions): readonly string[] {
   const { playbook, saved, age, commit, link, detail } = options
   const counts = [
-    overview.describeUnlistedSteps(report),
-    detail === 'commands' ? overview.describeCriticalPath(report) : summarizeInheritedFindings(report),
+    overview.describeOmittedStepCounts(report),
+    detail === 'commands'
+      ? overview.describeCriticalPathAndEstimateSource(report)
+      : summarizePreexistingFindings(report),
   ]
   const hasChanges = overview.listPendingSteps(report).length > 0
   const allCommands =
@@ -222,7 +224,10 @@ function renderRuntimeValues(report: PlanReport): readonly string[] {
   return items.length === 0 ? [] : renderCollapsible(`Values known only at run time (${items.length})`, items)
 }
 
-function renderDrift({ drift, rows: maxRows = Infinity }: MarkdownOptions): readonly string[] {
+function renderPreexistingDriftSection({
+  drift,
+  rows: maxRows = Infinity,
+}: MarkdownOptions): readonly string[] {
   if (drift === undefined || drift.length === 0) return []
   return renderCollapsible(`Drift not caused by this change (${drift.length})`, [
     ...drift.slice(0, maxRows).map(id => `- \`${id}\``),

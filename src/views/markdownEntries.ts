@@ -20,7 +20,7 @@ export function renderChangeTable(
   if (entries.length === 0) return []
   const rows = entries.slice(0, maxRows).flatMap(({ entry, variants }) => {
     const { numbers, marker, title, remarks, hosts, duration, rolling, steps } = entry
-    const notes = withNotes ? (getTextsIfOnlyNotes(variants) ?? []) : []
+    const notes = withNotes ? (getNoteTextsIfAllDetailsAreNotes(variants) ?? []) : []
     const words = [
       steps[0].risk === 'none' ? escapeMarkdown(title) : `**${escapeMarkdown(title)}**`,
       ...(remarks.length === 0 ? [] : [` _(${escapeMarkdown(remarks.join('; '))})_`]),
@@ -37,8 +37,9 @@ export function renderChangeTable(
   ]
 }
 
-/** Returns a step's details if they are plain notes without commands or diffs, which fit into a table cell. */
-function getTextsIfOnlyNotes([variant, ...others]: readonly Variant[]): readonly string[] | undefined {
+function getNoteTextsIfAllDetailsAreNotes([variant, ...others]: readonly Variant[]):
+  | readonly string[]
+  | undefined {
   if (variant === undefined || variant.scope !== undefined || others.length > 0) return undefined
   return variant.details.every(({ type }) => type === 'note')
     ? variant.details.map(({ text }) => text)
@@ -49,7 +50,8 @@ export function renderEntryDetails(
   { entry, variants }: DetailedEntry,
   areNotesInTable: boolean,
 ): readonly string[] {
-  if (variants.length === 0 || (areNotesInTable && getTextsIfOnlyNotes(variants) !== undefined)) return []
+  if (variants.length === 0 || (areNotesInTable && getNoteTextsIfAllDetailsAreNotes(variants) !== undefined))
+    return []
   const heading = escapeMarkdown(
     `${entry.steps.length === 1 ? 'Step' : 'Steps'} ${entry.numbers}: ${entry.title} (${entry.hosts})`,
   )

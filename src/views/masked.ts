@@ -49,7 +49,7 @@ function replaceSecrets(text: string, getReplacement: (value: string) => string)
   return secretPatterns.reduce(
     (masked, pattern) =>
       masked.replace(pattern, (match: string, prefix: string, value: string, offset: number) =>
-        isFalsePositive(masked.slice(masked.lastIndexOf('\n', offset) + 1, offset), prefix, value)
+        isFalseSecretMatch(masked.slice(masked.lastIndexOf('\n', offset) + 1, offset), prefix, value)
           ? match
           : prefix + getReplacement(value),
       ),
@@ -65,7 +65,7 @@ const NAME_SERVICE = /^(files|compat|db|dns|nis|nisplus|ldap|sss|systemd|winbind
 const PAM_CONTROL = /^(required|requisite|sufficient|optional|include|substack|\[.*)$/
 
 /** Recognises matches that are not secrets, such as NOPASSWD in sudoers, `passwd:` in nsswitch.conf and PAM rules. */
-function isFalsePositive(lineStart: string, prefix: string, matchedValue: string): boolean {
+function isFalseSecretMatch(lineStart: string, prefix: string, matchedValue: string): boolean {
   const isQuoted = /^["']/.test(matchedValue)
   const value = isQuoted ? matchedValue : matchedValue.replace(/\s[^]*/, '') || matchedValue
   const key = lineStart + prefix
@@ -92,7 +92,8 @@ export function maskOldText(before: string, after: string, isPrivate = false): s
       if (!removed) return value.map(removeHashMarkers)
       return value.map(line => {
         if (isPrivate) return line === '' ? line : HIDDEN_LINE
-        // If only the secret changed, the removed and the added line look identical once masked, so flag the secret as changed.
+        // If only a secret changed, the diff's old and new line would look identical once masked, so label the secret as
+        // changed.
         const looksUnchanged = maskedAddedLines.has(removeHashMarkers(line))
         return line.replace(HASH_MARKER, mark =>
           looksUnchanged || (marks.size > 0 && !marks.has(mark)) ? HIDDEN_CHANGED : HIDDEN,

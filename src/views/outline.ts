@@ -49,7 +49,7 @@ export function isCheck(step: Step): boolean {
 function buildOutlineEntries(report: PlanReport, steps: readonly Step[]): readonly OutlineEntry[] {
   const { plan } = report
   const groups = groupSteps(plan, steps, step => {
-    // Strip the step numbers from texts like 'only if step 5 runs', so that the same condition on different hosts is equal.
+    // Remove the numbers from conditions such as 'only if step 5 runs', so that steps on different hosts can be grouped.
     const condition = describeRunCondition(report, step).replaceAll(
       /steps? \d+(?:(?:, | and | to )\d+)*/g,
       '',
@@ -57,7 +57,7 @@ function buildOutlineEntries(report: PlanReport, steps: readonly Step[]): readon
     return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
   })
   const turns = groups.map(group => countSequentialRounds(plan, group))
-  // Detect rolling updates, in which the next group of steps begins before the current group has ended.
+  // Detect a rolling update: the steps of one group are interleaved with the steps of the next group.
   const alternatesWithNext = groups.map((group, i) => {
     const next = groups[i + 1]
     if (next === undefined || (turns[i] ?? 1) === 1 || turns[i] !== turns[i + 1]) return false
@@ -71,9 +71,9 @@ function buildOutlineEntries(report: PlanReport, steps: readonly Step[]): readon
     const range = [group.steps[0], lastStep].map(({ id }) => getStepPosition(plan, id)).join(' to ')
     return {
       ...group,
-      marker: chooseChangeSymbol(report, group.steps),
+      marker: chooseStepSymbol(report, group.steps),
       remarks: [...(groupTurns > 1 && !isRolling ? [pace] : []), ...listStepCaveats(report, group.steps)],
-      duration: formatGroupDuration(report, group.steps[0], groupTurns),
+      duration: formatDurationIfLong(report, group.steps[0], groupTurns),
       ...(isFirstOfRolling && { rolling: `Steps ${range} roll through the hosts ${pace}` }),
     }
   })
@@ -87,7 +87,7 @@ function describePace(steps: number, turns: number): string {
   return steps === turns ? 'one by one' : `in ${turns} turns`
 }
 
-function chooseChangeSymbol(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
+function chooseStepSymbol(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
   if (getForecast(report, step) === 'depend') return '?'
   const isRemoval = !isPlaybookAction(step) && /^(Remove|Delete|Uninstall) /.test(step.title)
   if (isRemoval || classifyStepChange(step, report.facts) === 'delete') return '-'
@@ -111,7 +111,7 @@ function listStepCaveats(report: PlanReport, [step, ...others]: StepGroup['steps
   ]
 }
 
-function formatGroupDuration({ paces: measuredDurations }: PlanReport, step: Step, rounds: number): string {
+function formatDurationIfLong({ paces: measuredDurations }: PlanReport, step: Step, rounds: number): string {
   const seconds = estimateStepDuration(step, measuredDurations).p50Seconds
   if (seconds * rounds < 30) return ''
   return rounds > 1 && seconds >= 60

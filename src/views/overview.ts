@@ -27,7 +27,7 @@ export interface RiskRow {
   readonly guard: string
 }
 
-/** One row of the quorum table: each quorum's member counts at their lowest during a step, and after that step. */
+/** One row of the table that shows, for each cluster, how many members are up during a step and after it. */
 export interface TimelineRow {
   readonly label: string
   readonly low: { readonly [quorum: string]: Margin }
@@ -39,14 +39,14 @@ const CRITICAL_PATH_MIN_SECONDS = 300
 /** A list with more step numbers than this is shortened to a range, such as 'steps 5 to 12'. */
 const MAX_LISTED_STEPS = 3
 
-/** Returns the steps that will or may run, that is, all steps whose goal is not met yet. */
+/** Returns the steps that will or may run, because the hosts are not known to be in the desired state yet. */
 export function listPendingSteps({ plan, outlooks }: Pick<PlanReport, 'plan' | 'outlooks'>): readonly Step[] {
   const satisfiedIds = new Set(outlooks.filter(({ will }) => will === 'hold').map(({ step }) => step))
   return plan.steps.filter(step => !satisfiedIds.has(step.id))
 }
 
 /** Returns 'no changes' for a plan with nothing to do, or 'refused' with the error codes if the plan has errors. */
-export function describeIdlePlan({ findings }: PlanReport): string {
+export function formatNoChangesOrRefusal({ findings }: PlanReport): string {
   const errorCodes = findings.flatMap(({ finding }) => (finding.severity === 'error' ? finding.code : []))
   return errorCodes.length === 0 ? 'no changes' : `refused (${[...new Set(errorCodes)].join(', ')})`
 }
@@ -63,7 +63,7 @@ export function getPlanCriticalPath(report: PlanReport): readonly CriticalStep[]
   return estimateCriticalPath(listStepsToSchedule(report), report.paces)
 }
 
-export function describeCriticalPath(report: PlanReport): string {
+export function describeCriticalPathAndEstimateSource(report: PlanReport): string {
   const path = getPlanCriticalPath(report)
   const isLong = path.length > 1 && estimatePlanDuration(report).p50Seconds >= CRITICAL_PATH_MIN_SECONDS
   const measuredCount = countStepsWithHistory(report)
@@ -77,7 +77,7 @@ function listStepsToSchedule(report: PlanReport): readonly Step[] {
   return report.plan.steps.filter(step => pending.has(step) || step.barrier)
 }
 
-export function formatDependencies({ plan }: PlanReport, { needs }: Step, idQuote = ''): string {
+export function formatStepDependencies({ plan }: PlanReport, { needs }: Step, idQuote = ''): string {
   const names = needs.map(id => {
     const dependency = plan.steps[getStepPosition(plan, id) - 1]
     return dependency?.barrier ? dependency.title : `${idQuote}${id}${idQuote}`
@@ -97,12 +97,13 @@ export function describeRunCondition(report: PlanReport, step: Step, siblings: r
   const decidingStepsText = knownAfter === undefined ? '' : formatStepList(report, knownAfter)
   if (step.given !== undefined && will !== 'hold' && will !== 'run')
     return `only if ${step.given.condition}${decidingStepsText === '' ? '' : `, known after ${decidingStepsText}`}`
-  const triggerRunId = will === 'hold' ? undefined : findRunThatLeftHandlerPending(step, report.facts)
+  const triggerRunId = will === 'hold' ? undefined : findIdOfRunThatLeftHandlerPending(step, report.facts)
   if (triggerRunId !== undefined)
     return `pending since ${triggerRunId === '' ? 'an earlier run' : `run ${triggerRunId}`}`
   if (triggeringSteps !== undefined) {
-    // Name the triggering steps, except for a load balancer's drain step, which is too routine to need a reason.
-    if (step.kind !== 'steps.drain') return describeTriggeringSteps(report, triggeringSteps, will === 'run')
+    // Say which steps trigger this step. Draining a host from a load balancer is routine, so it gets no such explanation.
+    if (step.kind !== 'steps.drain')
+      return explainWhichStepsTriggerThisStep(report, triggeringSteps, will === 'run')
     return will === 'run' ? '' : `only if ${formatStepList(report, triggeringSteps)} runs`
   }
   if (after !== undefined) return `only if still needed after ${formatStepList(report, after)}`
@@ -130,7 +131,7 @@ function mergeStepForecasts({ outlooks }: PlanReport, steps: readonly Step[]): P
   }
 }
 
-function describeTriggeringSteps(
+function explainWhichStepsTriggerThisStep(
   report: PlanReport,
   triggeringStepIds: readonly StepId[],
   willCertainlyRun: boolean,
@@ -146,8 +147,8 @@ function describeTriggeringSteps(
   return `because ${formatStepList(report, triggeringStepIds)} ${verb} ${subject}`
 }
 
-/** For an onChange handler that is still pending from an earlier run, returns that run's id ('' if the id is unknown). */
-function findRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
+/** If an earlier run triggered this onChange handler but did not execute it, returns that run's id ('' if unknown). */
+function findIdOfRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
   const isOnlyBookkeeping = ops.every(op => 'exec' in op && unwrapFromMarkerScripts(op.exec) === undefined)
   if (isOnlyBookkeeping) return undefined
   const runIds = goal.flatMap(check => {
@@ -176,7 +177,7 @@ export function describeSatisfiedSteps({ plan }: PlanReport): string {
 }
 
 /** Returns a sentence about the steps that the printed plan omits: satisfied steps, and steps on excluded hosts. */
-export function describeUnlistedSteps(report: PlanReport): string {
+export function describeOmittedStepCounts(report: PlanReport): string {
   const { steps, without } = report.plan
   const pendingCount = listPendingSteps(report).length
   const satisfiedCount = steps.filter(step => !step.barrier).length - pendingCount
@@ -200,7 +201,7 @@ export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
       const undo = step.undo === undefined ? 'nothing undoes it' : 'can be undone'
       if (step.risk === 'irreversible')
         return [{ ...row, severity: 'error', reason: `irreversible, ${undo}` }]
-      const quorumRisk = describeQuorumRisk(report, step)
+      const quorumRisk = describeStepRiskToQuorum(report, step)
       if (step.risk === 'interrupts')
         return [
           {
@@ -222,8 +223,7 @@ function describeSafeguard({ requires, goal }: Step): string {
   return `begins only after ${requires.length === 1 ? 'its condition' : `${requires.length} conditions`} held`
 }
 
-/** Returns a warning if the step leaves a cluster without its majority, or with no member to spare. */
-function describeQuorumRisk(report: PlanReport, step: Step): string | undefined {
+function describeStepRiskToQuorum(report: PlanReport, step: Step): string | undefined {
   const index = getStepPosition(report.plan, step.id) - 1
   const forecast = report.outlooks[index]
   const marginsBefore =

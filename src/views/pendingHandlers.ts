@@ -8,14 +8,14 @@ import { groupBy } from './lists.ts'
 export function describeDeferredHandlers({ plan, outlooks }: PlanReport): readonly string[] {
   const { sure: certain, may: possible } = listPendingHandlers(plan, outlooks)
   return [
-    ...(certain.length === 0 ? [] : [`left for the next apply: ${formatHandlers(certain)}`]),
+    ...(certain.length === 0 ? [] : [`left for the next apply: ${formatHandlerNamesWithHosts(certain)}`]),
     ...(possible.length === 0
       ? []
-      : [`left for the next apply, if something changes: ${formatHandlers(possible)}`]),
+      : [`left for the next apply, if something changes: ${formatHandlerNamesWithHosts(possible)}`]),
   ]
 }
 
-function formatHandlers(handlers: readonly ChangeHandler[]): string {
+function formatHandlerNamesWithHosts(handlers: readonly ChangeHandler[]): string {
   return groupBy(handlers, ({ name }) => name)
     .map(sameName => `${sameName[0].name} on ${formatHostRanges(sameName.map(({ host }) => host))}`)
     .join('; ')

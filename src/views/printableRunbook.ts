@@ -10,7 +10,7 @@ import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './text.ts'
 import { getStepPosition } from './stepLookup.ts'
 
-/** Fact definitions by name. They provide the commands that an operator runs to check a step by hand. */
+/** Definitions of the host queries, by name. Each provides the command with which an operator checks a step by hand. */
 export type FactDefinitions = ReadonlyMap<string, Pick<Fact, 'probe' | 'about' | 'secret' | 'picks'>>
 
 /** Renders the plan as a Markdown checklist for manual execution, with preconditions, commands and checks per step. */
@@ -42,7 +42,7 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
   ].join('\n')
 }
 
-/** Returns the goal and the preconditions of a step, without the internal checks that an operator cannot run by hand. */
+/** Returns the checks before and after a step, except for runbook's internal checks, which cannot be run by hand. */
 export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
   const isKnown = ({ fact }: Check): boolean => fact !== 'step.decided'
   return { goal: goal.every(isKnown) ? goal : [], requires: requires.filter(isKnown) }
@@ -59,7 +59,7 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
     `## ${getStepPosition(report.plan, step.id)}. ${step.title}`,
     '',
     `On **${step.host}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${step.risk}${step.risk !== 'none' && step.undo === undefined ? ', nothing undoes it' : ''}. \`${step.id}\``,
-    ...(step.needs.length === 0 ? [] : [`After ${overview.formatDependencies(report, step, '`')}.`]),
+    ...(step.needs.length === 0 ? [] : [`After ${overview.formatStepDependencies(report, step, '`')}.`]),
     ...(needed === '' ? [] : [`Needed ${needed}${goal.length === 0 ? '' : ': look at its end first'}.`]),
     ...renderChecklist('Begin only when', requires, facts),
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),

@@ -28,7 +28,7 @@ const TAIL_LINES = 3
 
 type AnyTask = ListrTaskObject<unknown, typeof ListrRenderer, typeof SimpleRenderer>
 
-/** Display state of a step, beyond what its task in the listr2 library records. */
+/** The data that the progress display keeps for each step, in addition to the task state that the listr2 library keeps. */
 interface StepProgress {
   readonly step: Step
   startedMs?: number
@@ -101,7 +101,7 @@ export function createProgressView(
     if (!('step' in event)) return
     const stepProgress = progressByStep.get(event.step)
     if (stepProgress === undefined) return
-    applyStepEvent(stepProgress, event, subjects)
+    updateStepProgressFromEvent(stepProgress, event, subjects)
     if (event.kind === 'step-started') begun.get(event.step)?.resolve(true)
     if (event.kind === 'step-done') finish(event.step, { how: event.how })
     if (event.kind === 'step-failed') finish(event.step, { failure: describeFailure(event.failure) })
@@ -184,7 +184,7 @@ function estimateTimeLeft(
   return unfinished.length === 0 ? {} : { remainingSeconds: estimateDuration(remainingWork).p50Seconds }
 }
 
-function applyStepEvent(progress: StepProgress, event: Event, subjects: FactDescriptions): void {
+function updateStepProgressFromEvent(progress: StepProgress, event: Event, subjects: FactDescriptions): void {
   if (event.kind === 'step-started') progress.startedMs ??= Date.parse(event.at)
   if (event.kind === 'waiting') progress.note = describeWait(event.for, event.seen, subjects)
   if (event.kind === 'step-failed') progress.note = describeFailure(event.failure)
@@ -215,7 +215,7 @@ function toProgressRow(task: AnyTask, stepProgress: StepProgress | undefined): P
 
 /** Redraws the frame in place with a single write. Other output to stderr is buffered until the display ends. */
 function createScreen({ stream }: Terminal) {
-  // Give listr2 stderr in place of stdout too, so that it never intercepts or buffers the results on stdout.
+  // Pass stderr to listr2 as both of its streams, so that listr2 never intercepts or buffers the real stdout.
   const output = new ProcessOutput(stream, stream, { dump: ['stderr'], leaveEmptyLine: false })
   let height = 0
   let open = false

@@ -1,10 +1,10 @@
 import { isMajorityLost, type Margin } from '../plan/quorum.ts'
 
-/** Formats a quorum for a table cell: the members that are up, the failures it can tolerate, and any dip during the step. */
+/** Formats a table cell with the number of cluster members that are up after a step, and how many of them may fail. */
 export function formatQuorumCell(duringStep: Margin | undefined, afterStep: Margin | undefined): string {
   if (afterStep === undefined || afterStep.members === 0) return '-'
   const cell = `${formatMembersUp(afterStep)} (${isMajorityUnknown(afterStep) ? '?' : afterStep.spare})`
-  // A dip means that fewer members are up during the step than after it. A quorum that is still growing does not count.
+  // True if the step temporarily takes a cluster member down. A step that adds members does not count.
   const dipsDuringStep =
     duringStep !== undefined && duringStep.members >= afterStep.members && duringStep.up < afterStep.up
   return dipsDuringStep ? `${cell} low ${duringStep.up}` : cell
@@ -22,7 +22,6 @@ export function isMajorityUnknown(margin: Margin): boolean {
   return margin.spare < 0 && !isMajorityLost(margin)
 }
 
-/** Describes a quorum's failure tolerance, such as 'can lose 1' or 'majority is lost'. */
 export function describeSpareMembers(quorum: Margin): string {
   if (quorum.members === 0) return 'does not exist'
   if (isMajorityUnknown(quorum)) return `state unknown for ${quorum.untold ?? 0}`

@@ -15,7 +15,7 @@ const NEXT_HEARTBEAT_MS = 240_000
 export interface ShortLogOptions {
   readonly write: (text: string) => void
   readonly subjects: FactDescriptions
-  /** The plan's prediction for each step. A step that had nothing to do, as predicted, is left out of the log. */
+  /** Predicts for each step whether it will run. The log omits steps that were correctly predicted to change nothing. */
   readonly forecasts: readonly StepForecast[]
   /** Steps that ended before this run was resumed. */
   readonly endedEarlier: ReadonlySet<StepId>

@@ -76,7 +76,7 @@ export function renderStatusText(rawReport: StatusReport, paint: Paint = noPaint
     ...renderProductHealth(report.health, paint),
     ...renderSection('Quorums', alignColumns(Object.entries(report.quorums).map(formatQuorumRow)), paint),
     ...renderStatusRows(report.rows, paint),
-    ...renderDrift(report.drift, paint),
+    ...renderDriftFromPlaybook(report.drift, paint),
     ...renderFindings(report.findings, paint),
     ...renderOverdueDrills(report.overdue ?? [], paint),
     ...renderRecoveryAdvice(report.health, paint),
@@ -129,7 +129,7 @@ function renderProductHealth(health: readonly ProductHealth[], paint: Paint): re
     ...health.map(({ product, verdict, versions, wanted: desired, allows }) => [
       product,
       verdict.join(', '),
-      formatRunningVersions(versions, desired),
+      formatRunningVersusDesiredVersion(versions, desired),
       allows?.join(', ') ?? '',
     ]),
   ])
@@ -147,7 +147,7 @@ function renderProductHealth(health: readonly ProductHealth[], paint: Paint): re
   ]
 }
 
-function formatRunningVersions(versions: readonly string[], desired: string): string {
+function formatRunningVersusDesiredVersion(versions: readonly string[], desired: string): string {
   if (versions.length === 0) return `wants ${desired}`
   const mixed = versions.length > 1 ? ' (mixed)' : ''
   const isDesired = versions.every(version => version === desired || version.startsWith(`${desired}.`))
@@ -177,7 +177,7 @@ function renderStatusRows(unsortedRows: readonly StatusRow[], paint: Paint): rea
   ]
 }
 
-function renderDrift(drift: StatusReport['drift'], paint: Paint): readonly string[] {
+function renderDriftFromPlaybook(drift: StatusReport['drift'], paint: Paint): readonly string[] {
   if (drift.length === 0) return ['', `${paint.bold('Drift')}: none, the hosts match the playbook`]
   const certainCount = drift.filter(step => step.will === 'run').length
   const uncertainNote =

@@ -21,7 +21,7 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
     text: `${label} ${showCommand(command)}`,
   }))
   if (isCheck(step)) return commands
-  const files = listFinalFileChanges(report, step)
+  const files = listLastChangePerFile(report, step)
   const diffed = new Set(files.map(({ path }) => path))
   // For files that runbook generates itself, show only the name and not the content.
   const generated = isPlaybookAction(step)
@@ -34,7 +34,11 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
     ...commands,
     ...(generated.length === 0
       ? []
-      : [createNote(`writes ${generated.map(file => describeWrittenFile(report, step, file)).join(', ')}`)]),
+      : [
+          createNote(
+            `writes ${generated.map(file => formatFileNameWithSourceOrSize(report, step, file)).join(', ')}`,
+          ),
+        ]),
     ...files
       .filter(file => !generated.includes(file))
       .flatMap(file => describeFileChange(report, step, file, withContext)),
@@ -45,7 +49,7 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
 const BOOKKEEPING_FOLDER = '/var/lib/runbook/'
 
 /** Keeps only the last write of each file. A step may write a file twice, for example to drain and then re-enable a host. */
-function listFinalFileChanges(
+function listLastChangePerFile(
   { present: currentFiles = new Map() }: PlanReport,
   step: Step,
 ): readonly FileChange[] {
@@ -56,7 +60,11 @@ function listFinalFileChanges(
 }
 
 /** Lists every command and file change of a step. Long shell scripts are collected in `programs`, to be printed once. */
-export function listAllDetails(report: PlanReport, step: Step, programs: ShellPrograms): readonly Detail[] {
+export function listCommandsAndDiffs(
+  report: PlanReport,
+  step: Step,
+  programs: ShellPrograms,
+): readonly Detail[] {
   return [
     ...step.run.map((op): Detail => {
       const host = 'on' in op && op.on !== step.host ? `(on ${op.on}) ` : ''
@@ -83,7 +91,7 @@ function formatFileName(step: Step, { path, host }: FileChange): string {
   return escapeToOneLine(host === step.host ? path : `${path} on ${host}`)
 }
 
-function describeWrittenFile(report: PlanReport, step: Step, file: FileChange): string {
+function formatFileNameWithSourceOrSize(report: PlanReport, step: Step, file: FileChange): string {
   if (file.source !== undefined) return `${formatFileName(step, file)} (from ${escapeToOneLine(file.source)})`
   if (file.isNew && file.note !== undefined && !isAssumedNew(report, file))
     return `${formatFileName(step, file)} (${file.note})`
@@ -106,7 +114,7 @@ function describeFileChange(
       ? []
       : [file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`]
   const remarks = [...size, ...(file.note === undefined || isAssumedNew(report, file) ? [] : [file.note])]
-  // A built-in step rewrites all its files even if only one changed, so its unchanged files are not shown.
+  // Hide the unchanged files of a built-in step: such a step rewrites all its files even if only one of them changed.
   if (remarks.length === 0 && !isPlaybookAction(step)) return []
   const heading = createNote(`${formatFileName(step, file)}: ${remarks.join(', ') || 'same text'}`)
   return file.diff === ''

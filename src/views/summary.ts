@@ -24,7 +24,7 @@ export interface RunReport {
   readonly next: string
 }
 
-function tallySteps(run: Run): Record<StepResult | 'failed' | 'in-doubt' | 'left', number> {
+function countStepsByOutcome(run: Run): Record<StepResult | 'failed' | 'in-doubt' | 'left', number> {
   const tally = { changed: 0, already: 0, assumed: 0, failed: 0, 'in-doubt': 0, left: 0 }
   for (const step of run.steps.values()) {
     if (step.state === 'done') tally[step.how ?? 'changed'] += 1
@@ -37,7 +37,7 @@ function tallySteps(run: Run): Record<StepResult | 'failed' | 'in-doubt' | 'left
 export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
   const { run, plan, fidelity } = report
-  // Compare the run with its plan. A failed run always omits commands, so compare it only if it ran unplanned ones.
+  // Report how closely the run followed its plan. After a failure, report it only if unplanned commands were run.
   const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
   const outcome = [...renderHeadline(report, paint), ...(showsFidelity ? [formatPlanFidelity(fidelity)] : [])]
   const remarks = [
@@ -46,7 +46,7 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its majority`,
     ),
     ...renderExcludedHosts(plan, paint),
-    ...renderQuorumOverrides(plan),
+    ...renderReasonsForAllowingQuorumLoss(plan),
   ]
   // The reason for a failure comes last, because mails and CI systems show only the end of a log.
   const lines =
@@ -56,7 +56,7 @@ export function renderRunSummary(rawReport: RunReport, paint: Paint = noPaint): 
           '',
           ...outcome,
           ...remarks,
-          ...renderQuorumSafety(report, paint),
+          ...renderWhetherClusterHasQuorum(report, paint),
           ...listFailedSteps(report).flatMap(failed => renderFailure(failed, report, paint)),
         ]
   return `${[...lines, ...(report.next === '' ? [] : [`next: ${paint.bold(report.next)}`])].join('\n')}\n`
@@ -94,8 +94,7 @@ function renderTimeSpent({ plan, run, tookSeconds }: RunReport, paint: Paint): r
   return line === undefined ? [] : wrapText(line, paint.columns, '  ').map(paint.dim)
 }
 
-/** Lists the reasons the user gave for allowing a quorum to lose its majority. */
-function renderQuorumOverrides({ quorums }: Plan): readonly string[] {
+function renderReasonsForAllowingQuorumLoss({ quorums }: Plan): readonly string[] {
   const reasons = [...new Set(quorums.flatMap(quorum => quorum.mayBreak ?? []))]
   return reasons.map(
     reason =>
@@ -115,7 +114,7 @@ function renderExcludedHosts(plan: Plan, paint: Paint): readonly string[] {
 }
 
 function renderHeadline(report: RunReport, paint: Paint): readonly string[] {
-  const { changed, already, assumed, failed, left, 'in-doubt': doubt } = tallySteps(report.run)
+  const { changed, already, assumed, failed, left, 'in-doubt': doubt } = countStepsByOutcome(report.run)
   const opaque = report.plan.steps.filter(
     step => step.opaque && report.run.steps.get(step.id)?.how === 'changed',
   ).length
@@ -156,7 +155,7 @@ function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunRepo
   ]
 }
 
-function renderQuorumSafety(report: RunReport, paint: Paint): readonly string[] {
+function renderWhetherClusterHasQuorum(report: RunReport, paint: Paint): readonly string[] {
   if (report.quorums === undefined)
     return ['Is the cluster safe? The hosts could not be asked; `runbook status` asks again.']
   const groups = Object.entries(report.quorums)

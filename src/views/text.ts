@@ -7,29 +7,29 @@ import type { RehearsalResult } from '../plan/rehearsed.ts'
 import type { FactSource } from '../plan/saved.ts'
 import type { Digest, Plan, Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import { FACT_COMMANDS_HEADING, groupFactCommands } from './factCommands.ts'
+import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import type { CurrentFiles } from './fileChange.ts'
-import { summarizeInheritedFindings, type FindingEntry, listFindings } from './findings.ts'
+import { summarizePreexistingFindings, type FindingEntry, listFindings } from './findings.ts'
 import { formatPlanHeadline, listPlanImpacts } from './impact.ts'
 import { noPaint, type Paint, pluralize, wrapCommand, wrapText } from './layout.ts'
 import { getPlanOutline } from './outline.ts'
 import {
   countQueriedHosts,
-  describeCriticalPath,
-  describeUnlistedSteps,
+  describeCriticalPathAndEstimateSource,
+  describeOmittedStepCounts,
   describeOnlySelection,
 } from './overview.ts'
 import { describeDeferredHandlers } from './pendingHandlers.ts'
 import { renderQuorumTimeline } from './quorumTimeline.ts'
-import { type Detail, listAllDetails, listChangeDetails, ShellPrograms } from './stepDetails.ts'
+import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import { renderEntries, renderShellPrograms } from './textEntries.ts'
 import { renderRuntimeValues } from './unknowns.ts'
 
-/** A finding with its location in the playbook, as `file:line:column`. */
+/** A validation error, warning or note, with its location in the playbook as `file:line:column`. */
 export interface PlacedFinding {
   readonly finding: Finding
   readonly place?: string
-  /** True if the finding predates the playbook change under review. */
+  /** True if the previous version of the playbook already had this problem. */
   readonly inherited?: true
 }
 
@@ -37,9 +37,9 @@ export interface PlacedFinding {
 export interface PlanReport {
   readonly plan: Plan
   readonly digest: Digest
-  /** Facts observed on the hosts, or assumed for an offline plan. */
+  /** The state of the hosts: as read from them, or as assumed for an offline plan. */
   readonly facts: Facts
-  /** Source of the facts: the live hosts, a snapshot, or assumptions (offline). */
+  /** Where the hosts' state comes from: the live hosts, a saved snapshot, or assumptions (for an offline plan). */
   readonly level: FactSource
   /** Time of the snapshot (RFC 3339, UTC). Unset for live plans, to keep their output reproducible. */
   readonly seenAt?: string
@@ -72,13 +72,13 @@ export function renderPlanText(
   const findings = listFindings(report, commands)
   const programs = new ShellPrograms()
   const listDetails = (step: Step): readonly Detail[] =>
-    commands ? listAllDetails(report, step, programs) : listChangeDetails(report, step, false)
+    commands ? listCommandsAndDiffs(report, step, programs) : listChangeDetails(report, step, false)
   const layout = { plan: report.plan, paint, listDetails, isExact: commands }
   const wrap = (text: string): readonly string[] => (text === '' ? [] : wrapText(text, paint.columns, '  '))
   const problems = findings.filter(({ severity }) => severity !== 'note')
   const notes = findings.filter(({ severity }) => severity === 'note')
   return joinParagraphs([
-    renderImpact(report, paint),
+    renderPlanHeadlineAndImpacts(report, paint),
     renderFindings(problems, paint),
     ...(commands ? [renderQuorumTimeline(report, paint), renderRuntimeValues(report, paint)] : []),
     renderEntries(changes, layout),
@@ -91,9 +91,11 @@ export function renderPlanText(
     ...renderShellPrograms(programs, paint),
     [
       ...wrap(
-        [describeUnlistedSteps(report), commands ? '' : summarizeInheritedFindings(report)].join(' ').trim(),
+        [describeOmittedStepCounts(report), commands ? '' : summarizePreexistingFindings(report)]
+          .join(' ')
+          .trim(),
       ),
-      ...wrap(commands ? describeCriticalPath(report) : ''),
+      ...wrap(commands ? describeCriticalPathAndEstimateSource(report) : ''),
       ...wrap(
         `${formatPlanIdAndDataSource(report)}${report.level === 'live' ? ', nothing was changed' : ''}`,
       ),
@@ -102,11 +104,11 @@ export function renderPlanText(
   ])
 }
 
-/** Renders the plan without its steps: the impact, the findings and the digest. */
+/** Renders the top of a printed plan: the summary of its impact, its errors and warnings, and its digest. */
 export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint): string {
   const report = escapeReportForDisplay(rawReport)
   return [
-    ...renderImpact(report, paint),
+    ...renderPlanHeadlineAndImpacts(report, paint),
     ...renderFindings(listFindings(report, false), paint),
     ...describeDeferredHandlers(report).flatMap(line =>
       wrapText(line, paint.columns, '  ').map(paint.yellow),
@@ -116,7 +118,7 @@ export function renderPlanHeader(rawReport: PlanReport, paint: Paint = noPaint):
 }
 
 export function renderPlanSummary(report: PlanReport, paint: Paint = noPaint): string {
-  return renderImpact(escapeReportForDisplay(report), paint).join('\n')
+  return renderPlanHeadlineAndImpacts(escapeReportForDisplay(report), paint).join('\n')
 }
 
 /** Counts the steps that will run, are already satisfied (`hold`), or may run (`depend`). */
@@ -131,7 +133,7 @@ function joinParagraphs(paragraphs: readonly (readonly string[])[]): string {
   return `${texts.join('\n\n')}\n`
 }
 
-function renderImpact(report: PlanReport, paint: Paint): readonly string[] {
+function renderPlanHeadlineAndImpacts(report: PlanReport, paint: Paint): readonly string[] {
   const colours = { error: paint.red, warning: paint.yellow, note: (line: string) => line }
   return [
     ...wrapText(`${report.plan.name}: ${formatPlanHeadline(report)}`, paint.columns, '  ').map(paint.bold),
@@ -142,7 +144,7 @@ function renderImpact(report: PlanReport, paint: Paint): readonly string[] {
 }
 
 function renderFactCommands(report: PlanReport, paint: Paint): readonly string[] {
-  const lines = groupFactCommands(report).flatMap(({ hosts, command }) => [
+  const lines = listFactCommandsWithTheirHosts(report).flatMap(({ hosts, command }) => [
     ...wrapText(`  on ${hosts}:`, paint.columns, '  '),
     ...wrapCommand(`$ ${command}`, paint.columns - 4).map(line => `    ${line}`),
   ])

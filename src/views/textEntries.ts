@@ -3,8 +3,8 @@ import type { Plan, Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { type Paint, wrapCommand, wrapText } from './layout.ts'
 import type { OutlineEntry } from './outline.ts'
-import { describeRunCondition, formatDependencies } from './overview.ts'
-import { type Detail, listAllDetails, ShellPrograms } from './stepDetails.ts'
+import { describeRunCondition, formatStepDependencies } from './overview.ts'
+import { type Detail, listCommandsAndDiffs, ShellPrograms } from './stepDetails.ts'
 import { findStepForecast } from './stepLookup.ts'
 import type { PlanReport } from './text.ts'
 import { mergeStepDetails } from './variants.ts'
@@ -37,7 +37,7 @@ export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLay
       ...variants.flatMap(({ scope, details }) => [
         ...(scope === undefined ? [] : wrapText(`${margin}${scope}:`, paint.columns, margin)),
         ...details.flatMap(detail =>
-          renderDetail(detail, scope === undefined ? margin : `${margin}  `, paint),
+          renderStepDetail(detail, scope === undefined ? margin : `${margin}  `, paint),
         ),
       ]),
     ]
@@ -64,7 +64,7 @@ function renderStepTitleLines(entry: OutlineEntry, prefix: string, columns: numb
   return [...lines, ...wrapText(rightColumn, columns - margin.length).map(line => line.padStart(columns))]
 }
 
-function renderDetail({ type, text }: Detail, margin: string, paint: Paint): readonly string[] {
+function renderStepDetail({ type, text }: Detail, margin: string, paint: Paint): readonly string[] {
   const width = paint.columns - margin.length
   if (type === 'note') return wrapText(text, width, '  ').map(line => paint.dim(margin + line))
   if (type === 'command') return wrapCommand(text, width).map(line => margin + line)
@@ -97,11 +97,13 @@ export function renderStepText(rawReport: PlanReport, position: number, paint: P
   const field = (name: string, values: readonly string[]): readonly string[] =>
     values.flatMap(value => (value === '' ? [] : wrapText(`  ${name}: ${value}`, paint.columns, '    ')))
   const operations = (run: Step['run']): readonly string[] =>
-    listAllDetails(report, { ...step, run }, programs).flatMap(detail => renderDetail(detail, '    ', paint))
+    listCommandsAndDiffs(report, { ...step, run }, programs).flatMap(detail =>
+      renderStepDetail(detail, '    ', paint),
+    )
   const lines = [
     ...wrapText(`${position} ${step.title}`, paint.columns, '  ').map(paint.bold),
     ...field(step.id, [status.filter(part => part !== '').join(', ')]),
-    ...field('after', [formatDependencies(report, step)]),
+    ...field('after', [formatStepDependencies(report, step)]),
     ...field('requires', step.requires.map(showCheck)),
     `  runs on ${step.host}:`,
     ...operations(step.run),

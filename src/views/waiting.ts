@@ -2,7 +2,7 @@ import { isObject, matchesSubset } from '../plan/check.ts'
 import type { Fact } from '../plan/fact.ts'
 import type { Check, Json } from '../plan/step.ts'
 
-/** Fact definitions by name, used to describe in plain language what a step is waiting for. */
+/** Definitions of the host queries, by name. Used to describe in plain language what a step is waiting for. */
 export type FactDescriptions = ReadonlyMap<string, Pick<Fact, 'subject' | 'reason'>>
 
 const MAX_MISMATCHES = 2
@@ -11,7 +11,7 @@ const MAX_MISMATCHES = 2
 export function describeWait(check: Check, actual: Json, descriptions: FactDescriptions): string {
   const subject =
     descriptions.get(check.fact)?.subject?.(check.args, check.host) ?? `${check.fact} on ${check.host}`
-  // A reason reported by the host is more useful than a list of differing fields.
+  // Prefer the host's own explanation of why it is not ready, which is more useful than a list of differing fields.
   const reason = descriptions.get(check.fact)?.reason?.(actual, check.host)
   const problem =
     reason ?? describeUnmetExpectations(check.is, actual, '').slice(0, MAX_MISMATCHES).join(', ')

@@ -6,7 +6,7 @@ import type { Finding } from '../plan/finding.ts'
 import { quote } from '../plan/quote.ts'
 import { serializeSavedPlan, type SavedPlan } from '../plan/saved.ts'
 import type { PlanReport } from '../views/text.ts'
-import { formatOnlyFlag } from './reach/onlyFlag.ts'
+import { formatOnlyFlagValueForHosts } from './reach/onlyFlag.ts'
 import { excludeUnneededUnreachable } from './reach/excludeHosts.ts'
 import type { ValidPlaybook } from './reach/load.ts'
 import { excludeTolerableUnreachable, listSkippedUnreachable } from './reach/mayFail.ts'
@@ -18,7 +18,7 @@ import type { Survey } from './reach/survey.ts'
 import { readRecentDurations } from './review/durations.ts'
 import { getPlanReport, savePlanOrSnapshot, buildSavedPlan } from './review/planFile.ts'
 import { readCurrentFiles } from './review/currentFiles.ts'
-import { createFreezeExemption, requireUnlocked, requireUnlockedInSnapshot } from './runs/lock.ts'
+import { createFreezeExemption, requireUnlocked, requireUnlockedInLeaseSnapshot } from './runs/lock.ts'
 import { requireNoRunningCommands } from './runs/mayResume.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from './runs/display.ts'
 import { createFailureAdvisor, listPinnedBranches } from './runs/outdated.ts'
@@ -108,14 +108,17 @@ export async function planAndRun(
     choosePlanStream(args, io)(renderPlanBeforeRun(report, { ...args, brief: request.brief === true }, io))
     io.simulation?.onPlan(report)
     if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)
-    await enforceSafetyRules(request, hosts, args)
+    await rejectPlanIfItHasErrors(request, hosts, args)
     request.compare?.(saved, choosePlanStream(args, io))
     await requireReadableBackups(request.playbook, hosts, report, args, io)
     if (args.dryRun) return { code: exits.ok, steps: 0 }
-    await requireReadyToRun(request, hosts, report, args, io)
+    await requireFreeLocksValidBundleAndBackup(request, hosts, report, args, io)
     await request.requireApproval(report, saved)
     const code = await runPlan(request, hosts, report, args, io)
-    return { code: reportSkippedHosts(request, hosts, code, io), steps: countPendingSteps(report) }
+    return {
+      code: failIfHostsSkipped(request, hosts, code, io),
+      steps: countPendingSteps(report),
+    }
   } catch (error) {
     throw withPlaybookPath(error, request.playbook.file)
   } finally {
@@ -128,7 +131,8 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   const { playbook, optionalHosts } = request
   const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, request.pins)
   try {
-    // Check the backup store for lost data first, as `apply` does. Running these commands on empty storage would hide the loss.
+    // Before a recovery, garbage collection or backup, check whether the hosts have lost data that a backup still has. These
+    // commands would hide such a loss.
     const surveyed = ['recover', 'collect', 'backup'].includes(request.by?.verb ?? '')
       ? await checkForRestorableData(playbook, hosts.seen, hosts, io)
       : hosts.seen
@@ -172,7 +176,7 @@ function choosePlanStream({ output, dryRun }: RunArgs, io: Io): (text: string) =
 }
 
 /** Throws if a safety rule rejects the plan. If another run has locked the hosts, reports that as the likely cause. */
-async function enforceSafetyRules(request: PlanRequest, hosts: HostsRead, args: RunArgs): Promise<void> {
+async function rejectPlanIfItHasErrors(request: PlanRequest, hosts: HostsRead, args: RunArgs): Promise<void> {
   const { seen: survey, sessions } = hosts
   try {
     requireNoErrorFindings(survey)
@@ -208,7 +212,7 @@ async function requireReadableBackups(
 }
 
 /** Fails before asking for approval if the hosts are locked, the bundle is incomplete, or a required backup is gone. */
-async function requireReadyToRun(
+async function requireFreeLocksValidBundleAndBackup(
   { playbook, by: command }: PlanRequest,
   { seen: survey }: HostsRead,
   report: PlanReport,
@@ -218,7 +222,12 @@ async function requireReadyToRun(
   const mayIgnoreFreeze = createFreezeExemption({ ...args, backup: command?.verb === 'backup' })
   const willPrompt = io.interactive && countPendingSteps(report) > 0
   if (willPrompt && survey.before !== undefined && !hasLockTimeout(args))
-    requireUnlockedInSnapshot(listHostsToLock(survey.plan), survey.before, args.continues, mayIgnoreFreeze)
+    requireUnlockedInLeaseSnapshot(
+      listHostsToLock(survey.plan),
+      survey.before,
+      args.continues,
+      mayIgnoreFreeze,
+    )
   if (playbook.topology.bundle)
     await (await import('./bundle/verify.ts')).verifyBundleFiles(playbook, report, io)
   const backupName = findBackupThatPlanReliesOn(playbook.topology, survey)
@@ -244,7 +253,7 @@ function createRun(
     ...(command && { by: command }),
     ...(args.continues && { winds: args.continues }),
   }
-  // Record the plan's inputs, to detect later edits. Skip this for a migration, which has two playbooks instead of one.
+  // Record fingerprints of the playbook, to detect later edits. A migration has two playbooks, and gets no fingerprints.
   const inputs =
     command?.verb === 'migrate'
       ? undefined
@@ -291,12 +300,11 @@ async function runPlan(
   return code
 }
 
-/** Turns a success into a failure if hosts were skipped because they were unreachable. Returns the exit code. */
-function reportSkippedHosts(request: PlanRequest, hosts: HostsRead, exitCode: number, io: Io): number {
+function failIfHostsSkipped(request: PlanRequest, hosts: HostsRead, exitCode: number, io: Io): number {
   const skippedHosts = request.skipsUnneededHosts === true ? [] : listSkippedUnreachable(hosts.seen)
   if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
   const isApply = request.by === undefined
-  const onlyFlag = quote(formatOnlyFlag(skippedHosts, request.playbook.topology))
+  const onlyFlag = quote(formatOnlyFlagValueForHosts(skippedHosts, request.playbook.topology))
   const onlyHint = isApply ? `, or for them alone with --only ${onlyFlag}` : ''
   io.err(
     `${skippedHosts.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,

@@ -4,7 +4,7 @@ import type { Survey } from './reach/survey.ts'
 import { exits } from './terminal/exit.ts'
 import type { Io } from './terminal/io.ts'
 
-/** Codes of the findings that may be caused merely by the cluster being stopped. */
+/** Codes of the planning errors that can occur merely because the cluster is stopped. */
 const STOPPED_CLUSTER_CODES = ['RB1101', 'RB1102', 'RB0884', 'RB0885', 'RB0888', 'RB0893']
 
 /** Plans and runs a request, and returns the exit code. If the cluster is stopped, first runs a separate plan to start it. */
@@ -12,7 +12,7 @@ export async function startClusterThenRun(request: PlanRequest, args: RunArgs, i
   const { topology, without: lost } = request.playbook
   const cluster = { isStopped: false }
   const defer = ({ findings, facts, plan }: Survey): boolean => {
-    // Start the stopped cluster before a DTR replica joins: only then can dead replicas, which block the join, be detected.
+    // A new DTR replica also needs a running cluster: dead replicas block its join, and a stopped cluster hides them.
     const needsRunningCluster =
       findings.some(({ code }) => STOPPED_CLUSTER_CODES.includes(code)) ||
       plan.steps.some(({ kind }) => kind === 'dtr.join')

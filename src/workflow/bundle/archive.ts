@@ -31,7 +31,7 @@ export async function readImageArchive(path: string): Promise<SavedImages | unde
     strict: true,
     onReadEntry(entry) {
       if (entry.path === 'manifest.json') manifest = entry.concat()
-      else sizes.push(measureSizeOnDisk(entry).catch(() => Number.NaN))
+      else sizes.push(estimatePackedPlusUnpackedSize(entry).catch(() => Number.NaN))
     },
   })
   try {
@@ -51,7 +51,7 @@ export async function readImageArchive(path: string): Promise<SavedImages | unde
 }
 
 /** Returns a tar entry's size, plus its unpacked size if it is compressed. Docker Engine 29 and later compress layers. */
-async function measureSizeOnDisk(entry: ReadEntry): Promise<number> {
+async function estimatePackedPlusUnpackedSize(entry: ReadEntry): Promise<number> {
   const stream = entry.pipe(new PassThrough())
   const head = await peekStream(stream, ZSTD_MAGIC.length)
   if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) {
@@ -68,7 +68,6 @@ async function measureSizeOnDisk(entry: ReadEntry): Promise<number> {
   return bytes
 }
 
-/** Returns the first bytes of a stream without consuming them. */
 function peekStream(stream: Readable, count: number): Promise<Buffer> {
   return new Promise(resolve => {
     const finish = (head: Buffer): void => {

@@ -48,7 +48,7 @@ export async function makeBundle(
       const file = `${release.product}_images_${release.version}.tar.gz`
       io.err(`${file}: pulling the images of ${productDisplayNames[release.product]} ${release.version}\n`)
       await pullAndSaveImages(release, ucp, join(folder, file), io)
-      archive = await buildArchiveEntry(release, folder, file)
+      archive = await buildImageArchiveMetadata(release, folder, file)
     }
     archives.push(archive)
     io.err(`${archive.file}: ${formatBytes(archive.bytes)}, sha256 ${archive.sha256.slice(0, 12)}\n`)
@@ -57,7 +57,7 @@ export async function makeBundle(
   const packages = (
     await Promise.all(engines.map(engineVersion => listEnginePackages(folder, engineVersion)))
   ).flat()
-  // Other playbooks may share this bundle folder, so their archives stay in the list.
+  // Keep the other archives in the bundle's index, because other playbooks may share this bundle folder.
   const isUnlisted = (archive: Archive): boolean => !archives.some(({ file }) => file === archive.file)
   const others = (previousList?.archives ?? []).filter(
     archive => isUnlisted(archive) && existsSync(join(folder, archive.file)),
@@ -90,7 +90,7 @@ function createArchiveFinder(
     const listed = previousList?.archives.find(
       entry => entry.product === product && entry.version === version,
     )
-    // Reuse the listed size only if it exceeds the file size: older versions wrongly stored the compressed size as unpacked.
+    // Distrust a recorded unpacked size that is close to the file size: older runbook versions recorded the compressed size.
     const isReusable = listed && listed.unpackedBytes > 1.1 * listed.bytes && files.includes(listed.file)
     if (isReusable && (await hashFile(join(folder, listed.file))) === listed.sha256) return listed
     for (const file of files) {
@@ -103,7 +103,7 @@ function createArchiveFinder(
         )
       imagesByFile.set(file, saved)
       if (findInstallerImage(release, saved) !== undefined)
-        return buildArchiveEntry(release, folder, file, saved)
+        return buildImageArchiveMetadata(release, folder, file, saved)
     }
     return undefined
   }
@@ -113,7 +113,7 @@ function findInstallerImage({ product, version }: Release, images: SavedImages):
   return images.names.find(name => name.endsWith(`/${product}:${version}`))
 }
 
-async function buildArchiveEntry(
+async function buildImageArchiveMetadata(
   release: Release,
   folder: string,
   file: string,

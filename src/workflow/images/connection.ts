@@ -4,7 +4,7 @@ import { checkServerIdentity, createSecureContext, rootCertificates } from 'node
 import type { buildConnector, Dispatcher } from 'undici'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type Clock, monotonicMs } from '../../run/world.ts'
-import { requestedDelayMs, sendWithRetries } from '../reach/http/retry.ts'
+import { getRetryDelayMsFromHeaders, sendWithRetries } from '../reach/http/retry.ts'
 
 export interface RegistryRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
@@ -76,7 +76,8 @@ export async function connectToRegistry(
           await lastResponse?.body.dump()
           await stoppableClock.sleep(pausedUntilMs - monotonicMs(clock))
           lastResponse = await send(request)
-          const delayMs = lastResponse.status === 429 ? requestedDelayMs(lastResponse, clock.now()) : 0
+          const delayMs =
+            lastResponse.status === 429 ? getRetryDelayMsFromHeaders(lastResponse, clock.now()) : 0
           if (delayMs <= waitMs * RATE_LIMIT_PATIENCE)
             pausedUntilMs = Math.max(pausedUntilMs, monotonicMs(clock) + delayMs)
           return lastResponse

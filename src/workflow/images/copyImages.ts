@@ -86,7 +86,7 @@ async function copyUntilNoNewImages(
 }
 
 /** Lists the repositories to copy, each with its name in the source registry and in the target registry. */
-async function listRepositoryPairs(
+async function listRepositoriesToCopy(
   source: Registry,
   request: OpenImageCopy,
 ): Promise<readonly RepositoryPair[]> {
@@ -105,7 +105,7 @@ async function copyAllImages(
   request: OpenImageCopy,
   { look = false, parallel = PARALLEL, signal, onState }: CopyOptions,
 ): Promise<CopyResult> {
-  const pairs = await listRepositoryPairs(source, request)
+  const pairs = await listRepositoriesToCopy(source, request)
   const transfer = createImageTransfer(source, target)
   const totals: Totals = { images: 0, same: 0, copied: 0, compared: 0, kept: [] }
   const skipped = { failed: [] as SkippedImage[], broken: [] as SkippedImage[] }
@@ -200,12 +200,12 @@ async function copyImage(job: ImageJob, pass: Pass): Promise<void> {
     if (!reference.includes(':')) return
     throw new IncompleteImageError('the source registry no longer has this image')
   }
-  // If clients already push to the target registry, its earlier tag list may be outdated, so look the tag up again.
+  // Do not rely on the tag list fetched earlier if clients already push to the target registry: the tag may exist by now.
   const mayExistInTarget =
     job.mayExistInTarget || (pass.keepsNewer && (await target.repositories.mayExist(names.target)))
   const targetDigest = mayExistInTarget ? await target.getDigest(names.target, reference) : null
-  // If the tag in the target registry points to an image that the source lacks, a client has pushed a newer image. Do not
-  // overwrite that tag; copy the source's image by digest only.
+  // If the target's tag points to an image that the source registry lacks, a client has pushed a newer image. Keep that tag,
+  // and copy the older image without a tag.
   if (
     pass.keepsNewer &&
     targetDigest !== null &&

@@ -11,7 +11,7 @@ import { askCredentialHelper } from './credentialHelper.ts'
 /** Marks a request to the management API of DTR or Harbor, which uses basic authentication instead of tokens. */
 export const VENDOR_API = 'own'
 
-/** Minimum token lifetime, also assumed for tokens without `expires_in`. */
+/** Minimum lifetime of a registry's bearer token. Also assumed if the token response has no `expires_in`. */
 const MIN_TOKEN_SECONDS = 60
 
 /** A Docker credential helper returns this user name if its secret is an OAuth refresh token. */

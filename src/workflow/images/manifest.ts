@@ -41,12 +41,11 @@ const DIGEST = /^[a-z0-9]+(?:[+._-][a-z0-9]+)*:[a-f0-9]{32,}$/
  */
 export function computeManifestDigest(bytes: Buffer): string {
   return `sha256:${createHash('sha256')
-    .update(extractSignedPayload(bytes) ?? bytes)
+    .update(stripSchema1ManifestSignatures(bytes) ?? bytes)
     .digest('hex')}`
 }
 
-/** Returns a signed Docker schema 1 manifest without its signatures. Returns undefined for any other manifest. */
-function extractSignedPayload(bytes: Buffer): Buffer | undefined {
+function stripSchema1ManifestSignatures(bytes: Buffer): Buffer | undefined {
   const manifest = parseJsonObject(bytes)
   if (manifest?.['schemaVersion'] !== 1) return undefined
   const header = (asArray(manifest['signatures'])?.[0] as { readonly protected?: unknown } | null | undefined)
@@ -79,8 +78,8 @@ export function listManifestParts({ bytes }: Pick<Manifest, 'bytes'>): Parts | u
   if (lists.some(list => list === undefined)) return undefined
   const [childManifests = [], ...blobLists] = lists
   const found = {
-    manifests: parseDescriptors(childManifests),
-    blobs: parseDescriptors([
+    manifests: parseManifestDescriptors(childManifests),
+    blobs: parseManifestDescriptors([
       ...(config === undefined ? [] : [config]),
       ...blobLists.flatMap(list => list ?? []),
     ]),
@@ -104,7 +103,7 @@ function asArray(value: unknown): readonly unknown[] | undefined {
 }
 
 /** Parses content descriptors and removes duplicates. Returns undefined if any descriptor is invalid. */
-function parseDescriptors(descriptors: readonly unknown[]): readonly Part[] | undefined {
+function parseManifestDescriptors(descriptors: readonly unknown[]): readonly Part[] | undefined {
   const parts = new Map<string, Part>()
   for (const descriptor of descriptors) {
     if (typeof descriptor !== 'object' || descriptor === null) return undefined

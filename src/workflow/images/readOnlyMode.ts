@@ -25,19 +25,19 @@ export async function waitForMode(
   const deadlineMs = monotonicMs(options.clock) + MODE_CHANGE_TIMEOUT_MS
   for (const member of registry.members) {
     for (;;) {
-      const mode = await detectReadOnlyMode({ ...registry, members: [member] }, testRepository, options)
+      const mode = await probeReplicaWritability({ ...registry, members: [member] }, testRepository, options)
       if (mode === wantedMode || mode === 'down') break
       options.signal?.throwIfAborted()
       if (monotonicMs(options.clock) > deadlineMs)
         throw mode instanceof RegistryError
           ? mode
-          : createModeChangeTimeoutError(wantedMode, client.host, member)
+          : createReadOnlySwitchTimeoutError(wantedMode, client.host, member)
       await options.clock.sleep(POLL_INTERVAL_MS)
     }
   }
 }
 
-function createModeChangeTimeoutError(wantedMode: Mode, host: string, member: string): RegistryError {
+function createReadOnlySwitchTimeoutError(wantedMode: Mode, host: string, member: string): RegistryError {
   return new RegistryError(
     wantedMode === 'read-only'
       ? `${host} still accepts pushes through ${member}, two minutes after it was made read-only`
@@ -47,8 +47,8 @@ function createModeChangeTimeoutError(wantedMode: Mode, host: string, member: st
   )
 }
 
-/** Returns the error, instead of throwing it, if the replica may just be restarting. */
-async function detectReadOnlyMode(
+/** Tests whether a registry replica accepts pushes. An error that a restart could explain is returned, not thrown. */
+async function probeReplicaWritability(
   replica: OpenImageRegistry,
   repository: string,
   options: RegistryConnectionOptions,

@@ -10,7 +10,13 @@ import {
   MANIFEST_TYPES,
 } from './manifest.ts'
 import { chooseRepositoryApi, PAGE_SIZE, type RepositoryApi } from './repositoryApis.ts'
-import { type CheckedRequest, createCheckedRequest, discardBody, hasStatus, listEntries } from './requests.ts'
+import {
+  type CheckedRequest,
+  createStatusCheckingRequester,
+  discardBody,
+  hasStatus,
+  listEntries,
+} from './requests.ts'
 import { createUploadApi, type UploadApi } from './upload.ts'
 
 /**
@@ -28,7 +34,7 @@ export interface Registry extends UploadApi {
   readonly put: (repository: string, reference: string, manifest: Manifest) => Promise<void>
   readonly hasBlob: (repository: string, digest: string) => Promise<boolean>
   readonly blob: (repository: string, digest: string) => Promise<Download | null>
-  /** Sends any other request, such as one to the vendor's own API. */
+  /** Sends an arbitrary request to the registry, for example to the management API of DTR or Harbor. */
   readonly request: CheckedRequest
   readonly close: () => Promise<void>
 }
@@ -45,15 +51,17 @@ async function openRegistry(
   let request: CheckedRequest
   let repositories: RepositoryApi
   try {
-    request = createCheckedRequest(await createAuthenticatedClient(connection, config, options.clock), host)
+    request = createStatusCheckingRequester(
+      await createAuthenticatedClient(connection, config, options.clock),
+      host,
+    )
     await discardBody(request('all', { method: 'GET', at: '/v2/' }, [200]))
     repositories = await chooseRepositoryApi(config, connection, request)
   } catch (error) {
     await connection.close()
     throw error
   }
-  // Upload in chunks only to external registries. With runbook's replicated registries, chunks could reach different
-  // replicas.
+  // Do not upload in chunks to a registry that runbook manages: the chunks of one blob could reach different replicas.
   const chunkBytes = config.members.length === 0 ? CHUNK_BYTES : undefined
   return {
     host,

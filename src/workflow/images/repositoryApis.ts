@@ -9,7 +9,7 @@ export interface RepositoryApi {
   readonly vendor: 'DTR' | 'Harbor' | 'other'
   /** Lists all repository names, such as 'team/app'. */
   readonly list: () => AsyncIterable<string>
-  /** Returns false if the repository is known to be missing. Needed because DTR and Harbor answer 401 instead of 404 then. */
+  /** Returns false if the repository is known to be missing. DTR and Harbor answer 401, not 404, for a missing repository. */
   readonly mayExist: (repository: string) => Promise<boolean>
   /** Creates what the registry requires before the first push, such as a repository or project, with private visibility. */
   readonly prepare: (repository: string) => Promise<void>

@@ -14,7 +14,7 @@ export type CheckedRequest = (
   expectedStatuses: readonly number[],
 ) => Promise<RegistryResponse>
 
-export function createCheckedRequest(client: AuthenticatedClient, host: string): CheckedRequest {
+export function createStatusCheckingRequester(client: AuthenticatedClient, host: string): CheckedRequest {
   return async (purpose, call, expectedStatuses) => {
     const reply = await client.call(purpose, call)
     if (expectedStatuses.includes(reply.status)) return reply
@@ -44,7 +44,7 @@ export async function discardBody(response: Promise<RegistryResponse>): Promise<
 
 interface Page {
   readonly status: number
-  /** Undefined if the response is not JSON. */
+  /** The parsed response body. Undefined if the response is not JSON. */
   readonly body: Json | undefined
 }
 
@@ -67,7 +67,7 @@ export async function* fetchAllPages(
 function getNextPagePath(headers: Headers, body: Json | undefined, currentPath: string): string | undefined {
   const [, link] = /<([^>]+)>\s*;[^,]*\brel="?next\b/i.exec(headers.get('link') ?? '') ?? []
   const url = new URL(currentPath, PATH_BASE)
-  // Use only the path, because a registry behind a TLS proxy reports the wrong scheme and host.
+  // Use only the path of the next-page link, because a registry behind a TLS proxy reports the wrong scheme and host.
   if (link !== undefined) {
     const { pathname, search } = new URL(link, url)
     return `${pathname}${search}`

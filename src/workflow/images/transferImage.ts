@@ -45,7 +45,7 @@ export function createImageTransfer(source: Registry, target: Registry): ImageTr
     const { digest } = part
     const earlierTransfer = layerLocations.get(digest)
     const transfer = (async () => {
-      // Wait for any upload of the same layer that is already in progress.
+      // If the same layer is already being uploaded, wait for that upload, which yields the repository that has the layer.
       const holder = await earlierTransfer
       if (holder === repository || (await target.hasBlob(repository, digest))) return repository
       if (holder !== undefined && (await target.mount(repository, digest, holder))) return repository

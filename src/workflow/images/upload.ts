@@ -38,10 +38,10 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
     const at = `/v2/${repository}/blobs/uploads/${query}`
     const reply = await discardBody(request(purpose, { method: 'POST', at }, [201, 202]))
     const minChunkBytes = Number(reply.headers.get('oci-chunk-min-length')) || 0
-    const location = resolveUploadLocation(reply, at, chunkBytes === undefined ? undefined : url)
+    const location = resolveNextUploadUrl(reply, at, chunkBytes === undefined ? undefined : url)
     return { purpose, location, minChunkBytes, status: reply.status }
   }
-  /** Failures are ignored, because the registry purges stale uploads itself. */
+  /** Cancels a blob upload. Ignores failures, because the registry purges stale uploads itself. */
   const cancelUpload = ({ purpose, location }: Session): Promise<unknown> =>
     discardBody(request(purpose, { method: 'DELETE', at: location, waitMs: 0 }, [204])).catch(() => undefined)
   const finishUpload = async (session: Session, digest: string, body: Readable | Buffer, bytes?: number) => {
@@ -93,7 +93,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
         await cancelUpload(session)
         if (!hasStatus(error, ...CHUNKS_UNSUPPORTED_STATUSES)) throw error
         acceptsChunks = false
-        // Rethrow without the HTTP status, so that the caller retries the upload, this time without chunks.
+        // The registry rejects chunked uploads. Throw an error without a status, which makes the caller retry without chunks.
         throw new RegistryError(error.message, error.help)
       }
       return finishUpload(session, digest, Buffer.alloc(0))
@@ -123,7 +123,7 @@ async function sendChunk(
         timeoutMs: UPLOAD_TIMEOUT_MS,
         isUnsafeToRetry: true,
       } as const
-      session.location = resolveUploadLocation(await discardBody(request(purpose, call, [202, 204])), at, url)
+      session.location = resolveNextUploadUrl(await discardBody(request(purpose, call, [202, 204])), at, url)
       return
     } catch (error) {
       if (attemptsLeft === 0 || !(error instanceof RegistryError)) throw error
@@ -132,7 +132,7 @@ async function sendChunk(
       // The registry reports an upload without any data as the range '0-0'.
       start = lastByte === 0 ? 0 : lastByte + 1
       if (state === undefined || !(start >= offset && start <= end)) throw error
-      session.location = resolveUploadLocation(state, at, url)
+      session.location = resolveNextUploadUrl(state, at, url)
     }
   }
 }
@@ -142,7 +142,7 @@ async function sendChunk(
  * TLS proxy reports the wrong scheme or host.
  * @param url the registry's URL; if given, a location on a different HTTPS server is returned as a full URL
  */
-function resolveUploadLocation({ headers }: RegistryResponse, requestedPath: string, url?: string): string {
+function resolveNextUploadUrl({ headers }: RegistryResponse, requestedPath: string, url?: string): string {
   const location = new URL(headers.get('location') ?? requestedPath, new URL(requestedPath, url ?? PATH_BASE))
   const isOnOtherServer =
     url !== undefined && location.protocol === 'https:' && location.hostname !== new URL(url).hostname

@@ -27,7 +27,7 @@ export function requireDtr({ file, topology }: ValidPlaybook): DtrTopology {
 
 /**
  * Queries the hosts for the connection details of Docker Trusted Registry (DTR). Changes nothing.
- * @returns also the images that swarm services reference by digest, if a manager could list them
+ * @returns those details, and the images that swarm services reference by digest (if a manager could list them)
  * @throws Quit if a safety rule fails, for example because clients already push to the new registry
  */
 export async function loadDtrAccess(

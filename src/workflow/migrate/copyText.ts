@@ -6,7 +6,6 @@ import { pluralize } from '../../views/layout.ts'
 /** Maximum number of names to print per list. The JSON output contains all of them. */
 const MAX_NAMES_SHOWN = 12
 
-/** Summarizes the comparison of two registries before anything is copied. */
 export function formatRegistryComparison(
   { repositories, images, same: identicalCount, copied, broken, others: onlyInTarget, failed }: CopyResult,
   names: { readonly from: string; readonly into: string },
@@ -15,18 +14,21 @@ export function formatRegistryComparison(
     `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${identicalCount} are in ${names.into} already, ${copied} are missing there or differ`,
     ...formatTitledList(`could not be compared`, failed.map(formatImageFailure)),
     ...formatBrokenImages(broken, names.from),
-    ...formatTitledList(`only in ${names.into}, and left there`, onlyInTarget),
+    ...formatTitledList(`found only in ${names.into}, and kept`, onlyInTarget),
   ])
 }
 
 export function formatCopyResult(
-  { images, copied, compared, bytes, failed, broken, kept = [] }: CopyResult,
+  { images, copied, compared, bytes, failed, broken, kept: tagsWithNewerImages = [] }: CopyResult,
   names: { readonly from: string; readonly into: string },
 ): string {
   return formatLines([
     `${pluralize(copied, 'image')} copied (${formatBytes(bytes)}), ${compared} of ${images} digests verified`,
     ...formatTitledList('not copied', failed.map(formatImageFailure)),
-    ...formatTitledList(`pushed to ${names.into} since, so these tags were left as they are`, kept),
+    ...formatTitledList(
+      `${names.into} has newer images under these tags, so the tags were left as they are`,
+      tagsWithNewerImages,
+    ),
     ...formatBrokenImages(broken, names.from),
   ])
 }
@@ -37,7 +39,6 @@ function formatBrokenImages(broken: readonly SkippedImage[], from: string): read
 
 const formatImageFailure = ({ image, why }: SkippedImage): string => `${image}: ${why}`
 
-/** Returns a heading followed by indented lines, or nothing if there are no lines. */
 export function formatTitledList(heading: string, lines: readonly string[]): readonly string[] {
   if (lines.length === 0) return []
   const omitted = lines.length - MAX_NAMES_SHOWN

@@ -24,7 +24,7 @@ export interface Destination {
   readonly dtrPlaybook: ValidPlaybook
   readonly target: ImageRegistry
   readonly selection: Selection
-  /** Maps each server that will answer for DTR's host name to its address. Absent if clients switch to a new host name. */
+  /** Addresses of the servers that take over DTR's host name. Absent if clients switch to a new host name instead. */
   readonly servers?: Handover['servers']
   readonly openRegistry?: Omit<MigrationPlaybooks, 'dtrPlaybook'>
   readonly products: (way: Handover['way']) => readonly Product[]
@@ -41,7 +41,7 @@ export async function loadDestination(
   io: Io,
 ): Promise<Destination> {
   const details = isUrl(to)
-    ? parseUrlDestination(dtr, to, options, io)
+    ? parseMigrationTargetFromUrl(dtr, to, options, io)
     : await loadPlaybookDestination(dtr, to, options, io)
   const { dtrPlaybook, target, selection, servers, openRegistry } = details
   if (options.keepName === true && selection.map !== undefined)
@@ -62,7 +62,7 @@ export async function loadDestination(
 
 type DestinationDetails = Omit<Destination, 'products'>
 
-function parseUrlDestination(
+function parseMigrationTargetFromUrl(
   dtrPlaybook: ValidPlaybook,
   to: string,
   options: MigrationOptions,
@@ -93,7 +93,7 @@ async function loadPlaybookDestination(
       `${formatFlagName(loginOption)} needs a URL after --to, and '${to}' is read as a playbook`,
       'begin the URL with https://',
     )
-  // `--set` values apply only to the DTR playbook.
+  // Load the new registry's playbook without the `--set` values, which are meant for the DTR playbook only.
   const { set: _, ...plain } = io
   const { dtrPlaybook, registryTopology, spec } = mergeMigrationPlaybooks(
     dtr,

@@ -35,7 +35,7 @@ interface Harbor {
 /** A project from the settings file, together with its current state in Harbor. */
 interface Project extends ProjectSettings {
   readonly name: string
-  /** Undefined if Harbor does not have the project. */
+  /** The project as Harbor's API returns it. Undefined if the project does not exist yet. */
   readonly current: Json | undefined
   readonly path: string
   /** Lists the project's resources of one kind, such as its members. Empty if the project does not exist in Harbor. */
@@ -139,7 +139,7 @@ function planDescriptions(
   existing: readonly Json[],
 ): readonly HarborChange[] {
   return Object.entries(project.repositories ?? {}).flatMap(([name, { description }]) => {
-    // Harbor creates a repository at the first push, so an empty repository cannot get a description.
+    // Skip repositories that do not exist in Harbor yet. Harbor creates one only when its first image is pushed.
     const current = existing.find(entry => getProperty(entry, 'name') === `${project.name}/${name}`)
     if (
       description === undefined ||

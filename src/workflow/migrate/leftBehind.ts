@@ -21,7 +21,7 @@ export interface UnmigratedEntry {
   readonly names: readonly string[]
 }
 
-/** All data that copying the images does not migrate. */
+/** The DTR data that is left behind when the images are copied to a new registry. */
 export interface UnmigratedData {
   readonly left: readonly UnmigratedEntry[]
   /** Kinds of data that could not be listed, with the HTTP status of the failed request. */

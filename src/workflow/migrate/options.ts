@@ -73,7 +73,7 @@ export function parseRemoteRegistry(
       `${flag} '${text}' is not a registry URL`,
       'write https://HOST, or https://HOST/PROJECT in lower case',
     )
-  const ca = options.ca === undefined ? undefined : readCertificate(options.ca, cwd)
+  const ca = options.ca === undefined ? undefined : readCaCertificatesFromPemFile(options.ca, cwd)
   return {
     registry: { url: url.origin, members: [], ...(ca !== undefined && { ca }), ...parseLogin(options, cwd) },
     prefix,
@@ -124,7 +124,7 @@ function parseSecretFlag(flag: string, text: string, cwd: string): { readonly se
 }
 
 /** Returns only the certificates in a file, so that a private key in the same file never ends up in a plan. */
-function readCertificate(file: string, cwd: string): string {
+function readCaCertificatesFromPemFile(file: string, cwd: string): string {
   const text = readText(resolve(cwd, file))
   const help = "give the certificate of the registry's authority in PEM form"
   if (typeof text !== 'string') throw new Quit('usage', `--ca: ${text.message}`, help)
@@ -141,7 +141,7 @@ const splitList = (text = ''): readonly string[] =>
     .map(item => item.trim())
     .filter(Boolean)
 
-/** Parses the flags that select and rename repositories. `lastRule` renames those that `--map` does not match. */
+/** Parses the flags that select and rename repositories. `lastRule` is the fallback if no `--map` rule matches. */
 export function parseSelection(options: MigrationOptions, lastRule?: string): Selection {
   const [rules, only] = [splitList(options.map), splitList(options.only)]
   const wrongRule = rules.find(rule => !isValidRepositoryRenameRule(rule))
@@ -171,7 +171,6 @@ export function requireNewFile(file: string, force: boolean, io: Io): void {
     throw new Quit('usage', `${file} exists already`, 'name another file, or add --force to overwrite it')
 }
 
-/** Asks the user a yes-or-no question about the action, and throws unless the answer is yes. */
 export async function confirmAction(action: string, io: Io): Promise<void> {
   if (!io.interactive)
     throw new Quit(

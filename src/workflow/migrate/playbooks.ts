@@ -15,7 +15,7 @@ export interface MigrationPlaybooks {
 
 /** Merges the playbooks of the old DTR registry and of the new registry. Throws if their hosts conflict. */
 export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlaybook): MigrationPlaybooks {
-  const rebasedTarget = rebasePaths(target.topology, target.folder, source.folder)
+  const rebasedTarget = rebaseFileAndSecretPaths(target.topology, target.folder, source.folder)
   const spec = requireOpenRegistry({ ...target, topology: rebasedTarget })
   const hosts = mergeHosts(source, { ...target, topology: rebasedTarget })
   requireSeparateBalancers(source, target)
@@ -40,13 +40,12 @@ export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlay
   }
 }
 
-/** Returns the playbook's `registry` section. Throws if it is missing or declares a read-only mirror. */
 export function requireOpenRegistry({ file, topology: { registry: spec } }: ValidPlaybook): RegistrySpec {
   if (spec === undefined)
     throw new Quit(
       'usage',
       `${file} has no 'registry' section`,
-      'write a playbook for the open registry, and apply it: docs/registry.md',
+      'write a playbook for the open-source registry, and apply it; see docs/registry.md',
     )
   if (spec.mirrorOf !== undefined)
     throw new Quit(
@@ -90,8 +89,7 @@ function requireSeparateBalancers(source: ValidPlaybook, target: ValidPlaybook):
   )
 }
 
-/** Rewrites all relative paths of files and secret files in a value, from one base folder to another. */
-function rebasePaths<T>(value: T, from: string, to: string): T {
+function rebaseFileAndSecretPaths<T>(value: T, from: string, to: string): T {
   const rebase = (path: string): string =>
     isAbsolute(path) || from === to ? path : relative(to, join(from, path))
   const visit = (node: unknown): unknown => {

@@ -13,7 +13,7 @@ import { formatLines } from './copyText.ts'
 import { type HarborChange, planHarborChanges } from './harborChanges.ts'
 import { confirmAction } from './options.ts'
 import { readDtrSettings } from './readDtrSettings.ts'
-import { renderSettingsFile } from './settingsFile.ts'
+import { renderHarborSettingsYaml } from './settingsFile.ts'
 
 const CONNECTIONS = 8
 
@@ -31,7 +31,7 @@ export async function exportSettings(
   )
   const conversion = convertSettings(settings, selection)
   try {
-    writeFileSync(resolve(io.cwd, file), renderSettingsFile(conversion), { mode: 0o600 })
+    writeFileSync(resolve(io.cwd, file), renderHarborSettingsYaml(conversion), { mode: 0o600 })
   } catch (error) {
     throw new Quit(
       'usage',
@@ -74,11 +74,11 @@ export function importSettings(
       if (dryRun || count === 0) return exits.ok
       if (!yes) await confirmAction(`Make ${pluralize(count, 'change')} in ${host}`, io)
       const creations = planned.filter(({ createsProject }) => createsProject)
-      const failures = await applyHarborChanges(creations)
-      // Plan the remaining changes only now: they depend on the id and first member that Harbor gives a new project.
+      const failures = await applyHarborChangesAndListFailures(creations)
+      // After creating projects, plan the other changes again: they depend on the id and first member that Harbor assigned.
       if (failures.length === 0)
         failures.push(
-          ...(await applyHarborChanges(
+          ...(await applyHarborChangesAndListFailures(
             creations.length > 0 ? await planHarborChanges(request, projects) : planned,
           )),
         )
@@ -98,8 +98,7 @@ export function importSettings(
   return quitOnRegistryError(work)
 }
 
-/** Applies the changes to Harbor, and returns an error message for each change that failed. */
-async function applyHarborChanges(changes: readonly HarborChange[]): Promise<string[]> {
+async function applyHarborChangesAndListFailures(changes: readonly HarborChange[]): Promise<string[]> {
   const failures: string[] = []
   for (const { title, apply } of changes) {
     try {

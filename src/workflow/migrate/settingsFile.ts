@@ -16,7 +16,7 @@ const HEAD = ` DTR's settings in Harbor's terms. Review and edit them, then: run
  A role holds for a whole project. Rights to only some of its repositories are listed under notMigrated.
  Harbor's webhooks send another payload than DTR's: set enabled to true when the receiver understands it.`
 
-export function renderSettingsFile({ projects, reasons, notMigrated }: Conversion): string {
+export function renderHarborSettingsYaml({ projects, reasons, notMigrated }: Conversion): string {
   const document = new Document({ format: FORMAT, projects, notMigrated })
   document.commentBefore = HEAD
   for (const [project, { members = {} }] of Object.entries(projects))

@@ -31,7 +31,7 @@ export function checkCustomCertificates(
 }
 
 /**
- * Adds certificate problems to the plan's findings. A problem blocks the plan only if the plan installs that certificate or
+ * Reports certificate problems with the plan. A problem blocks the plan only if the plan installs that certificate or
  * adds a UCP manager that the certificate does not cover.
  */
 export function addCertificateFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(

@@ -59,7 +59,7 @@ export function connectWorld(options: WorldOptions): World {
     connect: may === 'look' ? connectReadOnly(connect) : connect,
     facts: indexFactDefinitions(products),
     secret: masked,
-    file: (file, sha256) => readPinnedFile(pathOf(file), file, sha256),
+    file: (file, sha256) => readFileIfChecksumMatches(pathOf(file), file, sha256),
     stream: range => streamFileRange({ ...range, file: pathOf(range.file) }),
     ask: (question, answer) => promptOperator(question, answer, io),
     clock: io.clock,
@@ -74,7 +74,7 @@ export function indexFactDefinitions(products: readonly Product[]): ReadonlyMap<
   return new Map(products.flatMap(product => product.facts).map(fact => [fact.name, fact]))
 }
 
-function readPinnedFile(path: string, displayName: string, sha256: Digest): string {
+function readFileIfChecksumMatches(path: string, displayName: string, sha256: Digest): string {
   const content = readFileSync(path)
   const text = decodeIfDigestMatches(content, sha256)
   if (text !== undefined) return text

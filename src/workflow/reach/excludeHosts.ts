@@ -35,7 +35,7 @@ export function parseWithoutFlag(text: string | undefined, { hosts }: Topology):
 /** Finding code for a step that cannot be planned because a host did not answer a query. */
 const UNDECIDED = 'RB0909'
 
-/** Reduces a plan to the steps that do not need the excluded hosts, and adds findings about what was dropped. */
+/** Removes the steps that need an excluded host from a plan, and reports which steps were removed. */
 export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings' | 'refs'>>(
   surveyed: S,
   excluded: readonly HostName[],
@@ -73,7 +73,7 @@ export function excludeHosts<S extends Pick<Survey, 'plan' | 'facts' | 'findings
     ...surveyed,
     plan,
     refs: surveyed.refs.filter(ref => !excluded.includes(ref.host)),
-    // An excluded host is not queried, so drop the findings that complain about its missing answers.
+    // Excluded hosts are never queried, so remove the errors which say that they did not answer.
     findings: [
       ...surveyed.findings.filter(({ code, host }) => code !== UNDECIDED || !excluded.includes(host ?? '')),
       ...(missingHosts.length + dropped.length === 0 ? [] : [summary]),

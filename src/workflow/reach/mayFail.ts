@@ -28,7 +28,7 @@ export function excludeTolerableUnreachable(surveyed: Survey): Survey {
   const reduced = excludeHosts(surveyed, unreachable)
   return {
     ...reduced,
-    // Findings about the excluded hosts must not block the plan.
+    // Drop the errors and warnings about the excluded hosts, so that they do not block the plan.
     findings: reduced.findings
       .filter(({ host }) => host === undefined || !unreachable.includes(host))
       .map(finding =>

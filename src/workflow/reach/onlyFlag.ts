@@ -26,7 +26,7 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
   const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
   const steps = [...new Set(terms.flatMap(term => ('step' in term ? [term.step] : [])))].sort()
   const all = Object.keys(topology.hosts)
-  const stepHosts = new Set(steps.length === 0 ? all : listStepHosts(steps, topology.steps ?? []))
+  const stepHosts = new Set(steps.length === 0 ? all : listHostsOfNamedSteps(steps, topology.steps ?? []))
   const hosts = all.filter(host => stepHosts.has(host) && (named.size === 0 || named.has(host)))
   if (hosts.length === 0)
     throw new Quit(
@@ -56,7 +56,7 @@ async function findSupportingHosts(
   const expansion = expandSteps({ ...topology, only }, new Map())
   const allSteps = expansion.selectedEntries.flatMap(({ steps }) => steps)
   const steps = isDrainOnly ? allSteps.filter(({ kind }) => kind === 'steps.drain') : allSteps
-  // Include the quorums of hosts that reboot, because their other members must be checked before the reboot.
+  // Before a host reboots, the other members of its clusters must be checked, so those hosts are needed too.
   const rebooting = new Set(allSteps.filter(({ kind }) => kind === 'step.reboot').map(({ host }) => host))
   const quorums =
     rebooting.size === 0
@@ -67,11 +67,10 @@ async function findSupportingHosts(
           .filter(quorum =>
             listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => rebooting.has(host)),
           )
-  // Also include each host that must be queried to plan a step of another host.
+  // Also include the hosts that have to be queried in order to plan the selected steps.
   return [...listInvolvedHosts({ hosts, steps, quorums }), ...expansion.undecided.map(({ asked }) => asked)]
 }
 
-/** Returns the `--without` and `--only` values that reproduce the scope of this plan. */
 export function getScopeFlags(plan: Plan): { readonly without?: string; readonly only?: string } {
   const without = listMissingHosts(plan)
   return {
@@ -81,7 +80,7 @@ export function getScopeFlags(plan: Plan): { readonly without?: string; readonly
 }
 
 /** Builds a value for the `--only` flag that selects the given hosts and keeps the current selection of steps. */
-export function formatOnlyFlag(names: readonly HostName[], topology: Topology): string {
+export function formatOnlyFlagValueForHosts(names: readonly HostName[], topology: Topology): string {
   const steps = collectStepNames(topology.steps ?? [])
   return [
     ...names.map(name => (steps.has(name) ? `host:${name}` : name)),
@@ -130,7 +129,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
     return isStep ? { word, step: name } : undefined
   }
   const [, kind, rest = ''] = /^(host|step):(.*)$/.exec(word) ?? []
-  // Try the whole term first, because a step's name may itself start with 'host:' or 'step:'.
+  // Look up the text with its 'host:' or 'step:' prefix first, because a step's name may itself start with that prefix.
   const term = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
   if (term !== undefined) return term
   const candidates = kind === 'host' ? hostNames : kind === 'step' ? [...names] : [...hostNames, ...names]
@@ -157,8 +156,11 @@ function collectStepNames(stepSpecs: readonly StepSpec[]): ReadonlySet<string> {
   return new Set(stepSpecs.flatMap(({ name, steps = [] }) => [name, ...collectStepNames(steps)]))
 }
 
-function listStepHosts(names: readonly string[], stepSpecs: readonly StepSpec[]): readonly HostName[] {
+function listHostsOfNamedSteps(
+  names: readonly string[],
+  stepSpecs: readonly StepSpec[],
+): readonly HostName[] {
   return stepSpecs.flatMap(({ name, hosts, steps = [] }) =>
-    names.includes(name) ? hosts : listStepHosts(names, steps),
+    names.includes(name) ? hosts : listHostsOfNamedSteps(names, steps),
   )
 }

@@ -3,7 +3,6 @@ import { addCertificateFindings } from './certificates.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Survey } from './survey.ts'
 
-/** Adds the findings of `runbook validate` to a plan's findings. Planning alone checks only the products that are in use. */
 export function addPlaybookFindings<S extends Pick<Survey, 'plan' | 'facts' | 'findings'>>(
   surveyed: S,
   playbook: Pick<ValidPlaybook, 'topology' | 'folder' | 'findings'>,

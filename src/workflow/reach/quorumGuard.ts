@@ -8,7 +8,7 @@ import { excludeHosts } from './excludeHosts.ts'
 import type { Survey } from './survey.ts'
 
 /**
- * Adds a blocking finding for each step that would break a quorum, or is irreversible and lacks a recent backup.
+ * Reports an error for each step that would break a quorum, or is irreversible and lacks a recent backup.
  * Excluded hosts are removed from the plan first.
  * @param needsBackup false for plans that are themselves a recovery or a reset
  */

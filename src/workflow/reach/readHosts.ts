@@ -106,7 +106,7 @@ export function requireReachable(
   const hasHostsLeft =
     playbook !== undefined && Object.keys(playbook.topology.hosts).some(host => !excluded.includes(host))
   const only = playbook?.topology.only
-  // The suggested `--without` list need not name the hosts that `--only` already excludes.
+  // When suggesting a `--without` flag, leave out the hosts that the `--only` flag already excludes.
   const suggested =
     only === undefined
       ? excluded

@@ -31,7 +31,7 @@ import type { Survey } from './survey.ts'
 /** Advice for a cluster whose data is missing on the hosts but may be available in a backup. */
 export interface Restorable {
   readonly finding: Finding
-  /** The command to suggest. Set only if the finding blocks the plan. */
+  /** The command that the user should run next. Set only if the data loss blocks the plan. */
   readonly next?: string
   /** The recovery procedure to suggest. Set only if a backup can restore the loss. */
   readonly recipe?: RecipeName
@@ -82,7 +82,7 @@ export async function checkForRestorableData(
 ): Promise<Survey> {
   const restorable = await findRestorable(playbook, survey, connection, io)
   if (restorable === undefined) return survey
-  // If a restore is advised, drop the finding that asks for a new backup: lost data cannot be backed up.
+  // If the user should restore a backup, do not also demand a new backup: lost data cannot be backed up.
   const isRestoreAdvised = restorable.recipe !== undefined
   const otherFindings = survey.findings.filter(({ code }) => !isRestoreAdvised || code !== BACKUP_REQUIRED)
   return { ...survey, restorable, findings: prependOrReplaceFinding(otherFindings, restorable.finding) }
@@ -117,7 +117,7 @@ async function listSets(
 /** Returns the mismatches between the playbook and a backup that would prevent restoring that backup. */
 function findRestoreBlockers(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   if (!backupSet.parts.includes('swarm')) return []
-  // The swarm check gets no host facts, so that it compares only the playbook with the backup.
+  // Pass an empty host state to the swarm check, so that it compares only the playbook with the backup.
   const findings = [
     ...checkSwarmRestore(topology, backupSet, new Map()),
     ...checkRestoreStorage(topology, backupSet, facts),

@@ -42,7 +42,7 @@ export async function readSecretAge(path: string, { env, folder }: SecretSources
 function describeDecryptError(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error)
   if (/no identity matched/i.test(message))
-    return `none of the age identities can decrypt it; name others in ${IDENTITIES_VARIABLE}, or encrypt it to yours with \`age -r\``
+    return `none of the age identities can decrypt it; list other key files in ${IDENTITIES_VARIABLE}, or encrypt the file to your own key with \`age -r\``
   return message.slice(0, 200)
 }
 

@@ -4,10 +4,9 @@ import type { Sessions } from '../../run/world.ts'
 
 /** Delay after which the user is told which hosts have not answered yet. Much shorter than the connection timeout. */
 const REPORT_AFTER_MS = 3_000
-/** Above this number, only the count of slow hosts is shown. */
+/** If more hosts than this are slow to answer, only their number is printed, not their names. */
 const MAX_LISTED_HOSTS = 5
 
-/** Runs `work` and periodically prints which hosts have not responded yet. */
 export async function reportSlowHostsDuring<T>(
   sessions: Sessions,
   print: (text: string) => void,

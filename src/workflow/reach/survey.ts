@@ -63,7 +63,10 @@ export async function surveyHosts(
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
 }
 
-/** Compiles the plan for empty hosts, or from earlier facts, without contacting hosts or reading secrets. */
+/**
+ * Compiles a plan without contacting hosts or reading secrets. Hosts are assumed empty unless `knownFacts` says
+ * otherwise.
+ */
 export function surveyOffline(
   topology: Topology,
   playbook: Digest,

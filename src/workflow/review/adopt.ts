@@ -60,11 +60,14 @@ export function createReadOnlyWorldFactory(folder: string, io: Io): WorldFactory
  * @throws Quit if the host is unreachable or is not a manager
  */
 export async function adoptCluster(options: AdoptOptions, createWorld: WorldFactory, io: Io): Promise<Draft> {
-  const login = await readAdminSecret(options, io)
+  const login = await tryReadAdminPassword(options, io)
   await loadSettingsReader()
-  const firstHost = resolveHosts({ [options.address]: { address: options.address } }, options.ssh)
+  const firstHost = resolveHostsViaMinimalPlaybook(
+    { [options.address]: { address: options.address } },
+    options.ssh,
+  )
   const queries = [...listFirstQueries(options.address), ...listRegistryQueries(options.address)]
-  const first = await gatherFacts(firstHost, queries, createWorld, login.secret, async sessions =>
+  const first = await connectAndReadHostFacts(firstHost, queries, createWorld, login.secret, async sessions =>
     findNameInAuditLog(await (await sessions.to(options.address)).audit?.(AUDIT_LOG_LINES)),
   )
   const [unreachable] = first.unreachable.values()
@@ -86,7 +89,7 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
     first.facts.get(factKey({ fact: 'docker.swarm', host: options.address })),
     'nodeId',
   )
-  // Keep the given address for the first manager; use the swarm's addresses for the other nodes.
+  // The first manager keeps the address that the user gave. The other nodes get the addresses that Docker Swarm reports.
   const nodeHosts = nodes
     .filter(node => node.os.toLowerCase() !== 'windows')
     .map((node): [HostName, HostSpec] => [
@@ -95,7 +98,10 @@ export async function adoptCluster(options: AdoptOptions, createWorld: WorldFact
     ])
   const balancers = Object.entries(options.balancers ?? {})
   const balancerHosts = balancers.map(([name, address]): [HostName, HostSpec] => [name, { address }])
-  const allHosts = resolveHosts(Object.fromEntries([...nodeHosts, ...balancerHosts]), options.ssh)
+  const allHosts = resolveHostsViaMinimalPlaybook(
+    Object.fromEntries([...nodeHosts, ...balancerHosts]),
+    options.ssh,
+  )
   const names = nodeHosts.map(([name]) => name)
   const world = createWorld(allHosts, login.secret)
   const sessions = openSessions(allHosts.hosts, world.connect)
@@ -143,8 +149,11 @@ async function adoptRegistry(
 ): Promise<Draft> {
   const { address, balancers = {} } = options
   const balancerHosts = Object.entries(balancers).map(([name, ip]) => [name, { address: ip }] as const)
-  const asked = await gatherFacts(
-    resolveHosts({ [address]: { address }, ...Object.fromEntries(balancerHosts) }, options.ssh),
+  const asked = await connectAndReadHostFacts(
+    resolveHostsViaMinimalPlaybook(
+      { [address]: { address }, ...Object.fromEntries(balancerHosts) },
+      options.ssh,
+    ),
     [...listFolderQueries(address, first.facts), ...listBalancerConfigQueries(Object.keys(balancers))],
     createWorld,
     secret,
@@ -175,7 +184,7 @@ function choosePlaybookName(
 const AUDIT_LOG_LINES = 50
 
 /** Reads the cluster administrator's password. If it is unreadable, returns the reason instead of throwing. */
-async function readAdminSecret(
+async function tryReadAdminPassword(
   { admin, folder }: AdoptOptions,
   io: Io,
 ): Promise<{ readonly secret: (reference: string) => string; readonly why?: string }> {
@@ -188,7 +197,7 @@ async function readAdminSecret(
   }
 }
 
-function resolveHosts(
+function resolveHostsViaMinimalPlaybook(
   hosts: { readonly [name: HostName]: HostSpec },
   ssh: SshDefaults,
 ): Pick<Topology, 'hosts' | 'ssh'> {
@@ -204,7 +213,7 @@ interface GatheredFacts<T> {
   readonly extra: T | undefined
 }
 
-async function gatherFacts<T>(
+async function connectAndReadHostFacts<T>(
   topology: Pick<Topology, 'hosts' | 'ssh'>,
   refs: readonly FactRef[],
   createWorld: WorldFactory,

@@ -57,7 +57,7 @@ export function parseApprovalRules(text: string, fileName: string): ApprovalRule
 }
 
 export function listPublicKeys(rules: ApprovalRules, person: string): readonly string[] {
-  return [identitiesOf(rules, person).ssh ?? []].flat()
+  return [getKeysAndAccountsOfPerson(rules, person).ssh ?? []].flat()
 }
 
 export function findPeopleByAccount(
@@ -66,14 +66,14 @@ export function findPeopleByAccount(
   names: readonly AccountName[],
 ): readonly string[] {
   return Object.keys(rules.people).filter(person => {
-    const account = identitiesOf(rules, person)[forge]
-    return account !== undefined && names.map(ignoreCase).includes(ignoreCase(account))
+    const account = getKeysAndAccountsOfPerson(rules, person)[forge]
+    return account !== undefined && names.map(lowerCaseAccountName).includes(lowerCaseAccountName(account))
   })
 }
 
 export function hasForgeAccounts(rules: ApprovalRules): boolean {
   return Object.keys(rules.people).some(person =>
-    forgeNames.some(forge => identitiesOf(rules, person)[forge] !== undefined),
+    forgeNames.some(forge => getKeysAndAccountsOfPerson(rules, person)[forge] !== undefined),
   )
 }
 
@@ -82,17 +82,18 @@ export function isSamePerson(rules: ApprovalRules, a: string, b: string): boolea
   const listIdentities = (person: string): readonly string[] => [
     ...listPublicKeys(rules, person).map(key => key.split(' ', 2).join(' ')),
     ...forgeNames.flatMap(forge => {
-      const account = identitiesOf(rules, person)[forge]
-      return account === undefined ? [] : [`${forge} ${ignoreCase(account)}`]
+      const account = getKeysAndAccountsOfPerson(rules, person)[forge]
+      return account === undefined ? [] : [`${forge} ${lowerCaseAccountName(account)}`]
     }),
   ]
   return a === b || listIdentities(a).some(identity => listIdentities(b).includes(identity))
 }
 
 /** Lower-cases account names. Numeric ids stay numbers, so that an account named '42' is not mistaken for id 42. */
-const ignoreCase = (name: AccountName): AccountName => (typeof name === 'string' ? name.toLowerCase() : name)
+const lowerCaseAccountName = (name: AccountName): AccountName =>
+  typeof name === 'string' ? name.toLowerCase() : name
 
-function identitiesOf({ people }: ApprovalRules, person: string): Identities {
+function getKeysAndAccountsOfPerson({ people }: ApprovalRules, person: string): Identities {
   return toIdentities(Object.hasOwn(people, person) ? people[person] : {})
 }
 
@@ -108,14 +109,14 @@ function findApprovalFileProblem(content: unknown): string | undefined {
   if (!isObject(people) || !isObject(approvals)) return "the keys 'people' and 'approvals' are both required"
   if (typeof selfApproval !== 'boolean') return "'selfApproval' must be true or false"
   return [
-    ...Object.entries(people).map(([name, entry]) => findPersonProblem(name, entry)),
+    ...Object.entries(people).map(([name, entry]) => findProblemInApproverEntry(name, entry)),
     ...Object.entries(approvals).map(([name, rule]) => findApprovalRuleProblem(name, rule, people)),
   ].find(problem => problem !== undefined)
 }
 
 const PUBLIC_KEY = /^(?:sk-)?(?:ssh|ecdsa)-[a-z0-9@.-]+ [A-Za-z0-9+/=]+(?: [^\r\n]*)?$/
 
-function findPersonProblem(name: string, entry: unknown): string | undefined {
+function findProblemInApproverEntry(name: string, entry: unknown): string | undefined {
   if (!/^[\w.@-]+$/.test(name)) return `'${name}' is not a valid name for a person`
   const { ssh = [], ...accounts } = toIdentities(entry)
   if (![ssh].flat().every(key => typeof key === 'string' && PUBLIC_KEY.test(key)))

@@ -9,7 +9,12 @@ import { getRemarkKey } from '../../plan/stepRemark.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, World } from '../../run/world.ts'
 import { findRemarkQuery } from '../../steps/kinds/planRemarks.ts'
-import { diffEditedFile, findLineEditCheck, hasSecret, isOwnerOnlyMode } from '../../views/fileChange.ts'
+import {
+  diffFileWithSecretsMasked,
+  findLineEditCheck,
+  hasSecret,
+  isOwnerOnlyMode,
+} from '../../views/fileChange.ts'
 import { maskOldText } from '../../views/masked.ts'
 import type { Survey } from '../reach/survey.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -20,7 +25,7 @@ interface PlannedFile {
   readonly isThere: boolean
   readonly isPrivate: boolean
   readonly after: string
-  /** Set if the file is copied from this machine. The saved plan then stores only the file's diff, not its text. */
+  /** Set if the step uploads a local file. The saved plan then stores only that file's diff, not its whole text. */
   readonly copy?: { readonly step: StepId; readonly path: string }
 }
 
@@ -71,12 +76,13 @@ export async function readCurrentFiles(
     const [oldText, newText] = [getText(before), getText(after)]
     if (oldText === undefined || typeof newText !== 'string') continue
     const mode = formatJsonValue(getProperty(facts.get(factKey(after)), 'mode'))
-    contents[step] = diffEditedFile(path, oldText, newText, isOwnerOnlyMode(mode))
+    contents[step] = diffFileWithSecretsMasked(path, oldText, newText, isOwnerOnlyMode(mode))
   }
   for (const { ref, name, isThere, isPrivate, after, copy } of files) {
     const before = isThere ? getText(ref) : null
     if (before === undefined) continue
-    if (copy) contents[copy.step] = diffEditedFile(copy.path, before, world.redact.text(after), false)
+    if (copy)
+      contents[copy.step] = diffFileWithSecretsMasked(copy.path, before, world.redact.text(after), false)
     else contents[name] = before === null ? null : maskOldText(before, after, isPrivate)
   }
   return contents
@@ -93,7 +99,7 @@ function listPlannedFiles(step: Step, { facts }: Survey, world: World): readonly
     const modes = [op.mode, ...fileStates.map(state => formatJsonValue(getProperty(state, 'mode') ?? '0644'))]
     const isPrivate = modes.some(isOwnerOnlyMode)
     const copiedText =
-      step.kind === 'step.file' && !isPrivate ? readDiffableFile(op.content, world) : undefined
+      step.kind === 'step.file' && !isPrivate ? readLocalFileIfSmallText(op.content, world) : undefined
     return {
       ref: { fact: 'os.filetext', host, args: { path } },
       name: `${host}:${path}`,
@@ -107,8 +113,7 @@ function listPlannedFiles(step: Step, { facts }: Survey, world: World): readonly
 
 const MAX_DIFF_CHARACTERS = 64 * 1024
 
-/** Returns the text of a local file, unless it is binary or too long for a diff. */
-function readDiffableFile(content: Value, world: World): string | undefined {
+function readLocalFileIfSmallText(content: Value, world: World): string | undefined {
   if (typeof content !== 'object' || !('file' in content)) return undefined
   const text = world.file(content.file, content.sha256)
   return text.length <= MAX_DIFF_CHARACTERS && !text.includes('\0') ? text : undefined

@@ -15,7 +15,7 @@ export interface CustomCommandSimulation {
 const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
 const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on pretended hosts' }
 
-/** Simulates the playbook's own commands. A command that cannot be simulated is assumed to succeed and reach its step's goal. */
+/** Simulates the playbook's own commands. A command that cannot be simulated is assumed to have had its intended effect. */
 export function simulateCustomCommands(
   plan: Plan,
   models: readonly CommandModel[],
@@ -26,7 +26,7 @@ export function simulateCustomCommands(
   const goalChecks = new Map<string, { step: Step; exit: number; output: string }>()
   const copy = structuredClone(simulation)
   const isKnown = (host: string, argv: readonly string[]): boolean =>
-    runFirstMatchingModel(models, { argv, env: {} }, host, copy) !== undefined
+    runFirstMatchingSimulator(models, { argv, env: {} }, host, copy) !== undefined
   for (const step of plan.steps) {
     if (step.kind !== 'step.command') continue
     const isModelled = listCommandLines(step).every(argv => isKnown(step.host, argv))
@@ -47,7 +47,7 @@ export function simulateCustomCommands(
       const key = commandKey(host, line.argv)
       const run = runs.get(key)
       if (run?.isModelled) {
-        const answer = runFirstMatchingModel(models, line, host, now)
+        const answer = runFirstMatchingSimulator(models, line, host, now)
         const markDone = (exit: Exit, then: Simulation): Exit => {
           if (exit.code === 0) then.shared[`own ${run.step.id}`] = true
           return exit
@@ -74,7 +74,7 @@ export function simulateCustomCommands(
   }
 }
 
-function runFirstMatchingModel(
+function runFirstMatchingSimulator(
   models: readonly CommandModel[],
   line: CommandLine,
   host: string,

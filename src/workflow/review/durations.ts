@@ -6,9 +6,9 @@ import { loadRun, listRunIds } from '../runs/runFolder.ts'
 
 /** Number of recent runs from which step durations are estimated. */
 const MAX_RUNS = 10
-/** Larger journals are skipped, because reading them would take longer than planning. */
+/** Maximum size of a run journal that is used for duration estimates. A larger one takes longer to read than planning. */
 const MAX_JOURNAL_BYTES = 8 * 1024 * 1024
-/** Older runs are ignored once this many journal bytes have been read. */
+/** Duration estimates stop reading the journals of older runs once this many bytes have been read. */
 const ENOUGH_BYTES = 512 * 1024
 
 export function readRecentDurations(runsDir: string): Paces {

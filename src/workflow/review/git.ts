@@ -6,7 +6,7 @@ function runGit(folder: string, argv: readonly string[]) {
   const result = spawnSync('git', argv, { cwd: folder })
   if (result.error !== undefined) throw new Quit('usage', `git cannot be run: ${result.error.message}`)
   const errorText = result.stderr.toString().trim()
-  // Git refuses a checkout that another user owns, as is common in containers. Show git's message, which explains the fix.
+  // Pass on git's own error, which explains the fix, if the folder is not a repository or belongs to another user.
   if (/dubious ownership|not a git repository/.test(errorText))
     throw new Quit('usage', `git cannot read ${folder}: ${errorText}`)
   return { output: result.status === 0 ? decodeText(result.stdout) : undefined, complaint: errorText }
@@ -28,7 +28,7 @@ export function requireGitOutput(folder: string, argv: readonly string[]): strin
   )
 }
 
-/** Reads a file of `folder` as it is in a commit. Returns undefined only if the commit has no such file. */
+/** Returns a file's content at the given git commit. Returns undefined only if the commit has no such file. */
 export function readCommittedFile(folder: string, commit: string, name: string): string | undefined {
   const isListed = requireGitOutput(folder, ['ls-tree', commit, '--', name]) !== ''
   return isListed ? requireGitOutput(folder, ['show', `${commit}:./${name}`]) : undefined

@@ -12,34 +12,34 @@ export function suggestNextCommands(report: Omit<StatusReport, 'next'>, file: st
   const recoveries = recipes.map(commandOf)
   const states = report.health.map(({ state }) => state)
   // If a quorum has lost its majority, suggest the recovery commands first, because `apply` would refuse to run.
-  if (states.includes('lost')) return [...recoveries, ...suggestPlanCommands(report, file + withoutFlag)]
+  if (states.includes('lost')) return [...recoveries, ...suggestExplainOrApply(report, file + withoutFlag)]
   const isDegraded = states.includes('degraded')
   const isBackedUp = !report.rows.some(({ item, state }) => item === 'backup' && state === 'degraded')
   const isApplyRefused = report.findings.some(({ severity }) => severity === 'error')
   const first = recipes.filter(name => isApplyRefused || findRecipeByName(name)?.beyondApply).map(commandOf)
   const commands = [
     ...first,
-    ...suggestPlanCommands(report, file + withoutFlag),
+    ...suggestExplainOrApply(report, file + withoutFlag),
     ...(isDegraded ? recoveries.filter(command => !first.includes(command)) : []),
     ...(isDegraded || isBackedUp ? [] : [`runbook backup create ${file}`]),
   ]
   const [overdueDrill] = report.overdue ?? []
-  // Suggest an overdue recovery drill only for a healthy cluster, and suggest `drill plan`, which changes nothing.
+  // If the cluster is healthy and a recovery drill is overdue, suggest `runbook drill plan`, which changes nothing.
   return commands.length === 0 && overdueDrill !== undefined && getOverallState(report) === 'ok'
     ? [`runbook drill plan ${overdueDrill.file} --mode live`]
     : commands
 }
 
-function suggestPlanCommands(report: Omit<StatusReport, 'next'>, target: string): readonly string[] {
+function suggestExplainOrApply(report: Omit<StatusReport, 'next'>, target: string): readonly string[] {
   const errorCodes = report.findings.flatMap(({ severity, code }) => (severity === 'error' ? code : []))
-  // An error would also block `plan`, so suggest the error's help page first.
+  // If the status has errors, suggest `runbook explain` for each of them, since they would block `runbook plan` too.
   if (errorCodes.length > 0) return [...new Set(errorCodes)].map(code => `runbook explain ${code}`)
-  if (hasWorkForApply(report)) return [`runbook plan ${target}`, `runbook apply ${target}`]
+  if (hasDriftOnReachableHosts(report)) return [`runbook plan ${target}`, `runbook apply ${target}`]
   return []
 }
 
 /** True if `apply` could change something. Differences on unreachable hosts do not count, since `apply` must skip those hosts. */
-function hasWorkForApply({ drift, unreachable }: Omit<StatusReport, 'next'>): boolean {
+function hasDriftOnReachableHosts({ drift, unreachable }: Omit<StatusReport, 'next'>): boolean {
   if (Object.keys(unreachable).length === 0) return drift.length > 0
   const getHost = (stepId: string): string => /@([^:]+)/.exec(stepId)?.[1] ?? ''
   return drift.some(({ step, will }) => will === 'run' && !(getHost(step) in unreachable))

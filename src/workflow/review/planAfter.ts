@@ -38,7 +38,7 @@ export async function planAfter(
   const facts = new Map(observed.facts)
   updateFactsAsIfChecksPass(facts, corrections)
   const before = addPlaybookFindings(surveyOffline(earlier.topology, earlier.digest, products), earlier)
-  const unverifiable = listNewIrreversibleGoals(observed.plan, before.plan).filter(check =>
+  const unverifiable = listChecksOfNewIrreversibleSteps(observed.plan, before.plan).filter(check =>
     checkHolds(check, facts),
   )
   for (const check of unverifiable) facts.delete(factKey(check))
@@ -49,10 +49,10 @@ export async function planAfter(
 }
 
 /**
- * Returns the goals of newly added irreversible user-defined steps. A simulation has no real data, so it cannot tell whether
- * these steps would delete anything.
+ * Returns the success checks of the irreversible steps that the user has added since the earlier plan.
+ * A simulation has no real data, so it cannot tell whether these steps would delete anything.
  */
-function listNewIrreversibleGoals(plan: Plan, earlier: Plan): readonly Check[] {
+function listChecksOfNewIrreversibleSteps(plan: Plan, earlier: Plan): readonly Check[] {
   const listGoals = ({ steps }: Plan): readonly Check[] =>
     steps.flatMap(step => (isPlaybookAction(step) && step.risk === 'irreversible' ? step.goal : []))
   const earlierGoals = new Set(listGoals(earlier).map(check => canonicalJson(check)))

@@ -39,7 +39,7 @@ export function buildSavedPlan(
     readonly at?: string
     readonly hostKeys?: { readonly [host: string]: string }
     readonly after?: string
-    /** The findings of the previously applied version of the playbook. */
+    /** The errors and warnings of the previously applied version of the playbook. */
     readonly earlierFindings?: readonly Finding[]
     readonly paces?: Paces
     readonly rehearsed?: RehearsalResult

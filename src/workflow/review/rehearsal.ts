@@ -33,7 +33,7 @@ const MAX_PARALLEL_STEPS = 10
 export interface SimulatedHosts {
   readonly from: string
   readonly simulation: Simulation
-  /** Goals of the earlier playbook that cannot be simulated and are assumed to be met. */
+  /** Checks from the earlier playbook's steps that cannot be simulated, and are assumed to pass. */
   readonly assumed?: readonly Check[]
 }
 
@@ -125,7 +125,6 @@ async function applyEarlierPlaybook(
   }
 }
 
-/** Returns an environment for planning against a copy of the simulated hosts instead of real hosts. */
 export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simulation): World {
   const stage = createSimulationStage(playbook, simulation)
   const clock = createVirtualClock(simulation.clockMs)
@@ -134,7 +133,6 @@ export function createSimulatedWorld(playbook: ValidPlaybook, simulation: Simula
   return { ...stage, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
 }
 
-/** Gathers facts and plans against simulated hosts, without changing them. */
 export async function surveySimulated(playbook: ValidPlaybook, simulation: Simulation): Promise<Survey> {
   const { topology, without } = playbook
   const world = createSimulatedWorld(playbook, simulation)
@@ -158,7 +156,7 @@ export async function rehearsePlan(
   const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
   const extraIds = simulatedIds.filter(id => !realIds.includes(id))
   const missingIds = realIds.filter(id => !simulatedIds.includes(id))
-  // An offline plan assumes empty hosts, so it is fine if the simulated hosts need only some of its steps.
+  // Count the steps that the simulated hosts do not need. An offline plan may have such steps, as it assumes empty hosts.
   const held = planned.level === 'offline' && extraIds.length === 0 ? missingIds.length : 0
   if (held === 0 && extraIds.length + missingIds.length > 0)
     throw new Quit(
@@ -227,7 +225,6 @@ function describeStepDifference(extraSteps: readonly string[], missingSteps: rea
   ].join(', and ')
 }
 
-/** Returns the simulation environment of a run: hosts, models, fake secrets and files. */
 export function createSimulationStage({ folder }: ValidPlaybook, simulation: Simulation): SimulationSetup {
   return {
     simulation,
@@ -235,7 +232,7 @@ export function createSimulationStage({ folder }: ValidPlaybook, simulation: Sim
     facts: indexFactDefinitions(products),
     // The fake secret contains characters that need escaping, so that leaks of an escaped form are detected too.
     secret: reference => `pretended "&<'$/+ secret of ${reference}`,
-    file: (file, sha256) => readPinnedFile(isAbsolute(file) ? file : join(folder, file), sha256),
+    file: (file, sha256) => readFileIfChecksumMatches(isAbsolute(file) ? file : join(folder, file), sha256),
     width: MAX_PARALLEL_STEPS,
     ask: (_, answer) => Promise.resolve({ by: 'the rehearsal', answer: pickAffirmativeAnswer(answer) }),
   }
@@ -246,7 +243,7 @@ function addCustomCommandModel(plan: Plan, stage: SimulationSetup) {
   return { stage: { ...stage, models: [model, ...stage.models] }, taken: taken.length }
 }
 
-function readPinnedFile(path: string, sha256: Digest): string {
+function readFileIfChecksumMatches(path: string, sha256: Digest): string {
   const text = decodeIfDigestMatches(readFileSync(path), sha256)
   if (text !== undefined) return text
   throw new Quit(

@@ -24,7 +24,6 @@ export interface SimulationOptions {
   readonly spoil?: (connect: Connect) => Connect
 }
 
-/** Starts SSH servers on loopback that simulate the playbook's hosts, freshly installed. */
 export async function simulateCluster(
   topology: Topology,
   io: Io,

@@ -63,7 +63,7 @@ export function readSnapshot(file: string, io: Io): Snapshot {
   return parsed as Snapshot
 }
 
-/** Plans from a snapshot. Facts that the snapshot lacks stay unknown. */
+/** Compiles a plan from a saved snapshot of the hosts' state. Anything that the snapshot lacks stays unknown. */
 export function surveyFromSnapshot(topology: Topology, playbook: Digest, snapshot: Snapshot): Survey {
   const facts = new Map(Object.entries(snapshot.facts))
   const plan = compilePlan(topology, playbook, products, facts)

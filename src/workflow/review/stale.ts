@@ -28,7 +28,7 @@ export function resolveApplyInput(
         'two saved plans were given, as the file and with --plan; give only one',
         `runbook apply ${args.file}`,
       )
-    // Try the path recorded in the plan first, then the same path relative to the plan file.
+    // Look for the playbook relative to the working directory first, then relative to the saved plan's folder.
     const besidePlan = join(dirname(args.file), saved.playbook)
     const playbook = [saved.playbook, besidePlan].find(path => existsSync(resolve(io.cwd, path)))
     if (playbook !== undefined) return { playbook, saved }

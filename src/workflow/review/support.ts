@@ -33,7 +33,8 @@ export function reportSupportDates(
     if (section === undefined) continue
     const ends = versions.map(version => findEndOfSupport(section, version, topology.support))
     for (const end of new Map(ends.map(entry => [entry.line, entry])).values()) {
-      // Without UCP, Docker may be the community edition, which has no support dates. Use only a date from the playbook.
+      // Without UCP, Docker may be the community edition, which has no support dates. Skip it unless the playbook gives a
+      // date.
       const hasOverride = topology.support?.some(own => own.product === section && own.line === end.line)
       if (section === 'docker' && !topology.ucp && hasOverride !== true) continue
       rows.push(buildEndOfSupportRow(product, end, nowMs))
@@ -72,7 +73,7 @@ function checkSupportEnd(
   const when = days < 0 ? `ended on ${ends}` : `ends in ${days} days, on ${ends}`
   const limit =
     own.ends === undefined && laterRelease ? ` at the latest, with that of ${laterRelease.line}` : ''
-  // Do not suggest a release line whose support also ends soon.
+  // When suggesting an upgrade, skip the versions whose support also ends soon.
   const day = new Date(nowMs + NOTE_DAYS * DAY_MS).toISOString().slice(0, 10)
   const next = listLinesSupportedAfter(section, line, day, dates)
   const fitting = section === 'docker' ? ', as far as your UCP goes with it (RB0401)' : ''

@@ -31,7 +31,7 @@ export function addUnfinishedRun(
   let resume = existsSync(join(runsDir, id))
     ? `resume ${quote(id)}`
     : `resume --from-host ${host} ${quote(file)}`
-  // A drill can be resumed only where its journal is.
+  // A recovery drill can be resumed only on the machine that has its journal. Elsewhere, suggest stopping the drill.
   if (holder.drill)
     resume = existsSync(join(runsDir, '../drills', id))
       ? `drill resume ${quote(id)}`

@@ -60,7 +60,6 @@ function renderStatusWatchFrame(report: StatusReport, everySeconds: number, rows
   return `${CURSOR_HOME}${shown.map(line => `${line}${ERASE_TO_LINE_END}\n`).join('')}${ERASE_BELOW}`
 }
 
-/** Returns the promise's result, or undefined if the signal is aborted first. */
 async function raceWithAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   promise.catch(() => undefined)
   let finish = (): void => undefined

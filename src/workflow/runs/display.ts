@@ -65,7 +65,12 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
     }
   }
   const reattached = past ? listOpenCommands({ at, plan, past }).map(({ step }) => step.id) : []
-  const view = withHangHints(await chooseView(job, safely), plan, formatRunArgument(at, io.cwd), reattached)
+  const view = withHangHints(
+    await createRunView(job, safely),
+    plan,
+    formatRunArgument(at, io.cwd),
+    reattached,
+  )
   const timer = setInterval(() => safely(() => view.tick(world.clock.now())), TICK_MS)
   return {
     // Redact secrets again after sanitizing, because removing escape sequences can join the pieces of a secret.
@@ -82,7 +87,7 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
   }
 }
 
-async function chooseView(job: JournaledRun, catchErrors: (action: () => void) => void): Promise<View> {
+async function createRunView(job: JournaledRun, catchErrors: (action: () => void) => void): Promise<View> {
   const { plan, past, output, world, io } = job
   if (output === 'json')
     return createJsonLinesView(

@@ -10,7 +10,7 @@ import type { Io } from '../terminal/io.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../reach/load.ts'
 import { isExecId } from './lock.ts'
 import { storeFetchedRun, type RunOrigin } from './runFolder.ts'
-import { connectForChanges } from './reconnect.ts'
+import { openWritableHostSessions } from './reconnect.ts'
 
 /** Loads a playbook and opens sessions to its hosts, without reading any facts. */
 export async function connectToPlaybookHosts(
@@ -18,11 +18,11 @@ export async function connectToPlaybookHosts(
   io: Io,
 ): Promise<{ readonly playbook: ValidPlaybook; readonly sessions: Sessions }> {
   const playbook = await loadValidPlaybook(file, io)
-  const { sessions } = await connectForChanges(playbook.topology, playbook.folder, io)
+  const { sessions } = await openWritableHostSessions(playbook.topology, playbook.folder, io)
   return { playbook, sessions }
 }
 
-/** Runs copy their journals to the hosts. Yields the host and run id of each copy worth trying, most likely first. */
+/** Yields the host and run id of each run journal that is stored on the hosts, best candidate first. */
 async function* listJournalCopies(
   host: string,
   { topology }: ValidPlaybook,
@@ -52,7 +52,7 @@ export async function fetchRun(named: string, file: string, runsDir: string, io:
   let damaged: { readonly id: string; readonly message: string } | undefined
   try {
     for await (const [host, id] of listJournalCopies(named, playbook, sessions)) {
-      // Another host may have an intact copy of the damaged run. Never fall back to an older run.
+      // After finding a damaged copy of a run, try only other copies of the same run, never an older run.
       if (damaged && damaged.id !== id) break
       const download = async (part: string): Promise<Buffer | undefined> => {
         try {

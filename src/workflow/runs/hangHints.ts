@@ -13,7 +13,7 @@ interface WatchedStep {
   readonly startedMs: number
   lastOutputMs: number
   hintedMs?: number
-  /** True while a command runs on the host. `runbook abort` cannot end waits or transfers. */
+  /** True while the step runs a command, which `runbook abort` can end. False while it waits or transfers a file. */
   isInCommand: boolean
 }
 

@@ -133,7 +133,7 @@ export async function requireUnlocked(
   requireNoBlockingLease(leases, replacedRunIds, mayIgnoreFreeze)
 }
 
-export function requireUnlockedInSnapshot(
+export function requireUnlockedInLeaseSnapshot(
   hosts: readonly HostName[],
   { leases }: LeaseSnapshot,
   replacedRunIds: readonly string[] = [],
@@ -190,14 +190,14 @@ export function isExecId(run: string): boolean {
 }
 
 function createLockedError(blocked: HostLease): Quit {
-  return new Quit('locked', `${formatLease(blocked)}\nnothing was changed`, suggestUnlock(blocked))
+  return new Quit('locked', `${formatLease(blocked)}\nnothing was changed`, suggestHowToUnlockHost(blocked))
 }
 
-function suggestUnlock({ host, state, holder }: HostLease): string {
+function suggestHowToUnlockHost({ host, state, holder }: HostLease): string {
   const runId = holder?.run ?? ''
   if (state === 'frozen')
     return "ask the person who froze the host; then end the freeze with runbook lock release FILE, or override it for one run with --despite-freeze 'WHY'"
-  // Waiting is pointless if the holder was a process on this machine that has just been killed.
+  // A lock is abandoned if its run was interrupted, or if its owner was a process on this machine that has exited.
   const isAbandoned =
     state === 'interrupted' || (state === 'held' && holder !== undefined && hasHolderExited(holder))
   if (!isAbandoned)

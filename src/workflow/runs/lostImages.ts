@@ -8,8 +8,8 @@ import { replayJournal } from './openCommands.ts'
 import { formatRunArgument, type StoredRun } from './runFolder.ts'
 
 /**
- * Refuses to resume a run on the open registry if its storage has lost the images meanwhile, and a backup has them.
- * The run would push test images or back up the empty storage, and the loss would no longer show.
+ * Refuses to resume a run if the open-source registry has meanwhile lost its images and a backup still has them.
+ * Resuming would hide the loss, by pushing test images or by backing up the empty storage.
  */
 export async function requireImagesNotLost(run: StoredRun, io: Io): Promise<void> {
   const { at, plan, origin } = run

@@ -79,14 +79,14 @@ export async function requireNoLaterRun(
   const { seen: leases } = await readLeases(listHostsToLock(plan), sessions)
   const others = await Promise.all(
     leases.map(async ({ host, state, holder }) => {
-      // Skip hosts that are still locked. The later attempt to lock them reports that conflict.
+      // Skip hosts that are still locked: that conflict is reported later, when the resumed run tries to lock them.
       if (state !== 'free' || holder === undefined || holder.run === at.id) return []
       const text = await (await sessions.to(host)).audit?.(AUDIT_LINES)
       const lines = (text ?? '').split('\n').flatMap(parseAuditLine)
       const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
       const laterEntries = lastOwnIndex < 0 ? [{ ...holder, did: 'began' }] : lines.slice(lastOwnIndex + 1)
       return laterEntries
-        .filter(line => startsConflictingRun(line, laterEntries))
+        .filter(line => isAuditEntryStartOfConflictingRun(line, laterEntries))
         .map(line => ({ ...line, host }))
     }),
   )
@@ -118,8 +118,7 @@ function parseAuditLine(line: string): readonly AuditEntry[] {
   }
 }
 
-/** True if the entry starts a run that may have changed the hosts. */
-function startsConflictingRun(entry: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
+function isAuditEntryStartOfConflictingRun(entry: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
   const { did: action, run: runId = '', backup: isBackup } = entry
   if (action !== 'began' || isExecId(runId)) return false
   const ending = laterEntries.findLast(later => later.run === runId && later.did !== 'began')
@@ -151,7 +150,8 @@ export async function requireNewestCopy(
           ),
           `its changes may be gone; runbook plan ${origin.named} says what is left to do`,
         )
-      // A crash can truncate the local journal, so only an extra 'run-started' event on the host proves a resume elsewhere.
+      // Another machine has resumed the run if the host's copy of the journal has an extra 'run-started' event. A longer copy
+      // alone proves nothing, because a crash can truncate the local journal.
       const isFurther =
         remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
         remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')

@@ -90,7 +90,6 @@ function formatReplanCommand(startedRun: StartedRun, cwd: string): string {
     : `runbook backup create ${formatPlaybookArgument(startedRun.origin, cwd)}`
 }
 
-/** Rebuilds the `apply` command that started a run, with its flags. */
 export function formatApplyCommand({ plan, origin }: StartedRun, cwd: string): string {
   const { without, only } = getScopeFlags(plan)
   return [
@@ -109,7 +108,7 @@ function wasStoppedByChangedInput({ steps }: Pick<Run, 'steps'>): boolean {
 }
 
 /** True if a step's precondition failed before the run had changed anything. */
-function failedBeforeAnyChange({ steps }: Pick<Run, 'steps'>): boolean {
+function hasDivergedBeforeAnyStepChanged({ steps }: Pick<Run, 'steps'>): boolean {
   const states = [...steps.values()]
   return (
     states.some(({ failure }) => failure?.why === 'diverged') && states.every(({ how }) => how !== 'changed')
@@ -134,6 +133,8 @@ export function createFailureAdvisor(
     if (hasUnresolvedSteps(startedRun)) return undefined
     const file = formatPlaybookArgument(startedRun.origin, cwd)
     if (hasClusterFailedToStart(run)) return `runbook recover ${file}`
-    return startedRun.origin.winds && failedBeforeAnyChange(run) ? `runbook status ${file}` : undefined
+    return startedRun.origin.winds && hasDivergedBeforeAnyStepChanged(run)
+      ? `runbook status ${file}`
+      : undefined
   }
 }

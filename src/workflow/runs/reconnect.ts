@@ -13,20 +13,23 @@ interface RunConnection {
   readonly sessions: Sessions
 }
 
-/** Opens sessions to the hosts. Reads the login secrets, plus any secrets that `alsoNeeded` refers to. */
-export async function connectForChanges(
+/** Opens sessions to the hosts. Reads the login secrets, plus those in `extraSecretRefs`. */
+export async function openWritableHostSessions(
   { hosts, ssh, without = [] }: Pick<WorldOptions, 'hosts' | 'ssh' | 'without'>,
   folder: string,
   io: Io,
-  alsoNeeded?: unknown,
+  extraSecretRefs?: unknown,
 ): Promise<RunConnection> {
-  const secret = await fetchSecrets(listSecretReferences([hosts, alsoNeeded]), { env: io.env, folder })
+  const secret = await fetchSecrets(listSecretReferences([hosts, extraSecretRefs]), {
+    env: io.env,
+    folder,
+  })
   const world = connectWorld({ hosts, without, ssh, folder, products, secret, may: 'change', io })
   return { world, sessions: openSessions(hosts, world.connect) }
 }
 
 export function connectToRunHosts({ playbook, ssh }: RunOrigin, { hosts }: Plan, io: Io) {
-  return connectForChanges({ hosts, ssh }, dirname(playbook), io)
+  return openWritableHostSessions({ hosts, ssh }, dirname(playbook), io)
 }
 
 /** Connects for a resume or rollback: reads all secrets that the plan needs, and lists the facts to read. */
@@ -40,5 +43,8 @@ export async function connectToContinueRun(
   const definitions = indexFactDefinitions(products)
   const queries = refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
   const target = { hosts: plan.hosts, ssh: origin.ssh, without }
-  return { refs, ...(await connectForChanges(target, dirname(origin.playbook), io, [plan.steps, queries])) }
+  return {
+    refs,
+    ...(await openWritableHostSessions(target, dirname(origin.playbook), io, [plan.steps, queries])),
+  }
 }

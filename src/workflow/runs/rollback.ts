@@ -63,7 +63,7 @@ export async function rollBackIfRequested(
   }
 }
 
-function describeRollbackLimit({ id, title, risk }: Step): string {
+function explainWhyRollbackStopsAtStep({ id, title, risk }: Step): string {
   return risk === 'irreversible'
     ? `point of no return: "${title}" (${id}) and the steps before it cannot be undone\n`
     : `rollback stops at "${title}" (${id}): the step has no undo, so it stays in place with the steps before it\n`
@@ -94,7 +94,7 @@ export async function undoRun(
   requireSameVersion(storedRun, packageVersion())
   const run = replayJournal(storedRun)
   const { plan, noReturn } = planRollback(originalPlan, run, past.events)
-  if (noReturn !== undefined) io.err(describeRollbackLimit(noReturn))
+  if (noReturn !== undefined) io.err(explainWhyRollbackStopsAtStep(noReturn))
   if (plan.steps.length === 0) {
     if (noReturn !== undefined) refuseRollback(storedRun, run, io)
     const print = args.output === 'json' ? io.err : io.out

@@ -218,7 +218,7 @@ function findDefaultRunId(runsDir: string): string | undefined {
   }
   const chosen = ids.at(-1)
   const others = [...latestByPlaybook].filter(
-    ([, id]) => id !== chosen && !isRunFinished(locateRunFolder(runsDir, id)),
+    ([, id]) => id !== chosen && !isRunDoneAbandonedOrUnreadable(locateRunFolder(runsDir, id)),
   )
   if (chosen === undefined || others.length === 0) return chosen
   const named = others.map(([playbook, id]) => `${id} (${basename(playbook)})`).reverse()
@@ -229,8 +229,7 @@ function findDefaultRunId(runsDir: string): string | undefined {
   )
 }
 
-/** True if the run completed, was abandoned, or has no readable journal. */
-function isRunFinished({ folder, journal }: RunFolder): boolean {
+function isRunDoneAbandonedOrUnreadable({ folder, journal }: RunFolder): boolean {
   if (existsSync(join(folder, ABANDONED_MARKER))) return true
   try {
     const last = readJournal(journal).events.at(-1)
@@ -247,7 +246,7 @@ export function markAbandoned({ folder }: RunFolder): void {
   try {
     writeFileSync(join(folder, ABANDONED_MARKER), '', { mode: 0o600 })
   } catch {
-    // Ignore write errors: the run's folder may belong to another user, and nothing depends on the "abandoned" file.
+    // Ignore write errors: the run's folder may belong to another user, and marking the run as abandoned is optional.
   }
 }
 
@@ -314,7 +313,7 @@ export function createIdFolder(parentFolder: string, label: string, nowMs: numbe
   const name = `${stamp}-${label.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-`
   for (;;) {
     const number = readdirSync(parentFolder).filter(other => other.startsWith(name)).length + 1
-    // Hosts identify commands by the run id, so add random digits in case two machines start in the same second.
+    // Hosts identify commands by run id. Random digits keep the id unique if two machines start a run in the same second.
     const id = `${name}${number}${randomBytes(2).toString('hex')}`
     try {
       mkdirSync(join(parentFolder, id), { mode: 0o700 })

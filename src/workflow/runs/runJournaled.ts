@@ -83,7 +83,7 @@ const HEARTBEAT_MS = 20_000
  * Executes a plan with a journal, a progress display and a summary. Returns the exit code.
  * @throws Quit 'inDoubt' if the journal becomes unwritable, because commands may still be running
  */
-export async function runJournaled(job: JournaledRun): Promise<number> {
+export async function runPlanWithJournal(job: JournaledRun): Promise<number> {
   try {
     return await executeJournaled(job)
   } catch (error) {
@@ -94,7 +94,7 @@ export async function runJournaled(job: JournaledRun): Promise<number> {
 
 async function executeJournaled(job: JournaledRun): Promise<number> {
   const { plan, at, past, world, io } = job
-  registerPlanSecrets(plan, world)
+  registerPlanSecretsForRedaction(plan, world)
   const journal = openJournal(at.journal, past, true)
   const display = await openDisplay(job)
   const startedMs = world.clock.now()
@@ -208,7 +208,7 @@ async function printSummary(
     run,
     tookSeconds: (world.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // Compare the executed commands with the plan. A resumed run passes no forecast, because its original one was not saved.
+    // Compare the executed commands with the plan. For a resumed run, it is no longer known which steps were expected to run.
     fidelity: compareRunWithPlan(
       plan,
       startedOps,
@@ -260,7 +260,7 @@ function suggestNextCommand(run: Run, { next, io }: JournaledRun): string {
 }
 
 /** Registers all secrets of the plan for masking up front, because any step may print another step's secret. */
-function registerPlanSecrets(plan: Plan, world: World): void {
+function registerPlanSecretsForRedaction(plan: Plan, world: World): void {
   for (const password of plan.steps.flatMap(listUrlPasswords)) world.redact.add(password)
   for (const reference of listSecretReferences(plan)) {
     try {
@@ -271,7 +271,7 @@ function registerPlanSecrets(plan: Plan, world: World): void {
   }
 }
 
-/** Queries the quorums' member counts again, since the counts from before the failure are outdated. */
+/** After a failed run, asks the hosts again how many members of each cluster are up. */
 async function readQuorumMargins({
   plan,
   world,

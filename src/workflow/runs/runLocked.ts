@@ -37,7 +37,7 @@ import {
   type RunFolder,
   formatRunArgument,
 } from './runFolder.ts'
-import { type JournaledRun, runJournaled } from './runJournaled.ts'
+import { type JournaledRun, runPlanWithJournal } from './runJournaled.ts'
 import { countPendingSteps } from '../terminal/consent.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
@@ -47,7 +47,7 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly lockTimeout: string | undefined
   /** The operator's reason for running despite a change freeze on the hosts. */
   readonly despiteFreeze?: string | undefined
-  /** With 'rollback', the hosts stay locked after a failure, for the rollback that follows. */
+  /** What to do if a step fails. With 'rollback', the hosts stay locked until the rollback has run. */
   readonly onFailure?: OnFailure
   /** Called with the hosts' state as read after locking. Throws if the plan no longer matches that state. */
   readonly requireStillFits?: (facts: Facts) => void
@@ -86,7 +86,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
       readFactsUnderLock(refs, held, { ...job, sessions: watched }),
     )
     const replica = startJournalReplication(job, past)
-    code = await runJournaled({
+    code = await runPlanWithJournal({
       ...job,
       ...(past && { past }),
       observed: { facts, refs },
@@ -97,7 +97,9 @@ export async function runLocked(job: LockedRun): Promise<number> {
         replicateRecord: (record, isIntent) => replica.append('journal.kept', record, isIntent),
       },
     })
-    replicated = Promise.all([replica, ...markReplacedRuns(job)].map(copy => copy.settle(SETTLE_MS)))
+    replicated = Promise.all(
+      [replica, ...markEarlierRunsAsReplacedOnHosts(job)].map(copy => copy.settle(SETTLE_MS)),
+    )
   } catch (error) {
     if (error instanceof Quit) code = exits[error.exit]
     throw error
@@ -138,8 +140,8 @@ function startJournalReplication(job: LockedRun, pastJournal: JournalContents | 
   return replica
 }
 
-/** Records on the hosts which earlier runs this run replaces, so that no other machine can resume them. */
-function markReplacedRuns(job: LockedRun): readonly JournalReplica[] {
+/** Marks the earlier runs as replaced on the hosts, so that no other machine can resume them. */
+function markEarlierRunsAsReplacedOnHosts(job: LockedRun): readonly JournalReplica[] {
   const { at: runFolder, continues: replacedIds = [], lockedHosts, sessions } = job
   return replacedIds.map(replacedId => {
     const replica = createJournalReplicator(replacedId, lockedHosts, sessions, sleep)
@@ -219,7 +221,7 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   const staysBlocked =
     (code === exits.failed && onFailure === 'rollback') || (code !== exits.ok && hasUnresolvedSteps(job))
   const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
-  const runToReplace = findRunToReplace(job)
+  const runToReplace = findUnfinishedRunAwaitingReplacement(job)
   const ended = await unlockHosts(
     held,
     staysBlocked || runToReplace !== undefined ? 'left' : 'released',
@@ -228,8 +230,7 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   )
   if (runToReplace === undefined || ended.lost.length > 0) return ended
   const lockOptions = { run: runToReplace.at.id, continues: [job.at.id], lockTimeoutSeconds: 0, io }
-  // Return the locks to the interrupted run. Handle each host separately, so that an unreachable host cannot block the
-  // others.
+  // Hand the host locks back to the interrupted run, host by host, so that an unreachable host cannot block the others.
   await Promise.allSettled(
     job.lockedHosts.map(async host =>
       unlockHosts(await lockHosts([host], runToReplace.plan, job.sessions, lockOptions), 'left', result, io),
@@ -239,21 +240,24 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
 }
 
 /** Returns the interrupted run that this run was meant to replace, if this run failed before it could start. */
-function findRunToReplace({ at: runFolder, continues: replacedIds }: LockedRun): StoredRun | undefined {
+function findUnfinishedRunAwaitingReplacement({
+  at: runFolder,
+  continues: replacedIds,
+}: LockedRun): StoredRun | undefined {
   const [earlierId] = replacedIds ?? []
   if (earlierId === undefined || existsSync(runFolder.journal)) return undefined
   const earlierRun = loadRun(dirname(runFolder.folder), earlierId)
   return hasUnresolvedSteps(earlierRun) ? earlierRun : undefined
 }
 
-/** Removes a step's `mayFollow` field before two plans are compared, because that field varies with timing. */
+/** Prepares a step for comparing two plans: drops `mayFollow`, a display hint that depends on when the hosts were read. */
 function withoutMayFollow(step: Step): Omit<Step, 'mayFollow'> {
   const { mayFollow: _, ...rest } = step
   return rest
 }
 
 /** Finds steps that the approved plan showed as already done, but that would run now. */
-function findUnapprovedSteps(
+function findStepsNoLongerSatisfied(
   plan: Plan,
   facts: Facts,
   approvedForecasts: PlanReport['outlooks'],
@@ -282,7 +286,7 @@ export async function lockAndRun(
   job: JournaledRun,
 ): Promise<number> {
   // Run an empty plan without locks, unless it replaces an interrupted run whose leftover locks must be released.
-  if (countPendingSteps({ outlooks }) === 0 && continues === undefined) return runJournaled(job)
+  if (countPendingSteps({ outlooks }) === 0 && continues === undefined) return runPlanWithJournal(job)
   return runLocked({
     ...job,
     lockedHosts: listHostsToLock(plan),
@@ -295,7 +299,7 @@ export async function lockAndRun(
       const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
       const isSame =
         digest(currentPlan.steps.map(withoutMayFollow)) === digest(plan.steps.map(withoutMayFollow))
-      const unapproved = isSame ? findUnapprovedSteps(currentPlan, facts, outlooks) : []
+      const unapproved = isSame ? findStepsNoLongerSatisfied(currentPlan, facts, outlooks) : []
       if (isSame && unapproved.length === 0) return
       const before = withoutVolatileOrSecretFacts(planProducts, job.observed.facts)
       // Compare only the facts that were read both before and after locking.

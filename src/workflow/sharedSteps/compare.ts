@@ -5,11 +5,11 @@ import type { Plan, Step } from '../../plan/step.ts'
 import { type LoadedPlaybook, readPlaybook, readText } from '../../playbook/read.ts'
 import type { Pin } from '../../playbook/stepLock.ts'
 import { renderPlanDiffText } from '../../views/difference.ts'
-import { diffEditedFile } from '../../views/fileChange.ts'
+import { diffFileWithSecretsMasked } from '../../views/fileChange.ts'
 import type { Paint } from '../../views/layout.ts'
 import { loadWithAllRules } from '../reach/load.ts'
 import { createSimulatedHosts, surveySimulated } from '../review/rehearsal.ts'
-import { createReaderWithLockOverride } from './pins.ts'
+import { createFileReaderWithVirtualLockFile } from './pins.ts'
 
 const UNDECLARED_VARIABLE = 'RB0223'
 
@@ -26,7 +26,7 @@ export async function loadPlaybookWithPinnedCommits(
   assignments: readonly string[],
 ): Promise<LoadedPlaybook> {
   const text = readText(path)
-  const read = createReaderWithLockOverride(dirname(path), pins)
+  const read = createFileReaderWithVirtualLockFile(dirname(path), pins)
   const source = typeof text === 'string' ? text : ''
   const isDeclared = (assignment: string): boolean => {
     const { diagnostics } = readPlaybook(source, path, read, undefined, [assignment])
@@ -42,7 +42,7 @@ export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<Pinn
   const file = basename(path)
   const playbook = { file, path, folder, topology, digest, set: [], without: [], place: () => [] }
   const { plan } = await surveySimulated(playbook, (await createSimulatedHosts(playbook)).simulation)
-  const read = createReaderWithLockOverride(folder, [])
+  const read = createFileReaderWithVirtualLockFile(folder, [])
   const listFiles = ({ host, run }: Step): readonly (readonly [string, string])[] =>
     run.flatMap(op => {
       if (!('write' in op)) return []
@@ -53,7 +53,7 @@ export async function planOnSimulatedHosts(loaded: LoadedPlaybook): Promise<Pinn
           : showValue(content)
       return [[`${op.on ?? host}:${op.replaces ?? op.write}`, text] as const]
     })
-  // Remove commit hashes from folder names before comparing, since a new commit alone changes no step.
+  // Remove the commit hashes from the plan's paths, so that a new commit with identical steps shows no difference.
   const comparable = JSON.parse(JSON.stringify(plan).replaceAll(/steps\/[0-9a-f]{40}\//g, 'steps/…/')) as Plan
   return {
     plan: { ...comparable, from: { playbook: '', facts: '' } },
@@ -70,7 +70,7 @@ export function renderPlanChange(before: PinnedPlan, after: PinnedPlan, paint: P
     .filter(({ id, risk }) => touched.has(id) && risk === 'irreversible')
     .map(({ id }) => paint.red(`irreversible: ${id}`))
   const diffs = [...after.files].map(([hostAndPath, text]) =>
-    diffEditedFile(
+    diffFileWithSecretsMasked(
       hostAndPath.slice(hostAndPath.indexOf(':') + 1),
       before.files.get(hostAndPath) ?? null,
       text,

@@ -29,13 +29,12 @@ const LINK_MODE = '120000'
 
 type Git = (...args: string[]) => Buffer
 
-/** Fetches the pinned commit of a shared-steps repository again if its local files are missing or modified. */
 export function restoreCheckout(folder: string, pin: Pin, io: Io): void {
   if (digestCheckout(`${CHECKOUTS_FOLDER}/${pin.commit}`, createLocalReader(folder)) === pin.sha256) return
   if (fetchCheckout(folder, pin, pin.commit, io).sha256 !== pin.sha256)
     throw new Quit(
       'refused',
-      `the files of commit ${pin.commit} of ${pin.git} do not have the digest in ${LOCK_FILE}`,
+      `the files of commit ${pin.commit} of ${pin.git} do not match the checksum in ${LOCK_FILE}`,
       `find out who changed ${LOCK_FILE}; to pin the repository as it is now: runbook update`,
     )
 }
@@ -108,7 +107,7 @@ function writeFiles(git: Git, commit: string, target: string, source: GitSource)
     return mode === undefined ? [] : [{ mode, id, name, path: join(target, name) }]
   })
   mkdirSync(target)
-  // Folders and files come before links, so that nothing is written through a link.
+  // Create folders and files before symbolic links, so that nothing is written through a link.
   for (const { path } of blobs) mkdirSync(dirname(path), { recursive: true })
   for (const { mode, id, path } of blobs.filter(blob => blob.mode !== LINK_MODE))
     writeFileSync(path, git('cat-file', 'blob', id), { mode: mode === '100755' ? 0o755 : 0o644 })

@@ -32,7 +32,6 @@ export function savePins(folder: string, pins: readonly Pin[]): void {
   renameSync(`${path}.new`, path)
 }
 
-/** Deletes the local git checkouts that the lock file no longer refers to. */
 export function removeUnpinnedCheckouts(folder: string, pins: readonly Pin[]): void {
   const parent = join(folder, CHECKOUTS_FOLDER)
   for (const name of existsSync(parent) ? readdirSync(parent) : [])
@@ -40,8 +39,7 @@ export function removeUnpinnedCheckouts(folder: string, pins: readonly Pin[]): v
       rmSync(join(parent, name), { recursive: true })
 }
 
-/** Returns a file reader that reads from the folder, but substitutes a lock file generated from the given commits. */
-export function createReaderWithLockOverride(folder: string, pins: readonly Pin[]): ReadLocal {
+export function createFileReaderWithVirtualLockFile(folder: string, pins: readonly Pin[]): ReadLocal {
   const read = createLocalReader(folder)
   return Object.assign(
     (name: string) => (name === LOCK_FILE ? Buffer.from(formatLockFile(pins)) : read(name)),
@@ -53,7 +51,7 @@ export function createReaderWithLockOverride(folder: string, pins: readonly Pin[
 export function listGitSources(path: string, pins: readonly Pin[]): readonly GitSource[] | undefined {
   const text = readText(path)
   return typeof text === 'string'
-    ? readPlaybook(text, path, createReaderWithLockOverride(dirname(path), pins)).gitSources
+    ? readPlaybook(text, path, createFileReaderWithVirtualLockFile(dirname(path), pins)).gitSources
     : undefined
 }
 
@@ -83,14 +81,13 @@ export function restorePinnedCheckouts(folder: string, playbooks: readonly strin
       throw new Quit(
         'invalid',
         `${source.version} of ${source.git} is not in ${LOCK_FILE}`,
-        "pin it, in the playbook's folder: runbook update",
+        "to add it, run this in the playbook's folder: runbook update",
       )
     restoreCheckout(folder, pin, io)
     return pin
   })
 }
 
-/** Copies the git checkouts of shared steps into an offline bundle, for use on machines without internet access. */
 export function bundleCheckouts(folder: string, pins: readonly Pin[], bundleFolder: string): void {
   for (const { commit } of pins) {
     const target = join(bundleFolder, BUNDLED_CHECKOUTS_FOLDER, commit)

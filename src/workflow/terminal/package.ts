@@ -18,7 +18,7 @@ export function findPackageRoot(): string {
   let folder = import.meta.dirname
   while (!existsSync(join(folder, 'package.json'))) {
     const parent = dirname(folder)
-    if (parent === folder) throw new Error('the package.json of runbook is gone: install it again')
+    if (parent === folder) throw new Error('the package.json of runbook is missing; reinstall runbook')
     folder = parent
   }
   return folder

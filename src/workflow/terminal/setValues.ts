@@ -41,7 +41,6 @@ export function getSetValues(path: string): readonly string[] {
   return setValuesByPath.get(path)?.set ?? []
 }
 
-/** Adds the playbook's `--set` flags to each `runbook` command that a text suggests. */
 export function addSetFlags(text: string): string {
   let result = text
   for (const { named, set: assignments } of setValuesByPath.values()) {

@@ -3,7 +3,6 @@ import type { Dispatcher } from 'undici'
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 
-/** Creates a `fetch` that honours the proxy environment variables. */
 export function createProxyFetch(env: NodeJS.ProcessEnv): Fetch {
   const agents = new Map<string, Dispatcher>()
   return async (url, init) => {

@@ -49,7 +49,10 @@ export async function sendWithRetries<Answer extends ResponseHead>(
         : isRateLimited(result.answer) || (isRepeatable && isTransient(result.answer))
     // Add jitter, so that clients that failed together do not retry together.
     const jitteredMs = backoffMs * (0.75 + Math.random() / 2)
-    const wait = Math.max(jitteredMs, 'answer' in result ? requestedDelayMs(result.answer, clock.now()) : 0)
+    const wait = Math.max(
+      jitteredMs,
+      'answer' in result ? getRetryDelayMsFromHeaders(result.answer, clock.now()) : 0,
+    )
     const limitMs = 'answer' in result && isRateLimited(result.answer) ? rateLimitWaitMs : waitMs
     if (!mayRetry || waitedMs + wait > limitMs) {
       if ('error' in result) throw result.error
@@ -68,7 +71,7 @@ function isRateLimited({ status, headers }: ResponseHead): boolean {
   return status === 429 || (status === 403 && hasLimitHeaders)
 }
 
-export function requestedDelayMs({ headers }: ResponseHead, now: number): number {
+export function getRetryDelayMsFromHeaders({ headers }: ResponseHead, now: number): number {
   const retryAfter = headers.get('retry-after') ?? ''
   if (/^\d+$/.test(retryAfter)) return Number(retryAfter) * 1000
   const retryAtMs = Date.parse(retryAfter)

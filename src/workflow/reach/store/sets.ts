@@ -20,7 +20,7 @@ export interface SetSummary {
   readonly parts: readonly SetPart[]
   readonly keptAt?: string
   readonly bytes: number
-  /** Reasons why the set is incomplete. Empty for a complete set. */
+  /** Reasons why the backup set is incomplete. Empty for a complete backup. */
   readonly missing: readonly string[]
 }
 
