@@ -10,7 +10,7 @@ export interface EffectGuard {
 
 /** Session methods that only read from the host or store run records. */
 type UnguardedMethod = 'probe' | 'hold' | 'lease' | 'keep' | 'audit' | 'hostKey' | 'read' | 'close'
-/** Session methods that change the host. A new `Session` method does not compile until it is guarded or exempted. */
+/** Session methods that change the host. The compiler forces every new method to be guarded or listed as unguarded. */
 type GuardedMethods = { readonly [name in Exclude<keyof Session, UnguardedMethod>]: unknown }
 
 export function guardEffects(session: Session, { before, fence }: EffectGuard): Session {

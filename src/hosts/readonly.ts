@@ -5,7 +5,7 @@ export class ReadOnlyViolation extends Error {
   override readonly name = 'ReadOnly'
 }
 
-/** Wraps `connect` so that `exec` and `write` throw before sending anything. Used by plan, status and dry runs. */
+/** Makes sessions read-only: `exec` and `write` throw. Used by `runbook plan`, `runbook status` and dry runs. */
 export function connectReadOnly(connect: Connect): Connect {
   return async host => {
     const session = await connect(host)

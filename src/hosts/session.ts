@@ -11,7 +11,7 @@ export interface CommandLine {
   readonly env: { readonly [name: string]: string }
   /** True if the command returns immediately, so the host does not need to enforce a timeout. */
   readonly quick?: true
-  /** HTTP requests that give the same result as this read-only command, but faster, by sharing one curl call. */
+  /** A faster alternative to this read-only command: HTTP requests that can share one curl call with other queries. */
   readonly shortcut?: Shortcut
 }
 

@@ -7,7 +7,7 @@ import type { Range } from './placed.ts'
 
 /** A problem and its position in a file, for display in a terminal or an editor. */
 export interface Diagnostic {
-  /** Finding code such as 'RB0122'. Codes are never reused. */
+  /** Error or warning code, such as 'RB0122'. Codes are never reused. */
   readonly code: string
   readonly severity: Finding['severity']
   /** File path as the user typed it. */
@@ -28,7 +28,7 @@ export interface Diagnostic {
 
 export const MAX_DIAGNOSTICS_SHOWN = 20
 
-/** Finding code for a secret that is written in plain text instead of as a reference. */
+/** Error code for a secret that is written in plain text instead of as a reference. */
 export const PLAINTEXT_SECRET_CODE = 'RB0131'
 
 export function createDiagnostic(
@@ -68,7 +68,7 @@ export function createFileDiagnostic(
   return { ...problem, file, line: 0, column: 0, endColumn: 0, excerpt: '', excerptColumn: 1 }
 }
 
-/** Removes duplicates, then sorts by file, position and severity. */
+/** Removes duplicate diagnostics, then sorts them by file, position and severity. */
 export function sortDiagnostics(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
   const rank = { error: 0, warning: 1, note: 2 }
   const seen = new Set<string>()
@@ -109,7 +109,7 @@ const excerptMax = 120
 const CHARS_BEFORE_COLUMN = 40
 const SECRET_KEY_LOOKBEHIND = 500
 
-/** Cuts a long source line to the part around the error. Masks secrets first, while their key is still visible. */
+/** Cuts a long source line to the part around the error. Masks secrets first, since cutting could drop `password:`. */
 function extractMaskedExcerpt(line: string, column: number): Pick<Diagnostic, 'excerpt' | 'excerptColumn'> {
   const start = Math.max(0, Math.min(column - 1 - CHARS_BEFORE_COLUMN, line.length - excerptMax))
   const maskingStart = Math.max(0, start - SECRET_KEY_LOOKBEHIND)

@@ -29,8 +29,8 @@ export function renderDraft({ playbook, remarks, head }: Draft, schema: string):
   const { steps, ...others } = playbook
   const places = Object.fromEntries(SECTION_ORDER.split(' ').map(name => [name, undefined]))
   const document = new Document({ ...places, ...others, steps })
-  for (const path of [['hosts'], ['dtr', 'replicas']]) putEachItemOnOneLine(document.getIn(path))
-  putShortStepActionsOnOneLine(document.getIn(['steps']))
+  for (const path of [['hosts'], ['dtr', 'replicas']]) setYamlFlowStyleOnChildMaps(document.getIn(path))
+  setYamlFlowStyleOnShortStepActions(document.getIn(['steps']))
   visit(document, {
     Seq: (_, node) => {
       if (node.items.every(item => isScalar(item))) node.flow = true
@@ -44,13 +44,13 @@ export function renderDraft({ playbook, remarks, head }: Draft, schema: string):
     if (isScalar(key)) key.spaceBefore = true
   }
   const top = [`yaml-language-server: $schema=${schema}`, ...head].map(line => `# ${line}\n`).join('')
-  const end = unplaced.map(remark => `${formatRemarkAsYamlComment(remark)}\n`).join('#\n')
+  const end = unplaced.map(remark => `${formatWrappedYamlComment(remark)}\n`).join('#\n')
   const body = document.toString({ lineWidth: 0, flowCollectionPadding: true, nullStr: '' })
   return `${top}${body.replaceAll(/: \[ (.*) \]$/gm, ': [$1]')}${end === '' ? '' : `\n${end}`}`
 }
 
 /** Formats each item of a collection on one line, as in `{ address: … }`. */
-function putEachItemOnOneLine(node: unknown): void {
+function setYamlFlowStyleOnChildMaps(node: unknown): void {
   if (!isMap(node) && !isSeq(node)) return
   for (const item of node.items) {
     const value: unknown = isPair(item) ? item.value : item
@@ -61,12 +61,12 @@ function putEachItemOnOneLine(node: unknown): void {
 const MAX_FLOW_LENGTH = 90
 
 /** Formats each step's action as one-line YAML, as in `file: { path: … }`, if it is short enough. */
-function putShortStepActionsOnOneLine(steps: unknown): void {
+function setYamlFlowStyleOnShortStepActions(steps: unknown): void {
   if (!isSeq(steps)) return
   for (const step of steps.items) {
     if (!isMap(step)) continue
     for (const { key, value } of step.items) {
-      if (isScalar(key) && key.value === 'steps') putShortStepActionsOnOneLine(value)
+      if (isScalar(key) && key.value === 'steps') setYamlFlowStyleOnShortStepActions(value)
       else if (isMap(value)) {
         const text = JSON.stringify(value)
         value.flow = text.length <= MAX_FLOW_LENGTH && !text.includes('\\n')
@@ -96,7 +96,7 @@ function insertRemark(document: Document, remark: Remark): boolean {
     }
     const node = key as Node
     const before = node.commentBefore
-    const text = formatRemarkAsYamlComment(remark).replaceAll(/^#/gm, '')
+    const text = formatWrappedYamlComment(remark).replaceAll(/^#/gm, '')
     node.commentBefore = before === undefined || before === null ? text : `${before}\n${text}`
     return true
   }
@@ -105,7 +105,7 @@ function insertRemark(document: Document, remark: Remark): boolean {
 
 const MAX_COMMENT_WIDTH = 100
 
-function formatRemarkAsYamlComment({ text, todo, original }: Remark): string {
+function formatWrappedYamlComment({ text, todo, original }: Remark): string {
   const lines: string[] = []
   let line = todo ? '# TODO' : '#'
   for (const word of text.split(/\s+/)) {

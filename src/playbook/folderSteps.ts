@@ -40,7 +40,7 @@ export function expandFolderCopy(
     ...(more.owner !== undefined && { owner: more.owner }),
     ...(more.group !== undefined && { group: more.group }),
   }
-  const names = disambiguateSimilarNames(tree.map(entry => entry.name))
+  const names = appendHashToNamesWithCollidingSlugs(tree.map(entry => entry.name))
   const inherited = {
     hosts,
     ...(before !== undefined && { before }),
@@ -89,8 +89,7 @@ function addExecuteWhereReadable(octalMode: string): string {
   return octalMode.replace(/[0-7]{3}$/, permissions => permissions.replaceAll(/[4-7]/g, addExecuteBit))
 }
 
-/** Returns a unique label for each file name, adding a hash to names that differ only in case or punctuation. */
-function disambiguateSimilarNames(names: readonly string[]): readonly string[] {
+function appendHashToNamesWithCollidingSlugs(names: readonly string[]): readonly string[] {
   const slugify = (name: string): string =>
     name
       .toLowerCase()

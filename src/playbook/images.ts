@@ -9,7 +9,6 @@ const FIRST_MIRANTIS_VERSIONS = {
 } as const
 const MIRANTIS_ONLY_SINCE = { ucp: '3.4.0', dtr: '2.9.0' }
 
-/** Returns the vendor's image repository that holds the installer image of this UCP or DTR version. */
 export function getPublicRepository(
   product: 'ucp' | 'dtr',
   version: string,
@@ -27,7 +26,7 @@ export function getPublicRepository(
 }
 
 /** True for the public image repositories of Docker and Mirantis, as opposed to a private mirror. */
-export function isPublicRepository(repository: string): boolean {
+export function isVendorImageRepository(repository: string): boolean {
   return /^(?:(?:docker\.io|index\.docker\.io)\/)?(?:docker|mirantis)$|^registry\.mirantis\.com\/msr$/.test(
     repository,
   )

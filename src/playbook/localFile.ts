@@ -94,7 +94,7 @@ function findContentProblem(text: string, file: string, kind: LocalFileKind): Un
       'is no certificate in PEM form',
       "it should have a line '-----BEGIN CERTIFICATE-----'; `openssl x509 -inform der` turns the binary form into it",
     )
-  // Require exactly one trailing newline, as UCP and DTR store it. Otherwise the certificate would always look changed.
+  // UCP and DTR store certificates with exactly one trailing newline. Any other ending would always show as a change.
   if (text === `${text.trim()}\n`) return undefined
   return problem(
     'has whitespace before or after the certificate',

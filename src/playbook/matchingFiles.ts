@@ -8,14 +8,14 @@ export function findFilesMatchingPathTemplate(
   pathTemplate: string,
   { list }: Pick<ReadLocal, 'list'>,
 ): readonly string[] {
-  // NUL is a safe placeholder because file names cannot contain it.
+  // Replace each expression with a NUL character, which is safe because file names cannot contain NUL.
   const parts = pathTemplate.replaceAll(/\$\{\{.*?\}\}/gs, '\0').split('/')
   let matches: readonly string[] = ['']
   for (const [i, part] of parts.entries()) {
     const pattern = new RegExp(`^${part.split('\0').map(escapeRegExp).join('[^/]+')}$`, 's')
     const isLast = i === parts.length - 1
     matches = matches.flatMap(folder => {
-      // Accept path segments before the first wildcard unchecked, so that a later error can name the missing file.
+      // Do not check that the folders before the first wildcard exist, so that a later error can name the missing file.
       if (!parts.slice(0, i + 1).some(segment => segment.includes('\0')))
         return [`${folder}${part}${isLast ? '' : '/'}`]
       const names = list?.(folder === '' ? '.' : folder) ?? []
@@ -25,8 +25,8 @@ export function findFilesMatchingPathTemplate(
   return matches.slice(0, MAX_FILES)
 }
 
-/** Guesses which files a path with one `${{ … }}` expression refers to, by substituting each string in the playbook. */
-export function findFilesBySubstitutingValues(
+/** Finds the files that a path with one `${{ … }}` expression could mean, by trying each string in the playbook. */
+export function findExistingFilesByFillingPathTemplate(
   pathTemplate: string,
   values: unknown,
   { size: getFileSize }: Pick<ReadLocal, 'size'>,

@@ -21,8 +21,8 @@ export const playbookPages: readonly RulePage[] = [
   {
     code: 'RB0203',
     severity: 'error',
-    title: 'Jump hosts refer to each other in a loop',
-    why: 'The `jump` settings of these hosts form a cycle, so none of the hosts can be reached.',
+    title: 'SSH jump hosts refer to each other in a loop',
+    why: 'The `jump` settings in the playbook form a cycle, so no host in that cycle can be reached over SSH.',
     fix: 'Make one of them reachable directly.',
   },
   {
@@ -78,7 +78,7 @@ export const playbookPages: readonly RulePage[] = [
   {
     code: 'RB0213',
     severity: 'error',
-    title: 'A built-in role cannot be assigned to a host directly',
+    title: 'A host lists a built-in role under `roles`',
     why: 'The roles manager, worker, dtr and loadBalancer are assigned automatically from the playbook sections `ucp`, `swarm`, `dtr` and `loadBalancer`.',
     fix: 'Name the host in that section.',
   },
@@ -93,7 +93,7 @@ export const playbookPages: readonly RulePage[] = [
     code: 'RB0217',
     severity: 'error',
     title: '`swarm.nodes` names a host that is not part of the swarm',
-    why: 'Labels and availability can only be set for managers and workers of the swarm.',
+    why: '`swarm.nodes` in the playbook can set labels and availability only for hosts that are swarm managers or workers.',
     fix: 'Use the similar name that the message shows, or name the host under `swarm.workers`.',
   },
   {
@@ -149,7 +149,7 @@ export const playbookPages: readonly RulePage[] = [
     code: 'RB0240',
     severity: 'error',
     title: 'Steps included from a git repository are not pinned to a commit',
-    why: 'A git tag or branch can move to another commit. runbook therefore pins included steps to one commit in `runbook.lock`, so that everybody plans and applies the same steps.',
+    why: 'A git tag or branch can move to another commit. runbook therefore pins included steps to one commit in `runbook.lock`, so that everybody runs the same steps.',
     fix: "Run `runbook update` in the playbook's folder, review what it shows, and commit `runbook.lock`.",
   },
   {
@@ -198,7 +198,7 @@ export const playbookPages: readonly RulePage[] = [
     code: 'RB0317',
     severity: 'warning',
     title: 'A DTR host is also listed as a worker for applications',
-    why: 'A highly available registry needs its own hosts, so that applications cannot use up its CPU, memory or disk.',
+    why: 'A highly available DTR needs dedicated hosts, so that applications cannot use up its CPU, memory or disk.',
     fix: 'Remove the host from `ucp.workers`: hosts of replicas join as workers automatically.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',

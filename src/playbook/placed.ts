@@ -23,7 +23,7 @@ export function getNodeAt(root: LocatedNode, path: Path): LocatedNode | undefine
   return node
 }
 
-/** Returns the text range to highlight for a key path. A path that is not in the file gets its nearest ancestor's range. */
+/** Returns the text range to highlight for a key path. If the key is missing, uses its closest existing parent. */
 export function findSourceRange(root: LocatedNode, path: Path): Range {
   let node = root
   let range = getFirstKeyRange(root)

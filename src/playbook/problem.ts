@@ -8,7 +8,7 @@ export interface Problem {
   readonly range: Range
 }
 
-/** Adds a finding about the playbook key at `path` to the results of loading a playbook. */
+/** Reports an error or warning about the playbook key at `path`. */
 export type ReportFinding = (code: string, path: Path, message: string, help?: string) => void
 
 /** An error or warning that does not have a position in a file yet. */

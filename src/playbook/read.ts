@@ -30,7 +30,7 @@ import { getSeverityOfCode } from './pages.ts'
 import { type LocatedNode, findSourceRange } from './placed.ts'
 import type { UnlocatedProblem } from './problem.ts'
 import { resolvePlaybook } from './resolve.ts'
-import { checkShape } from './shape.ts'
+import { validatePlaybookAgainstSchema } from './shape.ts'
 import { type Source, Sources } from './sources.ts'
 import type { GitSource } from './stepLock.ts'
 import type { Topology } from './topology.ts'
@@ -54,7 +54,7 @@ export interface LoadedPlaybook {
   readonly digest?: Digest
   /** Git repositories from which the playbook includes steps. Absent if the playbook has syntax or schema errors. */
   readonly gitSources?: readonly GitSource[]
-  /** Converts findings made after loading into diagnostics with line numbers in this file. */
+  /** Adds this playbook's line numbers to errors and warnings that are found later, such as during planning. */
   readonly locateFindings: (findings: readonly Finding[]) => readonly Diagnostic[]
   /** Checks the same playbook against different rules without parsing it again. */
   readonly recheckWithRules: (rules: Rules) => LoadedPlaybook
@@ -92,9 +92,9 @@ export function readPlaybook(
 ): LoadedPlaybook {
   const origin = { file, source, lines: findLineStarts(source) }
   const { root, problems } = parseYaml(source)
-  const shape = root === undefined ? { problems: [] } : checkShape(root, source)
+  const shape = root === undefined ? { problems: [] } : validatePlaybookAgainstSchema(root, source)
   const schemaErrorOffsets = new Set(shape.problems.map(({ range }) => range.start))
-  // Drop warnings about ambiguous YAML values, such as an unquoted `no`, if the value already has a schema error.
+  // Avoid double reports: drop the warning about an ambiguous value (an unquoted `no`) if it also has a schema error.
   const isAmbiguousScalar = (code: string) => code === 'RB0114' || code === 'RB0115'
   const fromText = problems.filter(
     ({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start),
@@ -156,7 +156,7 @@ export function readPlaybook(
   return recheckWithRules(rules)
 }
 
-/** Converts a diagnostic to a finding. Findings have no field for a line number, so it goes into the message. */
+/** Converts a diagnostic to the form that plans store. The line number moves into the message. */
 function toFinding({ code, severity, message, help, file, line }: Diagnostic): Finding {
   const messageWithLine = `${basename(file)}:${line}: ${message}`
   return { code, severity, path: [], message: messageWithLine, ...(help !== undefined && { help }) }
@@ -203,7 +203,7 @@ function listFolder(folder: string): readonly string[] {
 /** Maximum number of folder entries to list. One more than the 1000 allowed, so that too many can be detected. */
 const MAX_ENTRIES = 1001
 
-/** Lists a folder recursively, except `.git`. Returns undefined on any error, as a partial list would imply deletions. */
+/** Lists a folder recursively, except `.git`. Returns undefined on any error, as omitted files would look deleted. */
 function listFolderTree(folder: string): readonly TreeEntry[] | undefined {
   const tree: TreeEntry[] = []
   const visit = (subfolder: string): void => {

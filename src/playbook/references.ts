@@ -32,8 +32,7 @@ function listHostReferences(playbook: Playbook): readonly HostReference[] {
   ]
 }
 
-/** Checks host references for unknown names, duplicates, conflicts, jump host cycles and unused hosts. */
-export function checkReferences(playbook: Playbook, report: ReportFinding): void {
+export function validateHostReferences(playbook: Playbook, report: ReportFinding): void {
   const references = listHostReferences(playbook)
   const hostNames = Object.keys(playbook.hosts)
   for (const { host, path } of references)
@@ -41,7 +40,7 @@ export function checkReferences(playbook: Playbook, report: ReportFinding): void
       report('RB0201', path, `no host '${host}' under 'hosts'`, suggestName(host, hostNames, 'hosts'))
   reportDuplicateHosts(playbook, report)
   reportWorkerRoleConflicts(playbook, report)
-  reportSwarmSectionConflicts(playbook, report)
+  validateSwarmSection(playbook, report)
   reportMembersListedAsAbsent(playbook, references, report)
   reportInvalidJumpHosts(playbook, report)
   reportReservedRoles(playbook, report)
@@ -81,7 +80,7 @@ function reportWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, report: Report
   }
 }
 
-function reportSwarmSectionConflicts({ ucp, swarm }: Playbook, report: ReportFinding): void {
+function validateSwarmSection({ ucp, swarm }: Playbook, report: ReportFinding): void {
   if (swarm === undefined) return
   if (ucp !== undefined) {
     const message = "'ucp' creates its own swarm, and a host can be in only one swarm"

@@ -25,7 +25,9 @@ export function renderDiagnostic(diagnostic: Diagnostic, isColoured: boolean): s
 
 /** Renders up to twenty diagnostics, followed by a line with the totals. */
 export function renderDiagnostics(diagnostics: readonly Diagnostic[], isColoured: boolean): string {
-  const shown = selectMostSevere(diagnostics).map(diagnostic => renderDiagnostic(diagnostic, isColoured))
+  const shown = limitToMostSevereDiagnostics(diagnostics).map(diagnostic =>
+    renderDiagnostic(diagnostic, isColoured),
+  )
   const hiddenCount = diagnostics.length - shown.length
   return [
     ...shown,
@@ -33,7 +35,6 @@ export function renderDiagnostics(diagnostics: readonly Diagnostic[], isColoured
   ].join('\n\n')
 }
 
-/** Returns a summary such as '2 errors, 1 warning' or 'no problems'. */
 export function formatDiagnosticCounts(diagnostics: readonly Diagnostic[]): string {
   const counts = (['error', 'warning', 'note'] as const).flatMap(severity => {
     const count = diagnostics.filter(diagnostic => diagnostic.severity === severity).length
@@ -42,8 +43,7 @@ export function formatDiagnosticCounts(diagnostics: readonly Diagnostic[]): stri
   return counts.length === 0 ? 'no problems' : counts.join(', ')
 }
 
-/** Selects the diagnostics to show, preferring errors when there are too many. Keeps the original order. */
-function selectMostSevere(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
+function limitToMostSevereDiagnostics(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
   if (diagnostics.length <= MAX_DIAGNOSTICS_SHOWN) return diagnostics
   const mostSevere = new Set(
     (['error', 'warning', 'note'] as const)

@@ -6,11 +6,18 @@ import { withoutNfsNegativeCache } from './nfsOptions.ts'
 import { playbookPages } from './pages.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
-import { checkReferences } from './references.ts'
-import { toBucketAddress, resolveBackup } from './resolveBackup.ts'
+import { validateHostReferences } from './references.ts'
+import { buildS3StoreAddress, buildBackupSpec } from './resolveBackup.ts'
 import { resolveBundle } from './resolveBundle.ts'
-import { resolveBalancer, resolveStorage } from './resolveInfrastructure.ts'
-import { resolveDocker, resolveDtr, resolveSwarm, resolveUcp, type Roles, unique } from './resolveProducts.ts'
+import { buildLoadBalancerSpec, resolveStorage } from './resolveInfrastructure.ts'
+import {
+  resolveDocker,
+  resolveDtr,
+  buildSwarmSpec,
+  resolveUcp,
+  type Roles,
+  unique,
+} from './resolveProducts.ts'
 import { resolveRegistry } from './resolveRegistry.ts'
 import { resolveSteps } from './resolveSteps.ts'
 import { resolveSupport } from './resolveSupport.ts'
@@ -48,7 +55,7 @@ export function resolvePlaybook(
 } {
   const findings: Finding[] = []
   const report: ReportFinding = (...details) => void findings.push(createFinding(...details))
-  checkReferences(playbook, report)
+  validateHostReferences(playbook, report)
   const pin = (file: string, kind: LocalFileKind, path: Path): LocalFile => {
     const { pinned, problem } = inspectLocalFile(file, kind, read)
     if (problem !== undefined) report(problem.code, path, problem.message, problem.help)
@@ -56,10 +63,12 @@ export function resolvePlaybook(
   }
   const ssh = playbook.ssh ?? {}
   const loadBalancer =
-    playbook.loadBalancer === undefined ? undefined : resolveBalancer(playbook.loadBalancer, playbook.hosts)
+    playbook.loadBalancer === undefined
+      ? undefined
+      : buildLoadBalancerSpec(playbook.loadBalancer, playbook.hosts)
   const roles = resolveRoles(playbook)
   const ucp = resolveUcp(playbook, roles, loadBalancer, pin, report)
-  const swarm = resolveSwarm(playbook, roles)
+  const swarm = buildSwarmSpec(playbook, roles)
   const dtr = resolveDtr(playbook, loadBalancer, pin, report)
   const registry = resolveRegistry(playbook, loadBalancer, pin)
   const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, report)
@@ -74,26 +83,26 @@ export function resolvePlaybook(
         .map(name => [name, resolveHost(name, playbook, ssh, roles, report)]),
     ),
     roles,
-    ssh: resolveSsh(playbook, ssh),
+    ssh: buildSshSpec(playbook, ssh),
     docker: resolveDocker(playbook, roles, pin),
     ...(ucp !== undefined && { ucp }),
     ...(swarm !== undefined && { swarm }),
     ...(dtr !== undefined && { dtr }),
     ...(registry !== undefined && { registry }),
-    // Disable NFS caching of missing files for the open-source registry only. On DTR that would reconfigure every replica.
+    // Stop NFS from caching "file not found" results. DTR is exempt, because every replica would need reconfiguring.
     storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
     ...(playbook.bundle !== undefined && {
-      bundle: resolveBundle(playbook.bundle, read, bundleStore && toBucketAddress(bundleStore)),
+      bundle: resolveBundle(playbook.bundle, read, bundleStore && buildS3StoreAddress(bundleStore)),
     }),
-    ...(playbook.backup !== undefined && { backup: resolveBackup(playbook.backup) }),
+    ...(playbook.backup !== undefined && { backup: buildBackupSpec(playbook.backup) }),
     ...(absent !== undefined && { absent: { replicas: absent.replicas ?? [], nodes: absent.nodes ?? [] } }),
     ...(playbook.accept !== undefined && { accepts: playbook.accept }),
     ...(playbook.support !== undefined && { support: resolveSupport(playbook.support, report) }),
     ...(vars !== undefined && { vars }),
     ...(hostVars !== undefined && { hostVars }),
     ...(facts !== undefined && {
-      facts: Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, resolveFact(fact)])),
+      facts: Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, buildFactSpec(fact)])),
     }),
     ...(steps !== undefined && {
       steps: resolveSteps(playbook, roles, { read, sources, given }, pinText, report),
@@ -102,7 +111,7 @@ export function resolvePlaybook(
   return { topology, findings, placeOf }
 }
 
-function resolveFact({ format = 'text', secret, default: fallback, ...command }: WrittenFact): FactSpec {
+function buildFactSpec({ format = 'text', secret, default: fallback, ...command }: WrittenFact): FactSpec {
   return {
     ...command,
     ...(fallback !== undefined && { default: fallback as Json }),
@@ -137,7 +146,7 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
   return roles
 }
 
-function resolveSsh(playbook: Playbook, ssh: SshDefaults): SshSpec {
+function buildSshSpec(playbook: Playbook, ssh: SshDefaults): SshSpec {
   const unsetKeysByHost = Object.entries(playbook.hosts)
     .map(([name, host]) => {
       const settings = { ...ssh, ...host }

@@ -21,7 +21,7 @@ export interface LocalFileAccess {
   readonly warnAboutCrlf: (file: string, path: Path, isForLinux: (text: string) => boolean) => void
 }
 
-/** The actions of a step, such as `file` or `command`, written as maps rather than as a `${{ … }}` expression. */
+/** A step's actions, such as `file` or `command`, excluding those whose whole value is a `${{ … }}` expression. */
 export type Actions = { readonly [Key in keyof OwnStep]: Exclude<OwnStep[Key], string> }
 
 type ActionResolvers = {

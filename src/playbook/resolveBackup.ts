@@ -2,11 +2,14 @@ import type { StoreAddress } from '../plan/step.ts'
 import type { BackupSection, BackupTarget, Bucket } from './schema.gen.ts'
 import type { BackupSpec } from './topology.ts'
 
-export function resolveBackup(section: BackupSection): BackupSpec {
+export function buildBackupSpec(section: BackupSection): BackupSpec {
   const { encrypt, images } = section
   const ageEncryption = encrypt && { recipients: encrypt.recipients, identity: { secret: encrypt.identity } }
   return {
-    store: { ...resolveStoreAddress(section.to), ...(ageEncryption !== undefined && { age: ageEncryption }) },
+    store: {
+      ...getBackupDestination(section.to),
+      ...(ageEncryption !== undefined && { age: ageEncryption }),
+    },
     maxAgeSeconds: (section.maxAgeHours ?? 24) * 3600,
     ...(section.keep !== undefined && { keep: section.keep }),
     ...(section.swarmHost !== undefined && { swarmHost: section.swarmHost }),
@@ -19,13 +22,13 @@ export function resolveBackup(section: BackupSection): BackupSpec {
   }
 }
 
-function resolveStoreAddress({ directory, host, s3 }: BackupTarget): StoreAddress {
+function getBackupDestination({ directory, host, s3 }: BackupTarget): StoreAddress {
   if (directory !== undefined) return { directory }
   if (host !== undefined) return { host: host.name, path: host.path }
-  return s3 === undefined ? { directory: 'backups' } : toBucketAddress(s3)
+  return s3 === undefined ? { directory: 'backups' } : buildS3StoreAddress(s3)
 }
 
-export function toBucketAddress(section: Bucket): StoreAddress {
+export function buildS3StoreAddress(section: Bucket): StoreAddress {
   const { endpoint, region, bucket, accessKey, secretKey } = section
   const prefix = (section.prefix ?? '').replace(/^\/+|\/+$/g, '')
   return {

@@ -14,7 +14,7 @@ export interface BundleList {
   readonly packages: readonly Omit<BundledPackage, 'wrong'>[]
 }
 
-/** Reads the manifest of an offline bundle. Missing or truncated files are flagged, and only fail a step that uses them. */
+/** Reads the manifest of an offline bundle. A missing or truncated file is an error only if a step needs that file. */
 export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddress): BundleSpec {
   const name = `${folder.replace(/\/+$/, '')}/${BUNDLE_LIST}`
   const location = { folder, ...(store && { store }) }
@@ -56,7 +56,7 @@ export function parseBundleList(text: string): BundleList | undefined {
 }
 
 /** True for a valid manifest entry whose path stays inside the bundle folder. */
-function isBundledFile(entry: unknown): entry is BundledFile & { readonly [key: string]: unknown } {
+function isValidBundleFileEntry(entry: unknown): entry is BundledFile & { readonly [key: string]: unknown } {
   if (!isRecord(entry)) return false
   const { file, sha256, bytes } = entry
   return (
@@ -69,7 +69,7 @@ function isBundledFile(entry: unknown): entry is BundledFile & { readonly [key: 
 }
 
 function isBundledImageArchive(entry: unknown): entry is BundledArchive {
-  if (!isBundledFile(entry)) return false
+  if (!isValidBundleFileEntry(entry)) return false
   const { product, version, image, unpackedBytes } = entry
   return (
     (product === 'ucp' || product === 'dtr') &&
@@ -80,5 +80,5 @@ function isBundledImageArchive(entry: unknown): entry is BundledArchive {
 }
 
 function isPackage(entry: unknown): entry is BundledPackage {
-  return isBundledFile(entry) && typeof entry['engine'] === 'string'
+  return isValidBundleFileEntry(entry) && typeof entry['engine'] === 'string'
 }

@@ -3,7 +3,7 @@ import type { DtrFrontendSpec, LoadBalancerSection, Playbook, StorageSection } f
 import type { Frontend, LoadBalancerSpec, StorageSpec } from './topology.ts'
 import { resolveVirtualAddress } from './virtualAddress.ts'
 
-/** Applies defaults to the storage section. Reports S3 credentials of which only one key is given. */
+/** Applies defaults to the storage section. Reports an S3 access key without a secret key, or the reverse. */
 export function resolveStorage(section: StorageSection, report: ReportFinding): StorageSpec {
   switch (section.kind) {
     case 'local':
@@ -43,7 +43,10 @@ export function resolveStorage(section: StorageSection, report: ReportFinding): 
   }
 }
 
-export function resolveBalancer(section: LoadBalancerSection, hosts: Playbook['hosts']): LoadBalancerSpec {
+export function buildLoadBalancerSpec(
+  section: LoadBalancerSection,
+  hosts: Playbook['hosts'],
+): LoadBalancerSpec {
   const address =
     section.kind === 'external' || section.address === undefined
       ? undefined

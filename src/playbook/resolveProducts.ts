@@ -1,6 +1,6 @@
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
-import { isPublicRepository, getPublicRepository } from './images.ts'
+import { isVendorImageRepository, getPublicRepository } from './images.ts'
 import type { LocalFileKind } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
@@ -64,7 +64,7 @@ export function resolveUcp(
   report: ReportFinding,
 ): UcpSpec | undefined {
   if (ucp === undefined) return undefined
-  const repository = resolveRepository('ucp', ucp, report)
+  const repository = chooseImageRepository('ucp', ucp, report)
   const managers = roles['manager'] ?? []
   return {
     version: ucp.version,
@@ -87,13 +87,13 @@ export function resolveUcp(
     podCidr: ucp.podCidr ?? '192.168.0.0/16',
     ...(ucp.license !== undefined && { license: hashLocalFile(ucp.license, 'license', ['ucp', 'license']) }),
     ...(ucp.certificates !== undefined && {
-      certificates: resolveCertificates(ucp.certificates, ['ucp', 'certificates'], hashLocalFile),
+      certificates: buildCertificateSpec(ucp.certificates, ['ucp', 'certificates'], hashLocalFile),
     }),
     extraFlags: ucp.extraFlags ?? [],
   }
 }
 
-export function resolveSwarm({ swarm }: Playbook, roles: Roles): SwarmSpec | undefined {
+export function buildSwarmSpec({ swarm }: Playbook, roles: Roles): SwarmSpec | undefined {
   if (swarm === undefined) return undefined
   const { unlockKey, ...settings } = swarm
   return {
@@ -111,7 +111,7 @@ export function resolveDtr(
   report: ReportFinding,
 ): DtrSpec | undefined {
   if (dtr === undefined) return undefined
-  const repository = resolveRepository('dtr', dtr, report)
+  const repository = chooseImageRepository('dtr', dtr, report)
   const ids = assignReplicaIds(name, dtr.replicas)
   for (const [i, { id, host }] of dtr.replicas.entries()) {
     const earlier = dtr.replicas.slice(0, i).find(other => other.id === id)
@@ -145,13 +145,13 @@ export function resolveDtr(
     replicas,
     externalUrl: dtr.externalUrl?.replace(/\/$/, '') ?? formatBaseUrl('https', clientName, clientPort),
     ...(dtr.certificates !== undefined && {
-      certificates: resolveCertificates(dtr.certificates, ['dtr', 'certificates'], hashLocalFile),
+      certificates: buildCertificateSpec(dtr.certificates, ['dtr', 'certificates'], hashLocalFile),
     }),
     extraFlags: dtr.extraFlags ?? [],
   }
 }
 
-function resolveRepository(
+function chooseImageRepository(
   product: 'ucp' | 'dtr',
   section: { readonly version: string; readonly repository?: string },
   report: ReportFinding,
@@ -159,14 +159,14 @@ function resolveRepository(
   const { version, repository } = section
   const expected = getPublicRepository(product, version)
   if (repository === undefined) return expected
-  if (isPublicRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
+  if (isVendorImageRepository(repository) && repository.replace(/^(index\.)?docker\.io\//, '') !== expected) {
     const help = `${product} ${version} is in '${expected}'; delete 'repository' to use that default`
     report('RB0404', [product, 'repository'], `'${repository}' does not hold ${product}:${version}`, help)
   }
   return repository
 }
 
-export function resolveCertificates(
+export function buildCertificateSpec(
   certificates: Certificates,
   path: Path,
   hashLocalFile: HashLocalFile,

@@ -1,4 +1,4 @@
-import { type HashLocalFile, resolveCertificates, unique } from './resolveProducts.ts'
+import { type HashLocalFile, buildCertificateSpec, unique } from './resolveProducts.ts'
 import type { MirroredRegistry, Playbook, TokenServer } from './schema.gen.ts'
 import type { LoadBalancerSpec, RegistrySpec, TokenServerSpec } from './topology.ts'
 import { formatBaseUrl } from './urls.ts'
@@ -22,7 +22,7 @@ export function resolveRegistry(
       registry.externalUrl?.replace(/\/$/, '') ?? formatBaseUrl(scheme, endpoint.name, endpoint.port),
     ...(registry.externalUrl !== undefined && { isUrlStated: true }),
     ...(certificates !== undefined && {
-      certificates: resolveCertificates(certificates, ['registry', 'certificates'], hashLocalFile),
+      certificates: buildCertificateSpec(certificates, ['registry', 'certificates'], hashLocalFile),
     }),
     ...(users !== undefined && {
       users: Object.fromEntries(
@@ -31,16 +31,16 @@ export function resolveRegistry(
           .map(name => [name, { secret: users[name] ?? '' }]),
       ),
     }),
-    ...(tokenServer !== undefined && { tokenServer: resolveTokenServer(tokenServer, hashLocalFile) }),
+    ...(tokenServer !== undefined && { tokenServer: buildTokenServerSpec(tokenServer, hashLocalFile) }),
     uid: registry.uid ?? 5000,
-    ...(mirrorOf !== undefined && { mirrorOf: resolveMirror(mirrorOf) }),
+    ...(mirrorOf !== undefined && { mirrorOf: buildRegistryMirrorSpec(mirrorOf) }),
     ...(image !== undefined && { image }),
     ...(redirect !== undefined && { redirect }),
     ...(foreignLayers !== undefined && { foreignLayers }),
   }
 }
 
-function resolveTokenServer(
+function buildTokenServerSpec(
   { rootCertBundle, jwks, username, password, ...settings }: TokenServer,
   hashLocalFile: HashLocalFile,
 ): TokenServerSpec {
@@ -55,7 +55,7 @@ function resolveTokenServer(
   }
 }
 
-function resolveMirror(mirror: MirroredRegistry): NonNullable<RegistrySpec['mirrorOf']> {
+function buildRegistryMirrorSpec(mirror: MirroredRegistry): NonNullable<RegistrySpec['mirrorOf']> {
   const { url, username, password } = mirror
   const testImage = mirror.testImage ?? (/\.docker\.io\/?$/.test(url) ? 'library/hello-world' : undefined)
   return {

@@ -4,7 +4,7 @@ import type { HostName } from '../plan/step.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import { helpForAnsibleKey } from './ansibleWords.ts'
 import { expandFolderCopy } from './folderSteps.ts'
-import { findFilesBySubstitutingValues } from './matchingFiles.ts'
+import { findExistingFilesByFillingPathTemplate } from './matchingFiles.ts'
 import { inspectLocalFile } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
@@ -26,7 +26,6 @@ interface StepContext extends LocalFileAccess {
   readonly report: ReportFinding
 }
 
-/** Resolves the hosts and local files of the user-defined steps. */
 export function resolveSteps(
   playbook: Playbook,
   roles: StepContext['roles'],
@@ -66,11 +65,11 @@ export function resolveSteps(
       sources.listContents(),
       given.map(assignment => assignment.replace(/^.*?=/, '')),
     ]
-    // Ignore candidate files that steps may not copy, such as private keys that the playbook names for another purpose.
-    const named = findFilesBySubstitutingValues(name, values, read).filter(
+    // Guess file names from the playbook's strings, but leave out files that must not be copied, such as private keys.
+    const named = findExistingFilesByFillingPathTemplate(name, values, read).filter(
       file => read(file) === 'too big' || inspectLocalFile(file, 'text', read).problem === undefined,
     )
-    // A path that is only an expression would match every file, so prefer files whose names appear in the playbook.
+    // A path that is just `${{ … }}` would match every file. Then use only the files that the playbook names.
     const matching = /^\$\{\{[^/]*\}\}$/.test(name) && named.length > 0 ? [] : sources.listExisting(name)
     return [...new Set([...matching, ...named])]
   }
@@ -91,7 +90,6 @@ export function resolveSteps(
   return steps.map((step, i) => resolveStep(step, ['steps', i], { hosts: hostNames, within: [] }, context))
 }
 
-/** Settings that a step inherits from its enclosing group. */
 type InheritedSettings = Pick<StepSpec, 'hosts' | 'before' | 'after'> & {
   readonly group?: string
   /** Chain of step files that include this step through `uses`, outermost first. */
@@ -112,7 +110,7 @@ function resolveStep(
   const steps = uses === undefined ? step.steps : (used?.steps ?? [])
   const within = used === undefined ? inherited.within : [...inherited.within, used.file]
   reportMissingStepName(step, path, context)
-  rejectOrderingInsideGroup(step, path, inherited, context)
+  reportBeforeOrAfterKeyInsideGroup(step, path, inherited, context)
   const { before, after } = inherited.group === undefined ? step : inherited
   const wanted =
     step.hosts === undefined ? inherited.hosts : expandHostsAndRoles(step.hosts, [...path, 'hosts'], context)
@@ -166,7 +164,7 @@ function isMisspeltForEach(key: string): boolean {
   return helpForAnsibleKey(key)?.includes("'forEach'") ?? findClosestMatch(key, ['forEach']) !== undefined
 }
 
-/** Reports a step without a name. A misspelt `name` key is already reported as an unknown key. */
+/** Reports a step without a name, unless `name` is merely misspelt, which gets its own error. */
 function reportMissingStepName(step: OwnStep, path: Path, { report }: StepContext): void {
   if (step.name !== undefined || step.uses !== undefined) return
   if (Object.keys(step).some(key => findClosestMatch(key, ['name']) !== undefined)) return
@@ -174,8 +172,7 @@ function reportMissingStepName(step: OwnStep, path: Path, { report }: StepContex
   report('RB0123', path, `'${formatKeyPath(path)}' has no 'name'`, help)
 }
 
-/** Reports `before` or `after` on a step inside a group, since only the whole group can be positioned. */
-function rejectOrderingInsideGroup(
+function reportBeforeOrAfterKeyInsideGroup(
   step: OwnStep,
   path: Path,
   { group }: InheritedSettings,

@@ -2,7 +2,7 @@ import { suggestName } from '../plan/nearest.ts'
 import type { ReportFinding } from './problem.ts'
 import type { SupportOverride, SupportedProduct } from './topology.ts'
 
-/** Maps both the Docker and the Mirantis name of each product to its playbook section. */
+/** Maps product names to playbook sections. Includes the newer Mirantis names: MKE for UCP, MSR for DTR. */
 const products: { readonly [name: string]: SupportedProduct } = {
   ucp: 'ucp',
   mke: 'ucp',

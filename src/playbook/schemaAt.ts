@@ -33,7 +33,7 @@ export function resolveSchemaRef(
   return name === undefined ? node : rootSchema.$defs[name]
 }
 
-/** Returns the JSON schema of the value at a key path. Needed because the validator's `schemaPath` is wrong in `oneOf`. */
+/** Returns the JSON schema of the value at a key path. The validator's `schemaPath` is unreliable inside `oneOf`. */
 export function findSchemaAt(
   path: Path,
   data: unknown,
@@ -50,7 +50,7 @@ export function findSchemaAt(
         rootSchema,
       )
     }
-    value = getChild(value, step)
+    value = getPropertyIfObject(value, step)
     node = selectSchemaVariantByKind(node, value)
   }
   return node
@@ -64,7 +64,7 @@ export function listAllowedKindValues(section: SchemaNode | undefined): readonly
 
 function selectSchemaVariantByKind(node: SchemaNode | undefined, value: unknown): SchemaNode | undefined {
   if (node?.oneOf === undefined) return node
-  const kind = getChild(value, 'kind')
+  const kind = getPropertyIfObject(value, 'kind')
   return (
     node.oneOf
       .map(option => resolveSchemaRef(option))
@@ -76,7 +76,7 @@ function listAllowedValues(node: SchemaNode | undefined): readonly string[] {
   return (node?.enum ?? (node?.const === undefined ? [] : [node.const])).map(String)
 }
 
-function getChild(value: unknown, key: string | number): unknown {
+function getPropertyIfObject(value: unknown, key: string | number): unknown {
   return typeof value === 'object' && value !== null
     ? (value as Record<string | number, unknown>)[key]
     : undefined

@@ -25,7 +25,7 @@ export interface Shape {
   readonly problems: readonly Problem[]
 }
 
-/** JSON Schema rules that a value can break while still having the right type, so that later checks can use the value. */
+/** JSON Schema keywords whose violation leaves the value's type correct, so that checking can continue. */
 const TYPE_PRESERVING_KEYWORDS = new Set([
   'additionalProperties',
   'pattern',
@@ -41,9 +41,8 @@ const secretPattern = '^(env:'
 
 const problemsMax = 1000
 
-/** Validates a playbook against its JSON schema and converts the errors into readable problems. */
-export function checkShape(root: LocatedNode, source: string): Shape {
-  const wrongFileType = detectOtherFileType(root)
+export function validatePlaybookAgainstSchema(root: LocatedNode, source: string): Shape {
+  const wrongFileType = detectNonPlaybookFile(root)
   if (wrongFileType !== undefined) return { problems: [wrongFileType] }
   const emptyPlaybookErrors = declaresNothingToInstall(root.value) ? [MISSING_DOCKER_ERROR] : []
   const schemaErrors = validate(root.value) ? [] : (validate.errors ?? [])
@@ -75,7 +74,7 @@ const otherFiles = [
   },
 ]
 
-function detectOtherFileType(root: LocatedNode): Problem | undefined {
+function detectNonPlaybookFile(root: LocatedNode): Problem | undefined {
   const hasTopLevelKey = (key: string): boolean => getNodeAt(root, [key]) !== undefined
   const fileType = hasTopLevelKey('runbook') ? undefined : otherFiles.find(({ key }) => hasTopLevelKey(key))
   if (fileType === undefined) return undefined
@@ -158,7 +157,7 @@ function describeSchemaError(
   source: string,
   fileKind: FileKind,
 ): Problem {
-  const invalidValue = locateInvalidValue(error, root, source, fileKind)
+  const invalidValue = collectSchemaErrorDetails(error, root, source, fileKind)
   const { path, schema, subject, value, range, sourceText, exampleHint } = invalidValue
   switch (error.keyword) {
     case 'additionalProperties': {
@@ -222,7 +221,7 @@ function describeSchemaError(
   }
 }
 
-/** The value that a schema error refers to, with the text fragments that messages need. */
+/** A value that failed schema validation, with the details needed to build its error message. */
 interface InvalidValue {
   readonly root: LocatedNode
   readonly path: Path
@@ -234,7 +233,7 @@ interface InvalidValue {
   readonly exampleHint: string
 }
 
-function locateInvalidValue(
+function collectSchemaErrorDetails(
   error: SchemaProblem,
   root: LocatedNode,
   source: string,
@@ -305,7 +304,7 @@ function describeConstraintError(
       return {
         code: 'RB0127',
         message: `${subject} may have only one of these keys, but has ${Object.keys(value ?? {}).join(' and ')}`,
-        help: 'split this list item in two, with one of the conflicting keys in each',
+        help: 'split this list item into two items, and put one of the conflicting keys in each',
         range,
       }
     default:

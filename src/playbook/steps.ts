@@ -10,11 +10,11 @@ export type PlainValue = string | number | boolean | readonly (string | number |
 /** A user-defined step with its hosts and files resolved. Expressions and `when` are not yet evaluated. */
 export interface StepSpec {
   readonly name: string
-  /** Built-in step or component (such as 'ucp') that this step must precede. By default, custom steps run last. */
+  /** Runs this step before the named built-in step or component (such as 'ucp'). By default, custom steps run last. */
   readonly before?: string
   readonly after?: string
   readonly hosts: readonly HostName[]
-  /** Condition in the Common Expression Language (CEL). */
+  /** The step runs only if this condition, written in the Common Expression Language (CEL), is true. */
   readonly when?: string
   /** A list, a map or an expression that yields one. The step is repeated for each entry. */
   readonly forEach?: Json
@@ -143,7 +143,7 @@ export interface FileSpec extends FileAttributes, Validated {
   readonly extract?: Interpolated
   /** Names of the files to keep in the folder on the host. All other files in that folder are deleted. */
   readonly keep?: readonly string[]
-  /** Used when the `source` path contains `${{ … }}` expressions. Holds the path and all local files that could match. */
+  /** For a `source` path that contains `${{ … }}` expressions: the path, and all local files that could match. */
   readonly sourceOf?: { readonly name: Interpolated; readonly files: readonly LocalFile[] }
 }
 
@@ -168,7 +168,7 @@ interface PlacedText extends EditSpec {
   /** Regular expression. New text is inserted after the last line that matches. */
   readonly insertAfter?: Interpolated
   readonly insertBefore?: Interpolated
-  /** Position of new text if no pattern matches. Defaults to the end. */
+  /** Where to insert the text if `insertAfter` or `insertBefore` matches no line. Defaults to the end of the file. */
   readonly insertAt?: 'start' | 'end'
   readonly state: 'present' | 'absent'
   readonly create: boolean
@@ -195,7 +195,7 @@ export interface ReplaceSpec extends EditSpec {
   readonly kind: 'replace'
   readonly match: Interpolated
   readonly with: Interpolated
-  /** Regular expression. Only the text after its match is searched for replacements. */
+  /** Restricts replacements to the part of the file after the match of this regular expression. */
   readonly after?: Interpolated
   readonly before?: Interpolated
 }
@@ -259,7 +259,7 @@ export interface PackageSourceSpec {
   readonly name: Interpolated
   readonly state: 'present' | 'absent'
   readonly url?: Interpolated
-  /** Distribution suites, used by apt only. */
+  /** Release names of an apt repository, such as 'bookworm'. */
   readonly suites?: readonly Interpolated[]
   readonly components?: readonly Interpolated[]
   readonly architectures?: readonly Interpolated[]
@@ -267,7 +267,7 @@ export interface PackageSourceSpec {
   /** URL from which the host downloads the package repository's signing key. */
   readonly keyUrl?: Interpolated
   readonly keySha256?: Interpolated
-  /** Path of a key that is already on the host. */
+  /** Path of the package repository's signing key, if that key is already on the host. */
   readonly signedBy?: Interpolated
 }
 
@@ -336,7 +336,7 @@ export interface SysctlSpec {
 
 export interface RebootSpec {
   readonly kind: 'reboot'
-  /** Maximum time to wait for the host to come back. */
+  /** Maximum time to wait for the host to come back after the reboot. */
   readonly withinSeconds: number
 }
 

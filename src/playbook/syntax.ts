@@ -33,7 +33,7 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
     reportedLines.add(line)
     if (error.code === 'NON_STRING_KEY')
       return [findUnquotedBraces(text, range) ?? createInvalidKeyProblem(range)]
-    const bare = findUnquotedExpression(text, range)
+    const bare = extractDollarBraceExpressionAt(text, range)
     if (bare !== undefined) {
       const message = `invalid YAML: '${bare}' needs quotes, as it stands in brackets`
       return [{ code: 'RB0106', message, help: `write "${bare}"`, range }]
@@ -62,7 +62,7 @@ export function createInvalidKeyProblem(range: Range): Problem {
 }
 
 /** Finds an unquoted `${…}` inside YAML brackets, where the parser mistakes its brace for the start of a map. */
-function findUnquotedExpression(text: string, { start }: Range): string | undefined {
+function extractDollarBraceExpressionAt(text: string, { start }: Range): string | undefined {
   const lineStart = text.lastIndexOf('\n', start - 1) + 1
   const textThroughDollar = /[^\s,[{]*\$$/.exec(text.slice(lineStart, start))?.[0]
   const bracesAndSuffix = /^(?:\{\{[^}\n]*\}\}|\{[^{}\n]*\})[^\s,\]}]*/.exec(

@@ -6,14 +6,14 @@ export const textPages: readonly RulePage[] = [
     code: 'RB0101',
     severity: 'error',
     title: 'The playbook does not exist',
-    why: 'There is no file at the given path.',
+    why: 'No playbook file exists at the path that was given to the command.',
     fix: 'Check the path. `runbook init` writes a first playbook.',
   },
   {
     code: 'RB0102',
     severity: 'error',
     title: 'The playbook cannot be read',
-    why: 'The path is a directory, a device, or a file that you may not read.',
+    why: 'The playbook path points to a directory, a device, or a file that you have no permission to read.',
     fix: 'Give a regular file that you may read.',
   },
   {
@@ -54,7 +54,7 @@ export const textPages: readonly RulePage[] = [
   {
     code: 'RB0108',
     severity: 'error',
-    title: 'YAML directives are not allowed',
+    title: 'The playbook contains a YAML directive',
     why: "A YAML directive such as `%YAML 1.1` or `%TAG` changes how values are read. For example, 'no' would become false and 0644 an octal number. Playbooks are always read as YAML 1.2.",
     fix: 'Delete the line.',
   },
@@ -62,7 +62,7 @@ export const textPages: readonly RulePage[] = [
     code: 'RB0109',
     severity: 'error',
     title: 'The same key twice',
-    why: 'If a key appears twice, YAML parsers keep only one of its values, and they differ in which one.',
+    why: 'A key appears twice in the same YAML map. Only one value would be used, and YAML parsers disagree on which.',
     fix: 'Delete one of them.',
   },
   {
@@ -83,7 +83,7 @@ export const textPages: readonly RulePage[] = [
     code: 'RB0112',
     severity: 'error',
     title: 'YAML aliases expand to too many values',
-    why: 'A few lines of nested aliases can expand to billions of values.',
+    why: 'A few lines of nested YAML aliases in a playbook can expand to billions of values and exhaust the memory.',
     fix: 'Write out the values, or share smaller parts.',
   },
   {
@@ -125,7 +125,7 @@ export const textPages: readonly RulePage[] = [
     code: 'RB0118',
     severity: 'error',
     title: 'Nested too deeply',
-    why: 'A playbook needs only about five levels of nesting. Far deeper nesting is a mistake or a malicious file.',
+    why: 'The YAML is nested far more deeply than the five or so levels that a playbook needs, which suggests a mistake or a malicious file.',
     fix: 'Look for brackets that are never closed.',
   },
   {
@@ -159,7 +159,7 @@ export const textPages: readonly RulePage[] = [
   {
     code: 'RB0124',
     severity: 'error',
-    title: 'The value is not one of those allowed for this key',
+    title: 'A playbook key has a value that is not allowed',
     why: 'The playbook key accepts only a fixed set of values, and the given value is not one of them.',
     fix: 'Use one of the values that the error message lists.',
   },

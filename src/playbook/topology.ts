@@ -19,11 +19,11 @@ export interface Topology {
   readonly loadBalancer?: LoadBalancerSpec
   readonly backup?: BackupSpec
   readonly bundle?: BundleSpec
-  /** Replicas and nodes that the playbook wants removed. */
+  /** DTR replicas and swarm nodes that the playbook marks for removal. */
   readonly absent?: AbsentSpec
   /** The playbook file itself, which is saved in the backup made before an upgrade. Absent if backups are not set up. */
   readonly playbook?: LocalFile
-  /** Set by `--prune`: removes members that are no longer in the playbook instead of only reporting them. */
+  /** Set by `--prune`: cluster members that the playbook no longer lists are removed, not just reported. */
   readonly prune?: true
   /** True if the health check of `runbook status` must only pull from the registry, and not push a test layer. */
   readonly withoutPush?: true
@@ -57,15 +57,14 @@ export interface SelectedScope {
 export interface BundleSpec {
   /** Folder path as written in the playbook. */
   readonly folder: string
-  /** Remote store for files that are missing from the folder. */
+  /** Remote storage from which to fetch files that are missing from the local bundle folder. */
   readonly store?: StoreAddress
-  /** Reason why the manifest cannot be used. If set, `archives` and `packages` are empty. */
+  /** Reason why the offline bundle's manifest cannot be used. If set, `archives` and `packages` are empty. */
   readonly unusable?: string
   readonly archives: readonly BundledArchive[]
   readonly packages: readonly BundledPackage[]
 }
 
-/** A file listed in the bundle manifest. */
 export interface BundledFile {
   /** File path relative to the playbook. */
   readonly file: string
@@ -180,7 +179,7 @@ export interface DockerSpec {
     readonly source?: string
     readonly key?: LocalFile
   }
-  /** Docker Engine versions to install on the way, oldest first, when an upgrade passes through several UCP versions. */
+  /** Intermediate Docker Engine versions, oldest first, for an upgrade that passes through several UCP versions. */
   readonly through?: readonly IntermediateEngine[]
 }
 
@@ -211,13 +210,13 @@ export interface UcpSpec {
   readonly keepNodes?: readonly string[]
   readonly adminUsername: string
   readonly adminPassword: SecretReference
-  /** Key for unlocking the swarm when all managers are locked. */
+  /** Unlock key of a swarm with autolock, needed when all managers have restarted and are locked. */
   readonly unlockKey?: SecretReference
   /** Subject alternative names for the server certificate, covering the load balancer and every manager. */
   readonly sans: readonly string[]
   readonly controllerPort: number
   readonly upgrade?: {
-    /** Number of workers to upgrade per batch. If absent, the bootstrapper upgrades all workers itself. */
+    /** Number of workers to upgrade at a time. If absent, the UCP installer upgrades all workers itself. */
     readonly workersAtOnce?: number
     /** Skips UCP's own check that a recent backup exists before the upgrade. */
     readonly forceRecentBackup?: boolean
@@ -237,7 +236,7 @@ export interface SwarmSpec {
   readonly workers: readonly HostName[]
   /** Hostnames of nodes to keep in the cluster even though the playbook does not list them. */
   readonly keepNodes?: readonly string[]
-  /** Key for unlocking the swarm when all managers are locked. */
+  /** Unlock key of a swarm with autolock, needed when all managers have restarted and are locked. */
   readonly unlockKey?: SecretReference
   /** Network interface that each node advertises to the others. Defaults to the host's address. */
   readonly advertiseAddr?: string
@@ -247,12 +246,11 @@ export interface SwarmSpec {
   /** Address ranges from which overlay networks are allocated. */
   readonly defaultAddrPool?: readonly string[]
   readonly defaultAddrPoolMaskLength?: number
-  /** Whether managers lock when Docker restarts. If absent, the current setting is kept. */
+  /** Whether swarm managers need the unlock key after Docker restarts. If absent, the current setting is kept. */
   readonly autolock?: boolean
   readonly nodes?: { readonly [host: HostName]: NodeSpec }
 }
 
-/** Desired labels and availability of a swarm node. */
 export interface NodeSpec {
   readonly labels?: { readonly [name: string]: string }
   readonly availability?: 'active' | 'pause' | 'drain'
@@ -299,7 +297,7 @@ export interface RegistrySpec {
   readonly uid: number
   /** Container image to run. If absent, the registry is installed from the Debian package. */
   readonly image?: string
-  /** Whether clients download layers directly from the object store. By default only Amazon S3 does this. */
+  /** Whether clients download image layers directly from the object store. Defaults to true only for Amazon S3. */
   readonly redirect?: boolean
   /** URL prefixes allowed for image layers stored outside the registry, such as Windows base layers. Defaults to Microsoft's. */
   readonly foreignLayers?: readonly string[]
@@ -372,7 +370,7 @@ export interface Frontend {
   /** Host name or address that clients use. */
   readonly name: string
   readonly port: number
-  /** Replacement backends, as 'address:port' by name. If set, traffic goes there instead of to the playbook's hosts. */
+  /** Servers (name to 'address:port') that the load balancer forwards to instead of the playbook's hosts. */
   readonly servedBy?: { readonly [name: string]: string }
 }
 

@@ -60,7 +60,7 @@ export function loadStepFile(
     }
   const missing = Object.keys(vars).filter(name => vars[name] === null && !Object.hasOwn(passedVars, name))
   for (const name of missing) report('RB0226', here, `${file} needs '${name}'`, "add it under 'with'")
-  // Fill missing parameters with empty strings to avoid follow-up errors.
+  // The missing parameters are already reported. Set them to empty strings to avoid follow-up errors.
   return { file, vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) }, steps }
 }
 

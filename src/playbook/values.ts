@@ -49,7 +49,7 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
     roles: loadLayersByName('roles'),
     hosts: loadLayersByName('hosts'),
   }
-  for (const name of Object.keys(playbook.roles ?? {})) checkRoleHasHosts(name, playbook, context)
+  for (const name of Object.keys(playbook.roles ?? {})) reportIfRoleHasNoHosts(name, playbook, context)
   const overrides = parseSetFlagOverrides(layers, context)
   const vars = mergeLayers([{ values: overrides, path: [] }, ...layers.common])
   const hostVars: { [host: HostName]: NamedValues } = {}
@@ -78,14 +78,13 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
   }
 }
 
-function checkRoleHasHosts(name: string, { hosts }: Playbook, { roles, report }: VariableContext): void {
+function reportIfRoleHasNoHosts(name: string, { hosts }: Playbook, { roles, report }: VariableContext): void {
   if ((getOwn(roles, name) ?? []).length > 0) return
   const rolesWithHosts = Object.keys(roles).filter(role => (roles[role] ?? []).length > 0)
   const help = suggestName(name, rolesWithHosts, `roles of the ${Object.keys(hosts).length} hosts`)
   report('RB0220', ['roles', name], `no host has the role '${name}'`, help)
 }
 
-/** Reports variables that two roles of the same host set to different values. */
 function checkRoleConflicts(
   host: HostName,
   overriding: NamedValues,

@@ -57,7 +57,7 @@ function loadVariableFile(file: string, path: Path, { sources, report }: LoadCon
   return []
 }
 
-/** Loads all variable files that match the path templates. The right file for each host is chosen later. */
+/** Loads every variable file that a path with `${{ … }}` could refer to. Each host's own file is selected later. */
 function loadPerHostVariableFiles(
   pathTemplates: readonly string[],
   path: Path,

@@ -2,7 +2,6 @@ import { normalizeIp, deriveRouterId } from '../plan/ip.ts'
 import type { VirtualAddress } from './schema.gen.ts'
 import type { AddressSpec } from './topology.ts'
 
-/** Resolves the virtual IP that the load balancers share, and lists the balancers that can hold it. */
 export function resolveVirtualAddress(
   address: VirtualAddress,
   balancers: readonly string[],

@@ -21,7 +21,7 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
   if (!validate(value)) {
     const [error] = validate.errors ?? []
     const [problem] =
-      error === undefined ? [] : describeSchemaErrors([error], toLocatedNode(value), '').problems
+      error === undefined ? [] : describeSchemaErrors([error], toPositionlessNode(value), '').problems
     if (error === undefined || problem === undefined)
       throw new Error('the schema refuses, and does not say why')
     const key = error.params['additionalProperty']
@@ -53,11 +53,11 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
   return failure ?? action ?? { code: 'RB0901', path: [], message: '', help: '' }
 }
 
-function toLocatedNode(value: unknown): LocatedNode {
-  if (Array.isArray(value)) return { value, range: nowhere, items: value.map(toLocatedNode) }
+function toPositionlessNode(value: unknown): LocatedNode {
+  if (Array.isArray(value)) return { value, range: nowhere, items: value.map(toPositionlessNode) }
   if (typeof value !== 'object' || value === null) return { value, range: nowhere }
   const members = Object.entries(value).map(
-    ([name, member]) => [name, { key: nowhere, node: toLocatedNode(member) }] as const,
+    ([name, member]) => [name, { key: nowhere, node: toPositionlessNode(member) }] as const,
   )
   return { value, range: nowhere, members: new Map(members) }
 }

@@ -6,7 +6,7 @@ import { BatchTracker } from './batchTracker.ts'
 import { resolveCommandPlaceholders, bindValue } from './bind.ts'
 import { rejectLateFact, buildFactQuery } from './observe.ts'
 import { jobName } from './runOp.ts'
-import { finishStep } from './runStep.ts'
+import { finishAndRecordStep } from './runStep.ts'
 import { toFailure, type StepContext } from './stepContext.ts'
 
 /** Maximum total size of the file contents and stdin in one batch. */
@@ -18,11 +18,10 @@ interface BoundStep {
 }
 
 /**
- * Runs several short steps on one host in one round trip. Returns the steps that must run one by one instead.
- * The host stops at the first step that does not clearly succeed, and runbook then finishes that step.
- * The batch is recorded in the journal first, so that a resume knows that its steps may have started.
- * Running a batch as an ordinary job would cost 1.1 to 1.5 times the CPU time (4 times for a single step).
- * @param soon later steps whose job folders the host can create now
+ * Runs several short steps on one host in one round trip. Returns the steps that must run individually instead.
+ * If a step does not clearly succeed, the host stops the batch and runbook finishes that step on its own.
+ * A batch is not run as a background job, which would take 1.1 to 1.5 times the CPU time (4 times for one step).
+ * @param soon upcoming steps, whose working folders the host can create in advance
  */
 export async function runBatch(
   steps: readonly Step[],
@@ -91,11 +90,11 @@ export async function runBatch(
   if (!tracker.hasStarted(stopIndex))
     record({ kind: 'step-started', step: stoppedStep.id, attempt: attempts(stoppedStep.id) + 1 })
   const progress = { attempt: attempts(stoppedStep.id) + 1, ...tracker.opProgress(stopIndex) }
-  await finishStep(stoppedStep, progress, context)
+  await finishAndRecordStep(stoppedStep, progress, context)
   return []
 }
 
-/** Resolves secrets and files for as many steps as fit into one message. Stops before a step that fails to resolve. */
+/** Fills in secrets and file contents for as many steps as fit into one batch. Stops at a step where that fails. */
 async function bindLeadingSteps(
   steps: readonly Step[],
   attempts: (step: StepId) => number,

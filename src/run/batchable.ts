@@ -4,12 +4,12 @@ import type { World } from './world.ts'
 
 /** Longest timeout of a batched command. Longer commands run as separate jobs, which survive a lost connection. */
 export const SHORT_COMMAND_SECONDS = 30
-/** Limits how many steps have an unknown outcome if runbook crashes during a batch, and how long Ctrl-C takes. */
+/** Maximum number of steps per batch. Larger batches delay Ctrl-C and leave more steps unconfirmed after a crash. */
 const MAX_BATCH_STEPS = 100
 
 /**
- * Selects the steps, starting at `first`, to send to their host as one batch. Returns [] if `first` must run alone.
- * A step qualifies if its commands are short, the host can evaluate its checks, and it affects no quorum or lock.
+ * Selects consecutive steps to send to a host as one batch. Returns [] if the step `first` must run alone.
+ * Only steps with short commands, checks that the host can evaluate, and no effect on quorums or locks qualify.
  */
 export function selectBatch(
   first: Step,
@@ -47,7 +47,7 @@ function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
       ? step.inDoubt === 'repeat'
       : step.opaque === true && step.run.every(op => 'exec' in op)) &&
     step.run.length > 0 &&
-    step.run.every(op => isShortOperationOnHost(op, host)) &&
+    step.run.every(op => isShortCommandOrFileWriteOnHost(op, host)) &&
     [...goal, ...requires].every(check => {
       const fact = facts.get(check.fact)
       return check.host === host && !fact?.secret && fact?.shellCheck?.(check.args, check.is) !== undefined
@@ -55,7 +55,7 @@ function isBatchable(step: Step, { facts }: Pick<World, 'facts'>): boolean {
   )
 }
 
-function isShortOperationOnHost(op: Op, host: string): boolean {
+function isShortCommandOrFileWriteOnHost(op: Op, host: string): boolean {
   if ('exec' in op) {
     return (
       (op.on ?? host) === host &&

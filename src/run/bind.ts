@@ -13,7 +13,7 @@ export class UnboundValueError extends Error {
   }
 }
 
-/** A secret or file could not be read on the controller. */
+/** A secret or file could not be read on the machine that runs runbook. */
 export class UnresolvedReferenceError extends Error {
   override readonly name = 'Unresolved'
 }
@@ -43,11 +43,11 @@ export async function resolveCommandPlaceholders(
 export async function bindValue(value: Value, world: World, readFact: LateFactReader): Promise<string> {
   if (typeof value === 'string') return value
   if ('secret' in value) {
-    const secret = readSecretOrFile(() => world.secret(value.secret))
+    const secret = readOrThrowUnresolvedReference(() => world.secret(value.secret))
     world.redact.add(secret)
     return secret
   }
-  if ('file' in value) return readSecretOrFile(() => world.file(value.file, value.sha256))
+  if ('file' in value) return readOrThrowUnresolvedReference(() => world.file(value.file, value.sha256))
   if ('json' in value) return JSON.stringify(await bindValue(value.json, world, readFact))
   if ('join' in value) {
     return (await Promise.all(value.join.map(part => bindValue(part, world, readFact)))).join('')
@@ -61,7 +61,7 @@ export async function bindValue(value: Value, world: World, readFact: LateFactRe
   return text
 }
 
-function readSecretOrFile(read: () => string): string {
+function readOrThrowUnresolvedReference(read: () => string): string {
   try {
     return read()
   } catch (error) {

@@ -50,7 +50,7 @@ export type DrillEvent =
       readonly kind: 'quorums'
       readonly groups: { readonly [name: string]: { readonly up: number; readonly members: number } }
     }
-  /** A drill injected a fault into a host, or undid it. `off` is set if the recovery left that host down. */
+  /** A disaster-recovery drill injected a fault into a host, or undid the fault. `off` means the host stays down. */
   | {
       readonly kind: 'fault'
       readonly fault: string

@@ -11,8 +11,9 @@ type OutputLines = readonly string[]
 
 export type Failure =
   /**
-   * The step failed for a reason other than its commands. `refused` is set if it certainly changed nothing.
-   * - 'unreachable', 'unobservable': the host could not be reached, or its state could not be read
+   * A step failure that no command caused. `refused` is set if the step certainly changed nothing.
+   * - 'unreachable': the host could not be reached
+   * - 'unobservable': the host's state could not be read
    * - 'interrupted': runbook itself could not continue, for example because a secret is missing
    */
   | {
@@ -42,10 +43,10 @@ export type Failure =
   | (FailedOp & { readonly why: 'in-doubt'; readonly detail: string; readonly aborted?: true })
 
 export type Outcome = 'done' | 'failed' | 'stopped' | 'in-doubt'
-/** How a step ended: nothing needed doing, this run made the change, or the operator declared it done (`--assume`). */
+/** How a step ended: 'already' needed no change, 'changed' made one, 'assumed' was declared done with `--assume`. */
 export type StepResult = 'already' | 'changed' | 'assumed'
 
-/** A step that was not started because it would leave only `up` of a quorum's `members` running. */
+/** A step that was not started because it would break a quorum: only `up` of `members` nodes would stay running. */
 export interface HeldStep {
   readonly step: StepId
   readonly quorum: string

@@ -19,13 +19,13 @@ export interface ExecuteOptions {
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
   /** Maximum number of steps that run concurrently. */
   readonly width: number
-  /** Receives each event before the run acts on it. If this throws, the run stops, but remote commands go on. */
+  /** Called with each event before the run continues. Throwing stops the run, but not commands already on a host. */
   readonly emit: (event: Event) => void
   /** Requests a stop: no new step starts, running commands finish, and read-only steps are cancelled. */
   readonly signal: AbortSignal
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: StepId; readonly done: boolean; readonly by: string }
-  /** On a resume, the hosts that no other run has locked in between, so that their job records are complete. */
+  /** On a resume: the hosts that no other run has locked since the interruption, so their job records are intact. */
   readonly continued?: ReadonlySet<HostName>
   /** If true, sends each step in its own message instead of batching steps. */
   readonly oneByOne?: boolean
@@ -46,10 +46,10 @@ export async function executePlan(plan: Plan, dependencies: World, options: Exec
   const cache = createFactCache(options.observed.facts, options.observed.refs, world, sessions)
   try {
     recordRunStarted(plan, recorder, options)
-    recordOperatorDecision(plan, recorder, options)
+    recordAssumedStepOutcome(plan, recorder, options)
     const scheduler = new Scheduler(plan, recorder, { world, sessions, cache }, options)
     const { unstartedCount, held: blockedSteps } = await scheduler.runSteps()
-    const outcome = determineOutcome(recorder.run, unstartedCount)
+    const outcome = determineRunOutcome(recorder.run, unstartedCount)
     recorder.record({ kind: 'run-ended', outcome, ...(blockedSteps.length > 0 && { held: blockedSteps }) })
     return recorder.run
   } finally {
@@ -79,14 +79,14 @@ function recordRunStarted(plan: Plan, { run, record }: Recorder, options: Execut
   })
 }
 
-function recordOperatorDecision(plan: Plan, recorder: Recorder, { assume }: ExecuteOptions): void {
+function recordAssumedStepOutcome(plan: Plan, recorder: Recorder, { assume }: ExecuteOptions): void {
   if (!assume) return
   recorder.record({ kind: 'assumed', ...assume })
   const step = plan.steps.find(({ id }) => id === assume.step)
   if (step && !assume.done) recordUnstartedSteps(step, plan, recorder)
 }
 
-function determineOutcome(run: Run, unstartedCount: number): Outcome {
+function determineRunOutcome(run: Run, unstartedCount: number): Outcome {
   const steps = [...run.steps.values()]
   if (steps.some(step => step.state === 'in-doubt' && step.failure)) return 'in-doubt'
   if (steps.some(step => step.state === 'failed')) return 'failed'

@@ -1,7 +1,7 @@
 import { type Exit, factKey, type Facts } from '../plan/fact.ts'
 import { uniqueQueries } from '../plan/refs.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
-import { readFactsFromHosts, type Observed, parseFactOutput } from './observe.ts'
+import { readFactsFromHosts, type Observed, tryParseQueryOutput } from './observe.ts'
 import type { Sessions, World } from './world.ts'
 
 /** Caches query results (facts) about the hosts during a run, and tracks which results may be outdated. */
@@ -11,13 +11,13 @@ export interface FactCache {
   /** True if all these facts are cached, and no change made by this run can have affected them. */
   isFresh(refs: readonly FactRef[]): boolean
   ask(refs: readonly FactRef[]): Promise<Observed>
-  /** Caches a batch's check results as already outdated, because its later steps may have changed the host. */
+  /** Caches the check results of a batch, but as outdated, because later steps may have changed the host. */
   store(answers: readonly { readonly ref: FactRef; readonly exit: Exit | undefined }[]): Facts
   /** Marks as stale the facts that a change on this host may affect. Call before and after each change. */
   invalidate(host: HostName): void
 }
 
-/** Creates the cache. A host's facts expire when that host changes, and cluster-wide facts when any host changes. */
+/** Creates a cache of query results. Changing a host outdates that host's results and all cluster-wide results. */
 export function createFactCache(
   observed: Facts,
   refs: readonly FactRef[],
@@ -29,7 +29,7 @@ export function createFactCache(
   const hostEpochs = new Map<HostName, number>()
   const epochOf = (ref: FactRef): number =>
     world.facts.get(ref.fact)?.scope === 'host' ? (hostEpochs.get(ref.host) ?? 0) : clusterEpoch
-  /** For each cached fact, the change count when the fact was read. The fact is outdated once that count rises. */
+  /** For each cached query result, the number of host changes made before it was read. Any later change outdates it. */
   const readInEpoch = new Map<string, number>()
   for (const ref of refs) if (observed.has(factKey(ref))) readInEpoch.set(factKey(ref), epochOf(ref))
   /** Sequence number of each fact's latest query, so that a slow old answer does not replace a newer one. */
@@ -64,7 +64,7 @@ export function createFactCache(
         const key = factKey(ref)
         const fact = world.facts.get(ref.fact)
         const value =
-          fact && exit?.code !== undefined ? parseFactOutput(fact, exit, ref.args, world) : undefined
+          fact && exit?.code !== undefined ? tryParseQueryOutput(fact, exit, ref.args, world) : undefined
         queryNumbers.set(key, ++queryCount)
         readInEpoch.delete(key)
         if (value === undefined) latest.delete(key)

@@ -17,7 +17,7 @@ export interface Fidelity {
   /** Commands and file writes that were planned but not started, because the run ended early or they were not needed. */
   readonly missing: readonly Effect[]
   readonly unplanned: readonly Effect[]
-  /** Counts the steps that the plan marked "if needed": how many ran, and how many turned out to be unnecessary. */
+  /** Counts the plan's conditional steps: how many ran (`begun`), and how many proved unnecessary (`spared`). */
   readonly ifNeeded: { readonly begun: number; readonly spared: number }
   /** Number of commands and file writes that were started again, for example because their result was unknown. */
   readonly repeated: number
@@ -41,7 +41,7 @@ export function compareRunWithPlan(
   const forecastByStep = new Map(forecasts?.map(stepForecast => [stepForecast.step, stepForecast.will]))
   const ifNeeded = (forecasts ?? []).filter(stepForecast => stepForecast.after !== undefined)
   const needed = ifNeeded.filter(stepForecast => touched.has(stepForecast.step)).length
-  // Count only completed steps, since it is unknown whether steps that the run never reached were needed.
+  // Count a step as unnecessary only if it completed without changes. A step that was never reached does not count.
   const completed = new Set(events.flatMap(event => (event.kind === 'step-done' ? [event.step] : [])))
   const spared = ifNeeded.filter(({ step }) => completed.has(step) && !touched.has(step)).length
   const planned = plan.steps

@@ -16,7 +16,7 @@ export interface StepRun {
   readonly touched: boolean
   /** Set if the step was sent in a batch and the host has not reported on it. The step may have started. */
   readonly sent?: true
-  /** The step that precedes this step in a batch, as 'id.attempt'. Cleared once the host reports on this step. */
+  /** The previous step in the same batch, as 'id.attempt'. Cleared once the host confirms this step's progress. */
   readonly previousInBatch?: string
   readonly how?: StepResult
   readonly startedAt?: string
@@ -74,14 +74,14 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
     case 'run-started':
       if (event.plan !== run.plan)
         throw new Error(`run-started is of another plan: ${event.plan}, not ${run.plan}`)
-      return { id: run.id, plan: run.plan, steps: resetUnfinishedSteps(writable(run.steps)) }
+      return { id: run.id, plan: run.plan, steps: prepareUnfinishedStepsForResume(writable(run.steps)) }
     case 'sent-ahead':
       return { ...run, steps: markStepsSentInBatch(run, event, writable(run.steps)) }
     case 'came-back':
       return { ...run, steps: markBatchStepsNotStarted(run, event, writable(run.steps)) }
     case 'output':
     case 'waiting':
-      requireStepState(run, event.step, event, ['running'])
+      getStepAndAssertState(run, event.step, event, ['running'])
       return run
     case 'run-ended':
       return { ...run, outcome: event.outcome, ...(event.held && { held: event.held }) }
@@ -96,7 +96,7 @@ type StepMap = Map<StepId, StepRun>
 type EventOfKind<Kind extends Event['kind']> = Extract<Event, { kind: Kind }>
 
 /** Before a resume, marks steps that may have started as having an unknown outcome, and resets failed steps. */
-function resetUnfinishedSteps(steps: StepMap): StepMap {
+function prepareUnfinishedStepsForResume(steps: StepMap): StepMap {
   for (const [id, step] of steps) {
     if (step.state === 'running' || step.state === 'in-doubt') {
       const batchPosition = step.previousInBatch !== undefined && { previousInBatch: step.previousInBatch }
@@ -113,7 +113,7 @@ function resetUnfinishedSteps(steps: StepMap): StepMap {
 function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMap): StepMap {
   let previousInBatch: string | undefined
   for (const { step: id, attempt } of event.steps) {
-    const step = requireStepState(run, id, event, ['waiting'])
+    const step = getStepAndAssertState(run, id, event, ['waiting'])
     if (step.sent || attempt !== step.attempt + 1)
       throw new Error(`attempt ${attempt} of ${id} cannot be sent in a batch after attempt ${step.attempt}`)
     steps.set(id, { ...step, sent: true, ...(previousInBatch !== undefined && { previousInBatch }) })
@@ -124,7 +124,7 @@ function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps:
 
 function markBatchStepsNotStarted(run: Run, event: EventOfKind<'came-back'>, steps: StepMap): StepMap {
   for (const id of event.steps) {
-    const { sent, previousInBatch, ...step } = requireStepState(run, id, event, ['waiting', 'in-doubt'])
+    const { sent, previousInBatch, ...step } = getStepAndAssertState(run, id, event, ['waiting', 'in-doubt'])
     const wasSentInBatch = step.state === 'waiting' ? sent : previousInBatch !== undefined
     if (!wasSentInBatch)
       throw new Error(`${id} is reported as an unstarted step of a batch, but was not sent in a batch`)
@@ -143,7 +143,7 @@ function advanceStep(
 ): StepRun {
   switch (event.kind) {
     case 'step-started': {
-      const step = requireStepState(run, event.step, event, ['waiting', 'in-doubt', 'running'])
+      const step = getStepAndAssertState(run, event.step, event, ['waiting', 'in-doubt', 'running'])
       const isResumed = step.state === 'in-doubt' && event.attempt === step.attempt
       if (!isResumed && event.attempt !== step.attempt + 1) {
         throw new Error(`attempt ${event.attempt} of ${event.step} cannot follow attempt ${step.attempt}`)
@@ -160,40 +160,40 @@ function advanceStep(
       }
     }
     case 'op-started': {
-      const step = requireStepState(run, event.step, event, ['running'])
+      const step = getStepAndAssertState(run, event.step, event, ['running'])
       if (step.open !== undefined && step.open !== event.op) {
         throw new Error(`op ${event.op} of ${event.step} cannot begin while op ${step.open} is open`)
       }
       return { ...step, open: event.op, touched: true }
     }
     case 'op-ended': {
-      const step = requireStepState(run, event.step, event, ['running'])
+      const step = getStepAndAssertState(run, event.step, event, ['running'])
       if (step.open !== event.op) throw new Error(`op ${event.op} of ${event.step} ended and had not begun`)
-      return clearRunningOperation(step, event.code === 0 ? [event.op] : [])
+      return copyStepStateWithoutRunningOperation(step, event.code === 0 ? [event.op] : [])
     }
     case 'answered': {
-      const step = requireStepState(run, event.step, event, ['running'])
+      const step = getStepAndAssertState(run, event.step, event, ['running'])
       // If the operator answers "no", leave the question unfinished, so that a resume asks it again.
       return event.answer === false ? step : { ...step, ended: [...step.ended, event.op] }
     }
     case 'assumed': {
-      const step = requireStepState(run, event.step, event, ['in-doubt'])
+      const step = getStepAndAssertState(run, event.step, event, ['in-doubt'])
       return event.done
-        ? { ...clearRunningOperation(step), state: 'done', how: 'assumed', endedAt: event.at }
+        ? { ...copyStepStateWithoutRunningOperation(step), state: 'done', how: 'assumed', endedAt: event.at }
         : { ...NOT_STARTED, attempt: step.attempt, touched: step.touched }
     }
     case 'step-done': {
-      const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
-      // A step that found nothing to do still counts as "changed" if an earlier attempt may have made the change.
+      const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
+      // Record a step that needed no change as "changed" if an earlier attempt of the step may have made the change.
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
-      return { ...clearRunningOperation(step), state: 'done', how, endedAt: event.at }
+      return { ...copyStepStateWithoutRunningOperation(step), state: 'done', how, endedAt: event.at }
     }
     case 'step-failed': {
-      const step = requireStepState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
-      const state = isOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
+      const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
+      const state = doesFailureLeaveStepOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
       // If the run lost the host's lock ('fenced'), the host rejected the operation, so it is not running.
       let before = step
-      if (event.failure.why === 'fenced') before = clearRunningOperation(step)
+      if (event.failure.why === 'fenced') before = copyStepStateWithoutRunningOperation(step)
       else if (step.sent && state === 'in-doubt') before = markPossiblyStarted(step)
       return { ...before, state, failure: event.failure, endedAt: event.at }
     }
@@ -210,10 +210,10 @@ function markPossiblyStarted({ attempt, ended, previousInBatch }: StepRun): Step
 
 function clearFailure(step: StepRun): StepRun {
   const { open } = step
-  return { ...clearRunningOperation(step), ...(open !== undefined && { open }) }
+  return { ...copyStepStateWithoutRunningOperation(step), ...(open !== undefined && { open }) }
 }
 
-function clearRunningOperation(step: StepRun, succeededOps: readonly number[] = []): StepRun {
+function copyStepStateWithoutRunningOperation(step: StepRun, succeededOps: readonly number[] = []): StepRun {
   const { state, attempt, ended, touched, how, startedAt } = step
   return {
     state,
@@ -226,7 +226,7 @@ function clearRunningOperation(step: StepRun, succeededOps: readonly number[] = 
 }
 
 /** True if the step's effects may or may not have happened. That includes a command that was killed midway. */
-function isOutcomeUnknown(failure: Failure, step: StepRun): boolean {
+function doesFailureLeaveStepOutcomeUnknown(failure: Failure, step: StepRun): boolean {
   const hasCompletedOperations = step.ended.length > 0
   const mayHaveRunningOperation = step.open !== undefined || step.sent === true
   if (failure.why === 'fenced') return hasCompletedOperations
@@ -236,7 +236,7 @@ function isOutcomeUnknown(failure: Failure, step: StepRun): boolean {
   return !failure.refused && (mayHaveRunningOperation || hasCompletedOperations)
 }
 
-function requireStepState(run: Run, id: StepId, event: Event, states: readonly StepState[]): StepRun {
+function getStepAndAssertState(run: Run, id: StepId, event: Event, states: readonly StepState[]): StepRun {
   const step = run.steps.get(id)
   if (!step) throw new Error(`event ${event.kind} names ${id}, which is not a step of this plan`)
   if (!states.includes(step.state))

@@ -20,13 +20,13 @@ export class JournalWriteError extends Error {
 }
 
 /**
- * Write-ahead log of a run. Each record holds the hash of the previous record, so that later edits are detected.
- * A change is sent to a host only after its record is on disk. Events arrive here with secrets already masked.
+ * Write-ahead log of a run: a change is sent to a host only after its record is on disk. Secrets are already masked.
+ * Each record holds the hash of the previous record, so that later edits are detected.
  */
 export interface Journal {
   /**
-   * Appends an event and returns the bytes written. Unless syncing is deferred, an event that announces a change is on
-   * disk when this call returns. Throws if this or an earlier record could not be written.
+   * Appends an event to the journal and returns the bytes written. Throws if this or an earlier write failed.
+   * Events that announce a change to a host are synced to disk immediately, unless `defersSync` is set.
    */
   append(event: Event): Uint8Array
   /** Resolves when all appended events are on disk. Concurrent callers share one fsync. */
@@ -42,7 +42,7 @@ function canSkipSync(event: Event): boolean {
 
 export interface JournalContents {
   readonly events: readonly Event[]
-  /** Warning that an incomplete last line was ignored (the controller died while writing). */
+  /** Warning that the journal's incomplete last line was ignored (runbook died while writing it). */
   readonly note?: string
   /** Length of the journal in bytes, without an incomplete last line. */
   readonly bytes: number
@@ -65,7 +65,7 @@ const SUM_BYTES = `,"sum":"${GENESIS}"}`.length
 export function openJournal(path: string, past?: JournalContents, defersSync = false): Journal {
   const file = openBufferedFile(path, past?.bytes)
   let lastSum = past?.last ?? GENESIS
-  /** The steps of each host's current batch. Their events skip fsync, because the journal already lists the batch. */
+  /** The steps in each host's current batch. Their events need no fsync, because the batch as a whole is on disk. */
   const batchedSteps = new Map<HostName, ReadonlySet<StepId>>()
   const isBatched = (event: Event): boolean =>
     'step' in event && [...batchedSteps.values()].some(steps => steps.has(event.step))

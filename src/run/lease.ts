@@ -29,7 +29,7 @@ export interface Lease {
 export interface LeaseEndResult {
   /** Hosts whose lock could not be released. The lock expires there by itself. */
   readonly unreleasedHosts: readonly HostName[]
-  /** Hosts that another controller had already taken over. */
+  /** Hosts whose lock another runbook process had already taken over. */
   readonly lost: readonly HostName[]
 }
 
@@ -48,7 +48,7 @@ export interface TakeLeaseOptions {
   readonly mayBypassFreeze?: (freeze: Holder) => boolean
   /** Lifts the change freeze permanently, instead of restoring it after the run. */
   readonly thaws?: true
-  /** How long to wait for a lease that another controller holds. */
+  /** How long to wait for a host lock that another runbook process holds. */
   readonly waitSeconds: number
   readonly onWait: (blocked: HostLease) => void
   readonly clock: Clock
@@ -88,7 +88,7 @@ export async function takeLease(
   const { clock, waitSeconds, onWait, signal } = options
   const untilMs = monotonicMs(clock) + waitSeconds * 1000
   const sorted = [...hosts].sort()
-  let snapshot = cachedLeasesIfAllAvailable(sorted, options)
+  let snapshot = getCachedLeasesIfAllCanBeTaken(sorted, options)
   let hasCollided = false
   for (;;) {
     const leases = snapshot ?? (await readLeasesOrThrow(sorted, sessions))
@@ -100,7 +100,7 @@ export async function takeLease(
       hasCollided = true
     }
     snapshot = undefined
-    if (hasCollided && (await waitForLeaseWithdrawal(blocked, sessions, clock))) continue
+    if (hasCollided && (await waitForCompetitorToWithdrawLease(blocked, sessions, clock))) continue
     if (blocked.state === 'interrupted' || monotonicMs(clock) >= untilMs || signal?.aborted === true)
       return { blocked }
     onWait(blocked)
@@ -114,7 +114,7 @@ async function readLeasesOrThrow(hosts: readonly HostName[], sessions: Sessions)
   return leases
 }
 
-function cachedLeasesIfAllAvailable(hosts: readonly HostName[], options: TakeLeaseOptions) {
+function getCachedLeasesIfAllCanBeTaken(hosts: readonly HostName[], options: TakeLeaseOptions) {
   const cachedStatusByHost = options.before?.leases
   const leases = hosts.flatMap(host => {
     const status = cachedStatusByHost?.get(host)
@@ -126,7 +126,7 @@ function cachedLeasesIfAllAvailable(hosts: readonly HostName[], options: TakeLea
 }
 
 /** Waits briefly to see whether a competing runbook process gives up its lock because it could not lock all hosts. */
-async function waitForLeaseWithdrawal(
+async function waitForCompetitorToWithdrawLease(
   { host, epoch, state, ageSeconds = 0 }: HostLease,
   sessions: Sessions,
   clock: Clock,
@@ -155,7 +155,7 @@ async function tryTakeAll(
   const continued = new Set<HostName>()
   const unfinishedRuns = new Map<HostName, Holder>()
   const unsure = new Set<HostName>()
-  /** Change freezes to restore when this run releases its hosts. */
+  /** Change freezes (locks that block all runs) that this run suspends, and restores when it releases the hosts. */
   const freezes = new Map<HostName, SuspendedFreeze>()
   const audit = JSON.stringify({
     at: holder.since,
@@ -294,7 +294,7 @@ function createLease(
       return lost.find(host => host !== undefined)
     },
     async end(how, audit) {
-      /** Builds the record that ends a host's lock. A normal release restores any suspended change freeze. */
+      /** Builds the record that releases a host's lock. The record restores a suspended change freeze. */
       const recordFor = (host: HostName): string => {
         const frozen = how.how === 'released' ? suspended?.freezes.get(host) : undefined
         if (suspended === undefined || frozen === undefined) return JSON.stringify(how)
@@ -310,8 +310,8 @@ function createLease(
           try {
             const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: line })
             if (status.writeError !== undefined) unreleasedHosts.push(host)
-            // Count the lock as lost if someone else ended or replaced it. After a resent release, a newer lock is no
-            // proof.
+            // The lock was lost if another process ended or replaced it. Exception: if our release request was sent
+            // twice, a newer lock may have been taken legitimately after the first.
             else if (status.epoch === epoch ? status.ended !== record : status.again !== true) lost.push(host)
           } catch (error) {
             if (!(error instanceof Unreachable)) throw error
@@ -335,7 +335,6 @@ export async function endLease(
   await sendLeaseRequest(host, sessions, { verb: 'end', epoch, record, audit: JSON.stringify(audit) })
 }
 
-/** Wraps sessions so that hosts reject changes once this run has lost its lock. */
 export function requireLockForChanges(sessions: Sessions, { fences }: Pick<Lease, 'fences'>): Sessions {
   return {
     async to(name) {

@@ -9,18 +9,18 @@ export interface Holder {
   readonly state: 'held' | 'frozen'
   /** Id of the run that holds the lock. Empty if the lock is a change freeze. */
   readonly run: string
-  /** Set if a disaster-recovery drill holds the lock. A drill is resumed with a different command than a run. */
+  /** Set if a disaster-recovery drill holds the lock, so that messages can name the right command to resume it. */
   readonly drill?: true
-  /** Set if the run makes a backup, which leaves the hosts unchanged once it completes. */
+  /** Set if the lock is held by a backup run, which makes no lasting change to the hosts. */
   readonly backup?: true
   readonly plan: Digest
   readonly name: string
   readonly who: string
-  /** Name of the machine that the controller runs on. */
+  /** Name of the machine from which runbook was started. */
   readonly from: string
   /** Link to the CI job, if a CI system started the run. */
   readonly ci?: string
-  /** Identifies the runbook process that holds the lock. `table` identifies the machine's boot and PID namespace. */
+  /** The runbook process that holds the lock: its `pid`, and in `table` its machine's boot id and PID namespace. */
   readonly process: { readonly table: string; readonly pid: number }
   /** Start time in RFC 3339. For display only, because the holder's clock may differ from other clocks. */
   readonly since: string
@@ -36,7 +36,7 @@ export interface Holder {
 export interface LeaseEnding {
   /** Why the lock ended. 'left': the run stopped unfinished. 'withdrawn': the run could not lock all its hosts. */
   readonly how: 'released' | 'left' | 'broken' | 'withdrawn'
-  /** The unfinished run or change freeze that held the host before this lock, and that now holds it again. */
+  /** The previous lock holder (an unfinished run or a change freeze), to which the host returns when this lock ends. */
   readonly before?: Holder
   readonly at: string
   readonly who: string
@@ -45,18 +45,18 @@ export interface LeaseEnding {
 
 export interface HostLease {
   readonly host: HostName
-  /** 'interrupted' means that the holder is gone and its run is unfinished. */
+  /** State of the host's lock. 'interrupted' means that the process holding it ended without finishing its run. */
   readonly state: 'free' | 'held' | 'interrupted' | 'frozen'
   readonly holder?: Holder
   readonly epoch: number
   readonly ageSeconds?: number
   /** Remaining duration of a time-limited freeze. */
   readonly leftSeconds?: number
-  /** Set if another process has locked the host after `holder`. A reboot before that lock cannot be detected. */
+  /** Set if another process briefly held the lock after `holder`, so `ageSeconds` cannot reveal an earlier reboot. */
   readonly since?: true
 }
 
-/** A holder counts as gone after this long without a heartbeat, measured by the host's clock. */
+/** A lock counts as abandoned after this long without a heartbeat, measured by the host's clock. */
 export const STALE_SECONDS = 90
 
 export function interpretLease(host: HostName, status: LeaseStatus): HostLease {
@@ -68,16 +68,16 @@ export function interpretLease(host: HostName, status: LeaseStatus): HostLease {
   if (status.ended !== undefined) {
     const { how, before: earlierHolder } = JSON.parse(status.ended) as LeaseEnding
     if (earlierHolder?.state === 'frozen')
-      return applyFreezeExpiry({ ...lease, holder: earlierHolder, since: true }, status)
+      return markLeaseFrozenUnlessExpired({ ...lease, holder: earlierHolder, since: true }, status)
     if (earlierHolder !== undefined)
       return { ...lease, state: 'interrupted', holder: earlierHolder, since: true }
     return { ...lease, state: how === 'left' ? 'interrupted' : 'free' }
   }
-  if (holder.state === 'frozen') return applyFreezeExpiry(lease, status)
+  if (holder.state === 'frozen') return markLeaseFrozenUnlessExpired(lease, status)
   return { ...lease, state: ageSeconds === undefined || ageSeconds > STALE_SECONDS ? 'interrupted' : 'held' }
 }
 
-function applyFreezeExpiry(
+function markLeaseFrozenUnlessExpired(
   lease: Omit<HostLease, 'state'> & { readonly holder: Holder },
   { ageSeconds, upSeconds }: LeaseStatus,
 ): HostLease {

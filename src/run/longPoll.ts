@@ -8,13 +8,13 @@ const HOLD_MS = 5_000
 /** Minimum pause between two polls, so that a burst of events does not keep a host busy. */
 const MIN_PAUSE_MS = 250
 
-/** Creates a sleep function for polling that ends early when the host reports an event, by means of a long poll. */
+/** Creates a sleep function that wakes early when the host reports an event. Used between polls. */
 export function createWakeableSleep({
   world: { clock, facts },
   sessions,
   cache,
 }: Pick<StepContext, 'world' | 'sessions' | 'cache'>): (ms: number, ref: FactRef) => Promise<void> {
-  /** The pending long poll of each query, shared between sleeps. A failed poll never resolves, so it wakes no sleep. */
+  /** The pending wait for a host event (long poll) of each query. If the wait fails, its promise never resolves. */
   const longPolls = new Map<string, Promise<void>>()
 
   const longPoll = async (ref: FactRef, argv: readonly string[]): Promise<void> => {

@@ -8,7 +8,7 @@ export interface Meter {
   end(): void
 }
 
-/** Logs a transfer's size, rate and remaining time every few seconds. `check` runs per chunk and may throw to abort. */
+/** Logs a file transfer's progress every few seconds. The callback `check` runs per chunk and may throw to abort. */
 export function createMeter(
   size: number | undefined,
   clock: Pick<Clock, 'now' | 'passedMs'>,

@@ -7,7 +7,7 @@ import { resolveCommandPlaceholders, type LateFactReader, UnboundValueError } fr
 import type { Sessions, World } from './world.ts'
 import { getOrCompute } from '../plan/cached.ts'
 
-/** Result of querying hosts. A fact that is missing from `facts` could not be determined. */
+/** Result of querying hosts. A query without an entry in `facts` gave no usable answer. */
 export interface Observed {
   readonly facts: Facts
   /** For each query that gave no usable answer, the reason. */
@@ -21,9 +21,9 @@ const MAX_REASON_LENGTH = 200
 const SECRET_ANSWER_REASON = 'its answer is secret and was not as expected'
 
 /**
- * Reads facts from all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
+ * Queries all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
  * @param onLease receives each host's lock state from just before the queries
- * @param isNested true if the results are inputs to another query; nested queries cannot depend on further facts
+ * @param isNested true if the results are arguments of another query, which rules out further nesting
  */
 export async function readFactsFromHosts(
   refs: readonly FactRef[],
@@ -44,7 +44,7 @@ export async function readFactsFromHosts(
       readFactsFromHosts([ref], world, sessions, undefined, true),
     )
     for (const [host, error] of observed.unreachable) unreachable.set(host, error)
-    return getObservedValue(observed, ref, pick)
+    return getQueryResultOrThrow(observed, ref, pick)
   }
   const prepare = async (ref: FactRef): Promise<readonly FactQuery[]> => {
     try {
@@ -74,14 +74,16 @@ export async function readFactsFromHosts(
         for (const { ref, key, fact, commandKey } of queries) {
           const exit = exitsByCommand.get(commandKey)
           const answer =
-            exit?.code === undefined ? undefined : parseFactOutput(fact, { ...exit, asking }, ref.args, world)
+            exit?.code === undefined
+              ? undefined
+              : tryParseQueryOutput(fact, { ...exit, asking }, ref.args, world)
           if (answer === undefined) {
             const reason = fact.secret ? SECRET_ANSWER_REASON : describeFailedQuery(exit, world)
             failureReasons.set(key, reason)
             continue
           }
           facts.set(key, answer)
-          if (fact.secret) registerSecretStrings(answer, world)
+          if (fact.secret) registerAllStringsAsSecrets(answer, world)
         }
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
@@ -92,7 +94,7 @@ export async function readFactsFromHosts(
   return { facts, failureReasons, unreachable }
 }
 
-export function getObservedValue(observed: Observed, ref: FactRef, fieldPath: string): Json | undefined {
+export function getQueryResultOrThrow(observed: Observed, ref: FactRef, fieldPath: string): Json | undefined {
   const failureReason = observed.failureReasons.get(factKey(ref))
   if (failureReason !== undefined) throw new UnboundValueError(ref, fieldPath, failureReason)
   return observed.facts.get(factKey(ref))
@@ -134,7 +136,7 @@ export async function buildFactQuery(
   return query
 }
 
-export function parseFactOutput(
+export function tryParseQueryOutput(
   fact: Fact,
   exit: Exit,
   args: Json | undefined,
@@ -163,8 +165,8 @@ export const rejectLateFact = (ref: FactRef): never => {
   throw new Error(`a probe may not depend on another fact (${ref.fact})`)
 }
 
-function registerSecretStrings(answer: Json, world: World): void {
+function registerAllStringsAsSecrets(answer: Json, world: World): void {
   if (typeof answer === 'string') world.redact.add(answer)
   else if (typeof answer === 'object' && answer !== null)
-    for (const member of Object.values(answer)) registerSecretStrings(member, world)
+    for (const member of Object.values(answer)) registerAllStringsAsSecrets(member, world)
 }

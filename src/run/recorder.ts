@@ -15,7 +15,7 @@ export class Recorder {
   /** Tells the scheduler that a step has failed, so that it drops the remaining steps of the failed host. */
   hasNewFailure = false
   private fatal: { readonly error: unknown } | undefined
-  /** The reject functions of all pending waits, called on a fatal error. A shared promise would leak memory. */
+  /** Functions that reject all pending waits on a fatal error. Racing against one shared promise would leak memory. */
   private readonly pendingWaits = new Set<(error: unknown) => void>()
   private readonly plan: Plan
   private readonly world: World

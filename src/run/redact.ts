@@ -24,13 +24,13 @@ const MIN_FRAGMENT_LENGTH = 6
 const knownSecrets = new Map<string, SecretPatterns>()
 
 interface SecretForm {
-  /** Length of this form of the secret, used to match longer forms first. */
+  /** Length of this encoding of the secret. Longer encodings are masked first. */
   readonly length: number
   /** A substring of every match. If the input lacks this substring, the regular expression can be skipped. */
   readonly literal: string
 }
 
-/** Maps the source of a regular expression to the form of a secret (plain or encoded) that it matches. */
+/** The plain and encoded forms of a secret, keyed by the regular expression that matches each form. */
 type SecretPatterns = ReadonlyMap<string, SecretForm>
 
 export function maskKnownSecrets(text: string): string {
@@ -53,7 +53,7 @@ export function createRedact(): Redact {
     if (forms.size === 0) return input
     const masked = mask(input)
     if (!INVISIBLE.test(masked)) return masked
-    // Escape sequences can split a secret in two. If stripping them reveals a secret, return the stripped, masked text.
+    // Terminal escape sequences inside a secret would defeat masking, so strip them and mask again.
     const visible = stripInvisible(masked)
     const remasked = mask(visible)
     return remasked === visible ? masked : remasked
@@ -102,7 +102,7 @@ function buildSecretPatterns(secret: string): SecretPatterns {
     }
     // The secret's longest run of letters and digits appears unchanged in every escaped form.
     const [literal = ''] = trimmed.split(/[^A-Za-z0-9]+/).sort((a, b) => b.length - a.length)
-    forms.set(buildEscapedTextPattern(trimmed), { length: trimmed.length, literal })
+    forms.set(buildRegexMatchingEscapedSecret(trimmed), { length: trimmed.length, literal })
   }
   return forms
 }
@@ -147,7 +147,7 @@ function listBase64Forms(secret: string): readonly string[] {
 }
 
 /** Builds a regular expression that matches the secret however it is escaped: for URLs, JSON, shell, YAML or Python. */
-function buildEscapedTextPattern(secret: string): string {
+function buildRegexMatchingEscapedSecret(secret: string): string {
   return Array.from(secret.matchAll(/(\\*)([^\\]?)/gu), ([, leadingBackslashes = '', char = '']) =>
     buildEscapedCharPattern(leadingBackslashes, char),
   ).join('')

@@ -7,7 +7,7 @@ import type { Sessions } from './world.ts'
 export interface JournalReplica {
   /**
    * Queues bytes to be appended to the hosts' copies of a file, and returns immediately. Never throws.
-   * @param beforeEffect true if a command is about to be sent, so that the upload can share its round trip
+   * @param beforeEffect true to upload the bytes together with the command that is about to be sent
    */
   append(file: string, text: string | Uint8Array, beforeEffect?: boolean): void
   /** Waits until all hosts are up to date, for at most `withinMs`. */
@@ -28,7 +28,7 @@ export function decodeJournalCopy(encoded: Buffer): Buffer {
 const CHUNK_BYTES = 262_144
 /** Once this many journal bytes await upload, they are sent at once, so that little is left when the run ends. */
 const URGENT_BACKLOG_BYTES = 65_536
-/** Minimum interval between journal uploads that share a round trip with a command. */
+/** Minimum interval between journal uploads that are sent along with a command. */
 const PIGGYBACK_MS = 500
 const FLUSH_MS = 5_000
 const RETRY_MS = 3_000
@@ -36,8 +36,8 @@ const MAX_FAILURES = 20
 
 /**
  * Copies a run's journal to hosts in the background, without delaying any command.
- * A copy that lags behind is still safe to resume from, because a host never starts the same job twice.
- * @param isNew true for a new run, which skips looking for existing copies
+ * Resuming from an outdated copy is safe, because hosts remember their commands and never start one twice.
+ * @param isNew true for a new run, which has no copies on the hosts yet
  */
 export function createJournalReplicator(
   run: string,

@@ -4,7 +4,7 @@ import { showOp } from '../plan/show.ts'
 import type { Command, Op, Step } from '../plan/step.ts'
 import { resolveCommandPlaceholders, bindValue, type LateFactReader } from './bind.ts'
 import type { Failure } from './event.ts'
-import { getObservedValue } from './observe.ts'
+import { getQueryResultOrThrow } from './observe.ts'
 import { runCopyOp } from './copyOp.ts'
 import { runTransferOp } from './transfer.ts'
 import { LAST_LINES, maskAndSplitLine } from './outputLines.ts'
@@ -38,7 +38,7 @@ export async function runOp(
     if (failure) throw new StepFailed(failure)
   } else if ('ask' in op) await askOperator(step, op, position, context)
   else if ('store' in op || 'send' in op) await runTransferOp(step, op, position.op, context)
-  else if ('copy' in op) await runCopyOp(step, op, position.op, createRuntimeFactReader(context), context)
+  else if ('copy' in op) await runCopyOp(step, op, position.op, createHostQueryReader(context), context)
   else return runEffect(step, op, position, context)
   return undefined
 }
@@ -76,7 +76,9 @@ async function runEffect(
   const shown = showOp(op)
   const session = await context.unlessBroken(context.sessions.to(host))
   const send =
-    'exec' in op ? await prepareCommand(step, op, position, context) : await prepareFileWrite(op, context)
+    'exec' in op
+      ? await prepareRemoteCommandJob(step, op, position, context)
+      : await prepareFileWrite(op, context)
   record({ kind: 'op-started', step: step.id, op: position.op, host, shown })
   const output: string[] = []
   let fatal: string | undefined
@@ -90,7 +92,7 @@ async function runEffect(
     try {
       for (const line of lines) record({ kind: 'output', step: step.id, host, stream, line })
     } catch {
-      // Swallow the journal error, which aborts the run anyway. Throwing would crash the code that reads from SSH.
+      // Ignore a failed journal write here. The run is already aborting, and throwing would crash the SSH reader.
       listening = false
     }
   }
@@ -121,7 +123,7 @@ async function runEffect(
   if (exit.timedOut && 'exec' in op) {
     throw new StepFailed({ why: 'timeout', ...location, afterSeconds: op.timeoutSeconds, lastLines: output })
   }
-  // A fatal output line fails the step despite exit code 0. Do not record that code, or a resume would trust it.
+  // The command exited with 0 but printed a fatal error. Fail without recording the 0, or a resume would see success.
   if (exit.code === 0 && fatal !== undefined) {
     throw new StepFailed({ why: 'fatal-line', ...location, line: fatal, lastLines: output })
   }
@@ -131,18 +133,18 @@ async function runEffect(
 }
 
 interface PreparedOperation {
-  /** An output line that matches this pattern fails the op, regardless of the exit code. */
+  /** An output line that matches this pattern fails the command, regardless of the exit code. */
   readonly fails?: RegExp
   readonly sendTo: (session: Session, onLine: ExecOptions['onLine']) => Promise<Exit>
 }
 
-async function prepareCommand(
+async function prepareRemoteCommandJob(
   step: Step,
   op: Extract<Op, { exec: Command }>,
   position: OpPosition,
   context: StepContext,
 ): Promise<PreparedOperation> {
-  const line = await resolveCommandPlaceholders(op.exec, context.world, createRuntimeFactReader(context))
+  const line = await resolveCommandPlaceholders(op.exec, context.world, createHostQueryReader(context))
   const job = jobName(context.runId, step, position.attempt, position.op)
   const timeoutMs = op.timeoutSeconds * 1000
   const mayStartAgain = position.mayResend === true && context.continued.has(op.on ?? step.host)
@@ -154,7 +156,7 @@ async function prepareCommand(
   }
 }
 
-/** Returns the name of an op's job on the host. The name is stable across resumes and changes with each attempt. */
+/** Returns the name of the background job that runs a command. A resume reuses the name, and a retry gets a new one. */
 export function jobName(runId: string, step: Step, attempt: number, op: number): string {
   return `${runId}.${step.id}.${attempt}.${op}`
 }
@@ -164,15 +166,15 @@ async function prepareFileWrite(
   op: Extract<Op, { write: string }>,
   context: StepContext,
 ): Promise<PreparedOperation> {
-  const content = Buffer.from(await bindValue(op.content, context.world, createRuntimeFactReader(context)))
+  const content = Buffer.from(await bindValue(op.content, context.world, createHostQueryReader(context)))
   return { sendTo: session => session.write(op.write, content, op.mode) }
 }
 
-function createRuntimeFactReader(context: StepContext): LateFactReader {
+function createHostQueryReader(context: StepContext): LateFactReader {
   return async (ref, fieldPath) => {
     const observed = await context.unlessBroken(context.cache.ask([ref]))
     const connectionError = observed.unreachable.get(ref.host)
     if (connectionError) throw connectionError
-    return getObservedValue(observed, ref, fieldPath)
+    return getQueryResultOrThrow(observed, ref, fieldPath)
   }
 }

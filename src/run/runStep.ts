@@ -11,8 +11,8 @@ import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
 import {
   readChecks,
   explainFactValue,
-  waitForSelfRecovery,
-  waitForBlockingOperations,
+  waitForChecksToSelfRecover,
+  waitForPreconditionsWithTimeout,
   waitUntil,
 } from './waitFor.ts'
 import type { FactCache } from './factCache.ts'
@@ -35,7 +35,8 @@ const MAX_STARTS = 2
 export async function runStep(step: Step, before: StepRun, context: StepContext): Promise<void> {
   const { record, cache } = context
   try {
-    // Report "changed" instead of "already" if an earlier attempt may have made the change.
+    // Records that the step needs no change, or that it "changed" the host if an earlier attempt may have done the
+    // work.
     const recordSkipped = (): void =>
       record({ kind: 'step-done', step: step.id, how: before.touched ? 'changed' : 'already' })
     const inDoubt = before.state === 'in-doubt'
@@ -47,7 +48,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     const hasEffects = filterEffectOps(step, ended).length > 0
     const isMidStep = open !== undefined || hasEffects
-    // Choose extra checks to read in the same round trip: those of later steps, or on a resume, the preconditions.
+    // To save round trips, prefetch the checks of later steps. When resuming a step, prefetch its preconditions.
     const prefetch = !isMidStep
       ? context.listChecksToPrefetch(step)
       : context.continued.size > 0
@@ -61,7 +62,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     ).then(
       () => true,
       (error: unknown) => {
-        // Tolerate unreadable host state if the step's interrupted command may still be running and be the cause.
+        // Continue although the checks are unreadable: the interrupted command may still be running and disturbing
+        // them.
         const isCommandOpen = open !== undefined && 'exec' in (step.run[open] ?? {})
         if (isCommandOpen && error instanceof StepFailed) return false
         throw error
@@ -75,12 +77,12 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     const attempt = inDoubt ? before.attempt : before.attempt + 1
     record({ kind: 'step-started', step: step.id, attempt })
-    if (!isMidStep && (await waitForSelfRecovery(step, context))) {
+    if (!isMidStep && (await waitForChecksToSelfRecover(step, context))) {
       recordSkipped()
       return
     }
     if (!isMidStep && !step.requires.every(check => checkHolds(check, cache.latest()))) {
-      if (await waitAndRecheckGoal(step, context)) {
+      if (await awaitIdleHostAndCheckGoal(step, context)) {
         recordSkipped()
         return
       }
@@ -96,7 +98,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     await runAttempts(step, progress, isMidStep, context).catch(async (error: unknown) => {
       // Ignore the interrupted command's failure if the desired state holds anyway, for example after a manual fix.
-      if (!isGoalMet || !hasOpEnded(error, open) || !(await verifyChecks(step.goal, context))) throw error
+      if (!isGoalMet || !hasOpEnded(error, open) || !(await doAllChecksPass(step.goal, context))) throw error
     })
     record({ kind: 'step-done', step: step.id, how: 'changed' })
   } catch (error) {
@@ -104,8 +106,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
   }
 }
 
-async function waitAndRecheckGoal(step: Step, context: StepContext): Promise<boolean> {
-  const blockingFailure = await waitForBlockingOperations(step, context)
+async function awaitIdleHostAndCheckGoal(step: Step, context: StepContext): Promise<boolean> {
+  const blockingFailure = await waitForPreconditionsWithTimeout(step, context)
   if (blockingFailure !== undefined) {
     const { check, seen, afterSeconds, reason } = blockingFailure
     const detail = `another operation is still running after ${afterSeconds} s, so this step was not started`
@@ -119,7 +121,7 @@ function appendReason(message: string, reason: string | undefined): string {
   return reason === undefined ? message : `${message}: ${reason}`
 }
 
-/** True if the error is a definite failure of the interrupted operation, or says that the host is unreachable. */
+/** True if the interrupted operation has definitely failed, or its host is unreachable. */
 function hasOpEnded(error: unknown, interruptedOp: number | undefined): boolean {
   if (!(error instanceof StepFailed)) return error instanceof Unreachable
   return 'op' in error.failure && error.failure.op === interruptedOp && error.failure.why !== 'in-doubt'
@@ -142,7 +144,11 @@ type StepProgress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
 type AttemptProgress = Omit<StepProgress, 'open'> & { readonly open: number | undefined }
 
 /** Finishes a step that a batch has already started. Host failures are recorded, not thrown. */
-export async function finishStep(step: Step, progress: StepProgress, context: StepContext): Promise<void> {
+export async function finishAndRecordStep(
+  step: Step,
+  progress: StepProgress,
+  context: StepContext,
+): Promise<void> {
   try {
     const isMidStep = true
     await runAttempts(step, progress, isMidStep, context)
@@ -164,8 +170,8 @@ async function runAttempts(
   for (let starts = isMidStep ? 0 : 1; ; starts += 1) {
     try {
       const current = { ...progress, attempt, ended, open }
-      const { unknownOutcome, unmetGoal } = await runAttempt(step, current, context)
-      // The step succeeded if its commands did, or if their result is unknown but the step's success checks pass.
+      const { unknownOutcome, unmetGoal } = await runStepAttempt(step, current, context)
+      // Done if all commands succeeded. If their result is unknown, the step's success checks decide instead.
       if (!unknownOutcome || (step.goal.length > 0 && !unmetGoal)) return
       if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknownOutcome)
       // If the success checks could not be read, fail instead of retrying, because the step may have succeeded.
@@ -186,14 +192,14 @@ async function runAttempts(
 }
 
 /** Runs a step's operations once and waits for its desired state. Throws if the attempt is known to have failed. */
-async function runAttempt(step: Step, progress: AttemptProgress, context: StepContext) {
+async function runStepAttempt(step: Step, progress: AttemptProgress, context: StepContext) {
   const unknownOutcome = await runOps(step, progress, context)
-  const stillBusy = unknownOutcome && (await waitForBlockingOperations(step, context))
-  if (unknownOutcome && stillBusy) throw new StepFailed(addRunningWorkToFailure(unknownOutcome, stillBusy))
-  // Skip the wait if the step's last operation was itself a wait that confirmed the desired state.
+  const stillBusy = unknownOutcome && (await waitForPreconditionsWithTimeout(step, context))
+  if (unknownOutcome && stillBusy) throw new StepFailed(addStillRunningNote(unknownOutcome, stillBusy))
+  // Wait for the step's desired state, unless an up-to-date check has already confirmed that state.
   const unmetGoal = isGoalKnownToHold(step, context.cache)
     ? undefined
-    : await waitUntil(step, step.goal, getGoalTimeoutSeconds(step, unknownOutcome), context)
+    : await waitUntil(step, step.goal, getDesiredStateTimeoutSeconds(step, unknownOutcome), context)
   if (!unknownOutcome && unmetGoal) throw new StepFailed(unmetGoal)
   return { unknownOutcome, unmetGoal }
 }
@@ -202,8 +208,7 @@ function isRetryableFailure(error: unknown): boolean {
   return error instanceof StepFailed && ['exit', 'fatal-line', 'goal-not-met'].includes(error.failure.why)
 }
 
-/** Describes a command with an unknown outcome whose work is still in progress. Such a command must not be restarted. */
-function addRunningWorkToFailure(
+function addStillRunningNote(
   failure: InDoubtFailure,
   { check, seen, reason }: Extract<Failure, { why: 'goal-not-met' }>,
 ): Failure {
@@ -212,10 +217,10 @@ function addRunningWorkToFailure(
 }
 
 /**
- * Returns how long to wait for a step to reach its desired state.
- * The wait is short if an operator aborted the command and the step can detect work that is still running.
+ * Returns how long to wait for a step's desired state. After an operator's abort the wait is shortened, but only if the
+ * step's preconditions would reveal a command that is still running.
  */
-function getGoalTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | undefined): number {
+function getDesiredStateTimeoutSeconds(step: Step, inDoubtFailure: InDoubtFailure | undefined): number {
   const canDetectRunningWork = step.requires.some(({ withinSeconds }) => withinSeconds !== undefined)
   return inDoubtFailure?.aborted && canDetectRunningWork
     ? Math.min(step.withinSeconds, WAIT_AFTER_ABORT_SECONDS)
@@ -249,7 +254,7 @@ async function runOps(
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
-  /** Collects the conditions that the step was waiting for just before its interrupted operation. */
+  /** Conditions that held just before the interrupted command. They must hold again before the command is resent. */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue
@@ -259,14 +264,15 @@ async function runOps(
       continue
     }
     const wasInterrupted = index === open
-    const mayResend = wasInterrupted && progress.mayResend === true && (await verifyChecks(awaited, context))
+    const mayResend =
+      wasInterrupted && progress.mayResend === true && (await doAllChecksPass(awaited, context))
     const inDoubtFailure = await runOp(step, op, { attempt, op: index, wasInterrupted, mayResend }, context)
     if (inDoubtFailure) return inDoubtFailure
   }
   return undefined
 }
 
-async function verifyChecks(
+async function doAllChecksPass(
   checks: readonly Check[],
   { cache, unlessBroken }: StepContext,
 ): Promise<boolean> {

@@ -47,7 +47,7 @@ export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
 export interface InDoubtTracker {
   /**
    * Returns the interrupted steps that may still be running and could conflict with this step.
-   * For speed, lists only one step per host, plus the steps with cluster-wide effects.
+   * For speed, the list has only one step per host, plus all steps that can block other hosts.
    */
   listPossibleConflicts(step: Step): readonly Step[]
   resolve(step: Step): void
@@ -65,8 +65,8 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
     [...unresolved].filter(step => step.lane !== undefined || step.during.length > 0),
   )
   /**
-   * Returns a predicate that is true for the interrupted steps that `step` need not wait for.
-   * These are the later steps of its batch and the steps that depend on it. Waiting for them would deadlock.
+   * Returns a test for interrupted steps that must run after `step`: its dependents and the later steps of its batch.
+   * `step` must not wait for those steps, or the run would deadlock.
    */
   const yieldsTo = (step: Step): ((other: Step) => boolean) => {
     const stepPosition = position.get(step)
@@ -109,10 +109,15 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
 }
 
 /**
- * Returns the steps that were queued in a batch behind an unfinished step, and so count as not started.
- * If the unfinished step has checks, the host may have skipped past it, so only steps safe to repeat are returned.
+ * Returns the later steps in the batch of an unfinished step, which can be treated as never started.
+ * If the unfinished step has checks, the host may have skipped it and continued. In that case, returns only the steps
+ * that are safe to run twice.
  */
-export function findUnstartedBatchSteps(unfinishedStep: Step, plan: Plan, run: Run): readonly StepId[] {
+export function findLaterBatchStepsSafeToRestart(
+  unfinishedStep: Step,
+  plan: Plan,
+  run: Run,
+): readonly StepId[] {
   const unstarted: StepId[] = []
   let previousKey = attemptKey(unfinishedStep.id, run.steps.get(unfinishedStep.id)?.attempt ?? 0)
   for (const candidate of plan.steps) {
@@ -128,8 +133,8 @@ export function findUnstartedBatchSteps(unfinishedStep: Step, plan: Plan, run: R
 const MAX_PREFETCHED_STEPS = 32
 
 /**
- * Creates a function that lists the checks of a host's later steps, to be read along with the current step's checks.
- * This saves round trips, because every change to a host makes its cached check results outdated.
+ * Creates a function that lists the checks of a host's upcoming steps, to prefetch with the current step's checks.
+ * Without prefetching, every step would need its own round trip, because each change outdates the cached results.
  */
 export function createGoalPrefetcher({
   steps,
@@ -158,8 +163,7 @@ export function createGoalPrefetcher({
   }
 }
 
-/** Returns the checks needed to recount the healthy members of each quorum that is blocking a step. */
-export function listChecksOfBlockingQuorums(
+export function listChecksOfQuorumsAtRisk(
   { quorums }: Plan,
   blockedSteps: readonly HeldStep[],
 ): readonly Check[] {
@@ -170,8 +174,8 @@ export function listChecksOfBlockingQuorums(
 }
 
 /**
- * Returns the first quorum that starting this step would break, or undefined if the step may start.
- * As an exception, a healthy group of only one or two members may lose one at a time. The plan warns about that.
+ * Returns the first quorum (majority of a cluster) that this step would break, or undefined if the step may start.
+ * A healthy cluster of one or two members has no spare, so it may lose one member at a time (the plan warns).
  */
 export function findQuorumThatBlocksStep(
   step: Step,

@@ -14,9 +14,9 @@ import {
   findQuorumThatBlocksStep,
   areNeedsDone,
   sortByCriticalPath,
-  findUnstartedBatchSteps,
+  findLaterBatchStepsSafeToRestart,
   createGoalPrefetcher,
-  listChecksOfBlockingQuorums,
+  listChecksOfQuorumsAtRisk,
 } from './schedule.ts'
 import type { StepContext } from './stepContext.ts'
 
@@ -32,12 +32,12 @@ export class Scheduler {
   private readonly inDoubt: InDoubtTracker
   private readonly inBatch = new Set<StepId>()
   private readonly unbatchable = new Set<StepId>()
-  /** Steps for which the host has already created job folders. Used only when batching is off. */
+  /** Steps whose working folders were created on the host in advance. Used only when batching is off. */
   private readonly prepared = new Set<StepId>()
-  /** Dependencies of the remaining steps after the steps of failed hosts were dropped. */
+  /** Updated dependencies of each step, after removing the steps that were cancelled because their host failed. */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
   private droppedCount = 0
-  /** True if the members of the blocking quorums were counted again, and no step has started since. */
+  /** True if cluster health was rechecked for the steps that wait for a quorum, and no step has started since. */
   private hasRecounted = false
   private readonly plan: Plan
   private readonly recorder: Recorder
@@ -89,7 +89,7 @@ export class Scheduler {
           continue
         }
         // Before giving up on steps that would break a quorum, check once whether the missing members are back.
-        const voters = listChecksOfBlockingQuorums(this.plan, held)
+        const voters = listChecksOfQuorumsAtRisk(this.plan, held)
         if (this.hasRecounted || cache.isFresh(voters))
           return { unstartedCount: this.waiting.size + this.droppedCount, held }
         this.hasRecounted = true
@@ -199,6 +199,6 @@ export class Scheduler {
 }
 
 export function recordUnstartedSteps(incomplete: Step, plan: Plan, { run, record }: Recorder): void {
-  const steps = findUnstartedBatchSteps(incomplete, plan, run)
+  const steps = findLaterBatchStepsSafeToRestart(incomplete, plan, run)
   if (steps.length > 0) record({ kind: 'came-back', host: incomplete.host, steps })
 }

@@ -8,7 +8,7 @@ export type Bytes = AsyncIterable<Uint8Array>
 
 /** Storage for backups. Files are written atomically, and encrypted if configured. All methods throw StoreError. */
 export interface Store {
-  /** Writes a file to the store. `expected` gives its approximate size, and is called after the first chunk. */
+  /** Writes a file to the backup store. The callback `expected` estimates the file size after the first chunk. */
   put(name: string, bytes: Bytes, expected?: () => number | undefined): Promise<StoredFile>
   get(name: string): Bytes
   /** Decrypts a passphrase-protected OpenPGP message. */
@@ -47,10 +47,10 @@ export interface StoredRecord extends StoredFile {
 /** Reads a file's metadata record. Returns undefined if the record is missing or incomplete. */
 export async function readRecord(store: Store, name: string): Promise<StoredRecord | undefined> {
   const text = await store.text(recordFileName(name))
-  return text === undefined ? undefined : parseStoredRecord(text)
+  return text === undefined ? undefined : parseStoredFileMetadata(text)
 }
 
-function parseStoredRecord(text: string): StoredRecord | undefined {
+function parseStoredFileMetadata(text: string): StoredRecord | undefined {
   try {
     const value = JSON.parse(text) as Partial<StoredRecord> | null
     const isValid =

@@ -11,8 +11,8 @@ export interface RollbackPlan {
 }
 
 /**
- * Builds the plan that undoes a run's steps in reverse order, back to the last irreversible step. Steps that failed or
- * have an unknown outcome are undone too, since an undo with nothing to do is skipped.
+ * Builds the plan that undoes a run's steps in reverse order, back to the last irreversible step.
+ * Failed and interrupted steps are included, which is safe because an unnecessary undo is skipped.
  * The order comes from `events`, because timestamps from different machines are not comparable.
  */
 export function planRollback(plan: Plan, run: Run, events: readonly Event[]): RollbackPlan {
@@ -58,7 +58,7 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
   return { plan: { ...plan, steps }, ...(noReturn && { noReturn }) }
 }
 
-/** True for a change handler (`onChange`), which a rollback runs again instead of undoing. */
+/** True for a step triggered by another step's change (`onChange`). A rollback reruns it instead of undoing it. */
 function isChangeHandler({ undo }: Step): boolean {
   return undo?.goal.some(({ fact }) => fact === PENDING_MARKERS_FACT) === true
 }

@@ -9,7 +9,7 @@ export interface VerifiedArchive {
   readonly bytes: number
   readonly sha256: string
   readonly entries: number
-  /** Problems found. Empty if the file is intact. */
+  /** Problems found in the backup file. Empty if the file is intact. */
   readonly wrong: readonly string[]
   /** Defects that existed in the data before it was backed up, and that do not prevent a restore. */
   readonly warnings: readonly string[]

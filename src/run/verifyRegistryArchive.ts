@@ -13,9 +13,9 @@ const MAX_MANIFEST_BYTES = 4 * 1024 * 1024
 const MAX_LISTED_TAGS = 5
 
 /**
- * Verifies a tar backup of a registry's storage, and reports tags whose manifest or layers are missing.
- * The tar must list link files before blobs, because only the links say which blobs are manifests.
- * An unparsable manifest is only a warning: it was damaged before the backup, and other images can be restored.
+ * Verifies a tar backup of a registry's storage, and reports image tags whose manifest or layers are missing.
+ * In the tar, the registry's `link` files must precede the blobs, because they identify which blobs are manifests.
+ * A corrupt manifest is only a warning: the damage predates the backup, and other images can still be restored.
  */
 export async function verifyRegistryArchive(bytes: Bytes): Promise<{
   readonly files: number
@@ -51,7 +51,7 @@ export async function verifyRegistryArchive(bytes: Bytes): Promise<{
     if (blob === undefined) return undefined
     blobs.add(blob)
     if (!manifests.has(blob) || size > MAX_MANIFEST_BYTES) return undefined
-    return text => referencesByManifest.set(blob, listReferencedDigests(text))
+    return text => referencesByManifest.set(blob, listDigestsInImageManifest(text))
   })
   const listParts = (digest: string): readonly string[] => {
     const references = referencesByManifest.get(digest) ?? []
@@ -98,7 +98,7 @@ interface Descriptor {
 }
 
 /** Returns the digests referenced by a manifest, a manifest list or a schema 1 manifest. */
-function listReferencedDigests(text: string): readonly string[] | 'damaged' {
+function listDigestsInImageManifest(text: string): readonly string[] | 'damaged' {
   try {
     const manifest = JSON.parse(text) as {
       readonly [key: string]: Descriptor | readonly Descriptor[] | undefined

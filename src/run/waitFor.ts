@@ -8,13 +8,13 @@ import type { Observed } from './observe.ts'
 import { type StepContext, StepFailed } from './stepContext.ts'
 import { createWakeableSleep } from './longPoll.ts'
 
-/** How long to retry an unreadable fact, so that a restarted service has time to respond. */
+/** How long to retry a failing host query, so that a restarted service has time to respond. */
 const READ_RETRY_MS = 30_000
 const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
 /** Growth factor of the polling interval. A change is noticed within 0.5 s plus a tenth of the time waited. */
 const POLL_GROWTH = 1.1
-/** How often a waiting step polls all its checks, to update the progress display. In between, it polls only one. */
+/** Interval at which a waiting step polls all its checks for the progress display. Other polls read just one check. */
 const FULL_POLL_MS = 30_000
 /** A sleep that overruns by this much counts as a clock jump. Shorter overruns occur on a busy machine. */
 const CLOCK_JUMP_MS = 10_000
@@ -41,7 +41,7 @@ export async function readChecks(
       const detail = `could not tell whether ${showCheck(unknown)}${formatUnknownReason(unknown, observed)}`
       throw new StepFailed({ why: 'unobservable', host: unknown.host, detail, help: HELP })
     }
-    deadlineMs += await sleepAndDetectClockJump(POLL_MAX_MS, ms => clock.sleep(ms), context)
+    deadlineMs += await sleepAndMeasureClockJumpMs(POLL_MAX_MS, ms => clock.sleep(ms), context)
   }
 }
 
@@ -97,7 +97,12 @@ export async function waitUntil(
     }
     do {
       const sleepMs = Math.min(pauseMs, deadlineMs() - clock.now())
-      startedMs += await sleepAndDetectClockJump(sleepMs, ms => sleep(ms, lastFailing), context, isReadOnly)
+      startedMs += await sleepAndMeasureClockJumpMs(
+        sleepMs,
+        ms => sleep(ms, lastFailing),
+        context,
+        isReadOnly,
+      )
       pauseMs = Math.min(pauseMs * POLL_GROWTH, POLL_MAX_MS)
     } while (
       pollsLastOnly &&
@@ -134,10 +139,10 @@ export function explainFactValue(check: Check, seen: Json, { world }: StepContex
 }
 
 /**
- * Waits for other activity on the host that blocks the step, such as a running installer.
- * Polls the step's preconditions that have a timeout, and returns a failure if they are still false after it.
+ * Waits until the step's preconditions hold, for example until an installer on the host has finished.
+ * Only preconditions with a timeout are awaited. Returns a failure if the timeout expires.
  */
-export async function waitForBlockingOperations(
+export async function waitForPreconditionsWithTimeout(
   step: Step,
   context: StepContext,
 ): Promise<Extract<Failure, { why: 'goal-not-met' }> | undefined> {
@@ -163,7 +168,7 @@ export function createStopFailure({ host }: Step, detail = 'stopped while it onl
 }
 
 /** Sleeps, and returns how far the clock jumped meanwhile (as after a suspend), so that deadlines can be extended. */
-async function sleepAndDetectClockJump(
+async function sleepAndMeasureClockJumpMs(
   ms: number,
   sleep: (ms: number) => Promise<void>,
   { world: { clock }, stop, unlessBroken }: StepContext,
@@ -201,10 +206,10 @@ function formatUnknownReason(check: Check, observed: Observed): string {
 const SELF_RECOVERY_SECONDS = 180
 
 /**
- * Returns true if the step's failing checks start to pass without any change, as after a reboot.
- * Waits only if the step declares (`mayFollow`) that all of these checks can recover by themselves.
+ * Waits for a step's failing checks to pass by themselves, as after a reboot, and returns true if they do.
+ * Returns false immediately unless the step's `mayFollow` lists every failing check as self-recovering.
  */
-export async function waitForSelfRecovery(step: Step, context: StepContext): Promise<boolean> {
+export async function waitForChecksToSelfRecover(step: Step, context: StepContext): Promise<boolean> {
   const { mayFollow: selfRecovery, goal, requires, withinSeconds } = step
   if (selfRecovery === undefined) return false
   const facts = context.cache.latest()

@@ -42,9 +42,9 @@ export interface World {
   readonly ask: (question: string, answer: Json) => Promise<{ readonly by: string; readonly answer: Json }>
   readonly clock: Clock
   readonly redact: Redact
-  /** Opens a backup store. If absent, ops that need a store fail. @throws StoreError if the store is unusable */
+  /** Opens a backup store. Required for backup and restore steps. @throws StoreError if the store is unusable */
   readonly openStore?: (store: StoreAddress, sessions: Sessions) => Store
-  /** Copies images between registries. If absent, copy ops fail. */
+  /** Copies images between registries. Required for steps that copy images. */
   readonly copyImages?: CopyImages
 }
 

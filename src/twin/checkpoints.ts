@@ -26,12 +26,12 @@ export interface Checkpoint {
   readonly simulation: string
   readonly run: Run
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
-  /** All facts that the plan needs. */
+  /** All host queries whose results the plan needs. */
   readonly asked: readonly FactRef[]
   readonly secrets: readonly string[]
 }
 
-export function createCheckpoint(
+export function createSimulationCheckpoint(
   { simulation, nowMs, run, knowledge: cache, secrets }: IdleState & { readonly knowledge: FactCache },
   remoteCallCount: number,
   planQueries: readonly FactRef[],
@@ -54,7 +54,7 @@ export function hashIdleState(plan: Plan, state: IdleState): string {
   const run = cache ? state.run : asResumed(state.run)
   const hosts = Object.entries(simulation.hosts).map(([name, host]) => [
     name,
-    { ...host, jobs: Object.entries(host.jobs).filter(([job]) => isJobStillRelevant(job, run)) },
+    { ...host, jobs: Object.entries(host.jobs).filter(([job]) => isJobOfCurrentOrFutureAttempt(job, run)) },
   ])
   const steps = plan.steps.flatMap(({ id }) => {
     const step = run.steps.get(id)
@@ -63,9 +63,9 @@ export function hashIdleState(plan: Plan, state: IdleState): string {
     return [[id, step.state, attempt, ended, open, touched, sent, previousInBatch]]
   })
   return createHash('sha256')
-    .update(makeTimestampsRelative(JSON.stringify([hosts, simulation.shared]), nowMs))
+    .update(replaceJsonTimestampsWithAgeOrRank(JSON.stringify([hosts, simulation.shared]), nowMs))
     .update(JSON.stringify([steps, [...secrets].sort()]))
-    .update(cache ? serializeSchedulingState(plan, run, cache) : '')
+    .update(cache ? serializePassedChecksAndQuorumHealth(plan, run, cache) : '')
     .digest('base64')
 }
 
@@ -74,8 +74,8 @@ function asResumed(run: Run): Run {
   return applyEvent(run, { kind: 'run-started', at: '', run: id, plan, name: '', steps: 0, resumed: true })
 }
 
-/** Serializes the cached query results that affect scheduling: which steps seem done and which members are up. */
-function serializeSchedulingState(plan: Plan, run: Run, cache: FactCache): string {
+/** Serializes what the scheduler knows: which steps' success checks pass, and which quorum members are up. */
+function serializePassedChecksAndQuorumHealth(plan: Plan, run: Run, cache: FactCache): string {
   const cachedFacts = cache.latest()
   const goalsMet = plan.steps
     .filter(({ id }) => run.steps.get(id)?.state !== 'done')
@@ -88,8 +88,8 @@ function serializeSchedulingState(plan: Plan, run: Run, cache: FactCache): strin
 
 const JOB_NAME = /^[^.]+\.(.+)\.(\d+)\.\d+$/
 
-/** True if the run may still query this job. That is the case only for current and future attempts of unfinished steps. */
-function isJobStillRelevant(job: string, run: Run): boolean {
+/** True if the job belongs to a current or future attempt of an unfinished step, so its result may still be needed. */
+function isJobOfCurrentOrFutureAttempt(job: string, run: Run): boolean {
   const [, id, attempt] = JOB_NAME.exec(job) ?? []
   const step = id === undefined ? undefined : run.steps.get(id)
   if (step === undefined) return true
@@ -100,8 +100,8 @@ function isJobStillRelevant(job: string, run: Run): boolean {
 /** Matches timestamp members in JSON: names that end in `Ms`, except durations such as `afterMs`. */
 const TIMESTAMP_MEMBER = /(?<!fter)Ms":(\d+)/g
 
-/** Replaces timestamps so that states from different times compare equal: recent ones by age, old ones by order. */
-function makeTimestampsRelative(json: string, nowMs: number): string {
+/** Makes simulated states comparable across time: recent timestamps become ages, and old timestamps become ranks. */
+function replaceJsonTimestampsWithAgeOrRank(json: string, nowMs: number): string {
   const isOld = (timestampMs: number, matchIndex: number): boolean =>
     timestampMs <= nowMs - SETTLED_MS && !json.endsWith('From', matchIndex)
   const oldTimestamps = new Set<number>()

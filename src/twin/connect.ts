@@ -74,7 +74,7 @@ function createCommandRunner(simulation: Simulation, models: readonly CommandMod
   }
 }
 
-/** Opens sessions to simulated hosts. Like real hosts, these remember jobs by name across controller restarts. */
+/** Opens sessions to simulated hosts. Like real hosts, they remember their jobs when runbook restarts. */
 export function connectTwin(
   simulation: Simulation,
   models: readonly CommandModel[],
@@ -173,7 +173,7 @@ export function connectTwin(
 
     function lease(act: LeaseAction): LeaseStatus {
       const host = hostOf(name)
-      // For a read, use a throwaway lock state if the host has none, so that the simulated host stays unchanged.
+      // Reading the lock must not change the simulated host, so use a temporary lock state if the host has none.
       const leaseState = act.verb === 'look' ? (host.custody ?? emptyLeaseState()) : ensureLeaseState(host)
       return applyLeaseAction(leaseState, act, uptimeSeconds(name))
     }
@@ -198,7 +198,7 @@ export function connectTwin(
         assertLeaseCurrent(host, fence)
         options.heard?.(name, line, 'exec')
         host.jobs[job] = {}
-        // The job keeps running on the host even if the controller dies.
+        // The simulated job keeps running on the host even if runbook is killed.
         ended = Promise.resolve(run(line, name, timeoutMs)).then(exit => {
           if (options.forgetJobs)
             host.jobs = Object.fromEntries(Object.entries(host.jobs).filter(([name]) => name !== job))

@@ -16,7 +16,7 @@ export interface CallCounter {
   count: number
   /** Indexes of the calls that were read-only queries. */
   readonly probes: Set<number>
-  /** True once the controller has been killed. */
+  /** True once an injected fault has killed the simulated runbook process. */
   dead: boolean
 }
 
@@ -57,7 +57,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
         calls.dead = true
         throw new ControllerKilled()
       case 'killed-after':
-        // The host still runs the command, although the controller is dead.
+        // Simulate a crash just after sending: runbook is dead, but the host still runs the command.
         void call().catch(() => undefined)
         calls.dead = true
         throw new ControllerKilled()
@@ -116,7 +116,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
   }
 }
 
-/** Maps faults with the same effect to one fault. For example, on a read-only query, a lost reply equals a refusal. */
+/** Maps equivalent faults to one, to avoid duplicate tests. For a read-only query, a lost reply equals a refusal. */
 export function normalizeEquivalentFault(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   const hitsReadOnlyCall = calls.probes.has(fault.at)
   if (!hitsReadOnlyCall) return fault

@@ -1,7 +1,7 @@
 import type { Event } from '../run/event.ts'
 import type { Redact } from '../run/redact.ts'
 
-/** Wraps a redactor to record every secret added, so that leaks can be searched for independently. */
+/** Wraps the secret masker to record every registered secret, so that the output can be searched for leaks. */
 export function recordSecrets(redact: Redact): {
   readonly redact: Redact
   readonly secrets: ReadonlySet<string>
@@ -14,7 +14,7 @@ export function recordSecrets(redact: Redact): {
   return { redact: { ...redact, add }, secrets }
 }
 
-/** Shorter secrets would match unrelated text by chance. */
+/** Minimum length of a secret in the leak search. Shorter secrets would match unrelated text by chance. */
 const MIN_SECRET_LENGTH = 6
 
 interface SecretEncoding {

@@ -20,14 +20,14 @@ export function classifyOutcome(plan: Plan, expectedState: string, result: Simul
       ? { kind: 'recovered' }
       : { kind: 'diverged', where: describeFirstDifference(expectedState, actualState) }
   }
-  const { step, why } = findStoppingPoint(result)
+  const { step, why } = findWhereAndWhyRunStopped(result)
   const asksWhenInDoubt = plan.steps.find(({ id }) => id === step)?.inDoubt === 'ask'
   return asksWhenInDoubt && result.run.steps.get(step)?.state === 'in-doubt'
     ? { kind: 'needs-operator' }
     : { kind: 'stuck', step, why }
 }
 
-export function findStoppingPoint({ run, events }: SimulatedRun): {
+export function findWhereAndWhyRunStopped({ run, events }: SimulatedRun): {
   readonly step: StepId
   readonly why: string
 } {
@@ -45,7 +45,6 @@ export function findStoppingPoint({ run, events }: SimulatedRun): {
   }
 }
 
-/** Serializes the simulated state for comparison, without timestamps and job records. */
 export function normalizeSimulation(simulation: Simulation): string {
   const hosts = Object.fromEntries(
     Object.entries(simulation.hosts).map(([name, host]) => [name, { ...host, jobs: {} }]),

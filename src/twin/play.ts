@@ -128,7 +128,7 @@ export async function simulateFromCheckpoint(
     }
     // Take a checkpoint before resuming, but only if no host is still running a command.
     if (checkpoints !== undefined && part > 0 && clock.sleepers() === 0) {
-      // Let the calls that the controller sent before it died reach the hosts.
+      // Wait one tick, so that calls sent just before the simulated crash still reach the hosts.
       await new Promise(resolve => setImmediate(resolve))
       reportCheckpoint({ run: replayEvents(plan, events, from?.run) })
     }

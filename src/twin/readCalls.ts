@@ -83,7 +83,7 @@ function parseCall(text: string): AgentCall {
     return value
   }
   const jobName = (index: number): string => decodeURIComponent(word(index))
-  const commandFrom = (index: number): CommandLine => parseCommandLine(words.slice(index))
+  const commandFrom = (index: number): CommandLine => decodeCommandLine(words.slice(index))
   const role = (): CheckRole => parseCheckRole(word(0))
   const patterns = () => ({ holds: word(2), known: [word(3), word(4)] as const })
   switch (name) {
@@ -94,7 +94,7 @@ function parseCall(text: string): AgentCall {
     case 'rb_fallback':
       return {
         call: name === 'rb_probe' ? 'probe' : name === 'rb_joint' ? 'joint' : 'fallback',
-        ...{ id: number(0), seconds: number(1), line: parseCommandLine(words.slice(2)) },
+        ...{ id: number(0), seconds: number(1), line: decodeCommandLine(words.slice(2)) },
       }
     case 'rb_paths':
       return { call: 'paths', id: number(0), seconds: number(1), files: number(2), paths: words.slice(3) }
@@ -203,7 +203,7 @@ function unescapeText(escaped: string): string {
   return new TextDecoder().decode(unescapeBytes(escaped))
 }
 
-function parseCommandLine([stdin = '', envCount = '', ...words]: readonly string[]): CommandLine {
+function decodeCommandLine([stdin = '', envCount = '', ...words]: readonly string[]): CommandLine {
   const argvStart = 2 * Number(envCount)
   if (!Number.isInteger(Number(envCount)) || words.length <= argvStart)
     throw new SyntaxError('a command line has too few words')

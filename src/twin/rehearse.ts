@@ -18,13 +18,13 @@ import { createTrials } from './trials.ts'
 
 export interface Rehearsal {
   readonly calls: number
-  /** Number of fault cases, each with one injected fault. */
+  /** Number of test cases, each with one injected fault. */
   readonly cases: number
   /** Number of cases actually simulated. The remaining cases are equivalent to a simulated case. */
   readonly played: number
-  /** Cases in which resuming neither finished the run nor stopped at a step that asks the operator. */
+  /** Test cases in which the run could not be completed by resuming. Excludes intended stops to ask the operator. */
   readonly stuck: readonly { readonly fault: Fault; readonly step: StepId; readonly why: string }[]
-  /** Cases that left the hosts in a different state than the fault-free run. */
+  /** Test cases that left the hosts in a different state than the fault-free run. */
   readonly diverged: readonly { readonly fault: Fault; readonly where: string }[]
   /** Number of cases that stopped, by design, to ask the operator about an unknown outcome. */
   readonly inDoubt: number
@@ -94,7 +94,7 @@ async function compareWithPreview(
     const ran = whole.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
     )
-    // Expect commands from a step that was forecast to run, and from an "if needed" step only if it ran.
+    // A step's commands are expected if the plan said it would run, or if it was conditional and did run.
     const runs = forecasts.get(id) === 'run' || (forecasts.get(id) === 'depend' && ran.length > 0)
     const planned = runs ? run.filter(op => !('await' in op || 'ask' in op)).map(showOp) : []
     if (canonicalJson(ran) === canonicalJson(planned)) return []

@@ -2,7 +2,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type ssh2 from 'ssh2'
 import type { Host, HostName } from '../plan/step.ts'
 import type { Connect, Session } from '../hosts/session.ts'
-import { shellStartCommand } from '../hosts/login/sudo.ts'
+import { buildShellCommand } from '../hosts/login/sudo.ts'
 import { type Job, serveShell, type ShellOptions } from './shell.ts'
 
 export interface ServeOptions extends ShellOptions {
@@ -139,7 +139,7 @@ function serveConnection(
     const channelSession = accept()
     channelSession.on('close', () => (sessions -= 1))
     channelSession.on('exec', (acceptExec, rejectExec, { command }) => {
-      if (command === shellStartCommand(host.sudo))
+      if (command === buildShellCommand(host.sudo))
         serveShell(acceptExec(), host, session, jobs, options, drop)
       else rejectExec()
     })

@@ -105,7 +105,7 @@ export function serveShell(
         const written = file
         file = undefined
         const callFence = consumeFence()
-        return replyToWrite(
+        return awaitFileWriteAndBuildReply(
           written && session.write(written.path, Buffer.concat(written.parts), written.mode, callFence),
         )
       }
@@ -117,7 +117,7 @@ export function serveShell(
           if (call.bytes.length === 0) done(new Uint8Array())
         })
         upload = undefined
-        return replyToWrite(session.take?.(call.path, call.from, bytes, call.mode, callFence))
+        return awaitFileWriteAndBuildReply(session.take?.(call.path, call.from, bytes, call.mode, callFence))
       }
       default:
         if ('id' in call) return replyToStatelessCall(call, session)
@@ -125,7 +125,7 @@ export function serveShell(
           session,
           writeEvent: (...words) => writeOutput(formatMarker(nonce, ['w', ...words]), ''),
           writeOutput: text => writeOutput(text, ''),
-          run: (command, callFence) => runBatchCommand(command, callFence, session, jobs),
+          run: (command, callFence) => startOrReuseJobAndAwaitExit(command, callFence, session, jobs),
         })
         if (call.call === 'over') fence = undefined
         return undefined
@@ -259,7 +259,7 @@ async function replyToPathQueries(call: CallOf<'paths'>, session: Session): Prom
   return reply
 }
 
-async function replyToWrite(pendingWrite: Promise<Exit> | undefined): Promise<Reply> {
+async function awaitFileWriteAndBuildReply(pendingWrite: Promise<Exit> | undefined): Promise<Reply> {
   try {
     const exit = await pendingWrite
     return { ...exit, status: [String(exit?.code ?? 1)] }
@@ -282,7 +282,7 @@ async function replyWithJobOutputAndStatus(call: CallOf<'follow'>, jobs: Map<str
   return { stdout, stderr: bytesFromOffset(job?.exit?.stderr, call.err), status: encodeJobStatus(job) }
 }
 
-async function runBatchCommand(
+async function startOrReuseJobAndAwaitExit(
   { name, line, seconds }: CallOf<'effect'>,
   fence: Fence | undefined,
   session: Session,

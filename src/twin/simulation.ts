@@ -11,10 +11,10 @@ export interface HostLeaseState {
 }
 
 /**
- * The state of all simulated hosts, as plain JSON. State hashing relies on these suffixes of member names:
- * - `Ms`: a timestamp. Once older than SETTLED_MS, only its order relative to other timestamps may matter.
- * - `FromMs`: a timestamp whose exact age always matters.
- * - `afterMs` or `AfterMs`: a duration.
+ * The state of all simulated hosts, as plain JSON. Name time fields as follows, so that states can be compared:
+ * - `…Ms`: a timestamp. Once older than SETTLED_MS, it is compared only by its order among the timestamps.
+ * - `…FromMs`: a timestamp that is always compared by its exact age.
+ * - `afterMs` or `…AfterMs`: a duration.
  */
 export interface Simulation {
   clockMs: number
@@ -30,7 +30,7 @@ export type MutableJson = null | boolean | number | string | MutableJson[] | { [
 
 export interface SimulatedHost {
   up: boolean
-  /** Files by path. Directory paths end with '/'. The content of a large file is 'sha256:' plus its digest. */
+  /** Files by path. Directory paths end with a slash. The content of a large file is 'sha256:' plus its digest. */
   files: { [path: string]: { content: string; mode: string } }
   jobs: { [name: string]: MutableJson }
   /** The host's leases, audit log and stored run records. */
@@ -51,7 +51,7 @@ export interface PendingCommand {
 
 /**
  * Simulates the shell commands of one product, such as Docker or UCP. Returns undefined for other commands.
- * `within` simulates a command that is nested in this command.
+ * Call `within` to simulate an inner command that this command starts.
  */
 export type CommandModel = (
   line: CommandLine,

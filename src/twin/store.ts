@@ -39,7 +39,7 @@ export function createSimulatedStore(simulation: Simulation) {
   }
 }
 
-/** Reports an empty copy, because simulated registries contain no user images. */
+/** Simulates copying images between registries. Copies nothing, because simulated registries hold no user images. */
 export function simulateImageCopy() {
   const none = { repositories: 0, images: 0, same: 0, copied: 0, compared: 0, bytes: 0 }
   return Promise.resolve({ ...none, failed: [], broken: [], others: [] })

@@ -16,7 +16,7 @@ const probeTimeoutResult: Exit = {
 }
 
 /**
- * Wraps `connect` so that the remote call selected by `fault` times out. File transfers never do.
+ * Wraps `connect` so that the remote call selected by `fault` times out, unless that call is a file transfer.
  * A slow command is stopped halfway. A fast command completes, but is still reported as timed out.
  */
 export function injectTimeout(connect: Connect, calls: CallCounter, fault: TimeoutFault): Connect {

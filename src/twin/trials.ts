@@ -1,12 +1,17 @@
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan } from '../plan/step.ts'
 import type { TwinOptions } from './connect.ts'
-import { type CaseOutcome, findStoppingPoint, classifyOutcome, normalizeSimulation } from './outcomes.ts'
+import {
+  type CaseOutcome,
+  findWhereAndWhyRunStopped,
+  classifyOutcome,
+  normalizeSimulation,
+} from './outcomes.ts'
 import type { Fault } from './faults.ts'
 import type { TimeoutFault } from './timeouts.ts'
 import { findSecretLeaks } from './leaks.ts'
 import { type SimulatedRun, simulateFromCheckpoint, type SimulationSetup } from './play.ts'
-import { hashIdleState, type Checkpoint, createCheckpoint } from './checkpoints.ts'
+import { hashIdleState, type Checkpoint, createSimulationCheckpoint } from './checkpoints.ts'
 
 /** The faults of one test case. The first fault hits the initial run, and the second hits the resume. */
 export type FaultCase = readonly (Fault | TimeoutFault)[]
@@ -22,7 +27,7 @@ export interface Trials {
 
 interface KnownOutcome {
   readonly end: CaseOutcome
-  /** The secrets used until the end of the run. */
+  /** All secrets that the simulated run had used by the time it ended. */
   readonly secrets: ReadonlySet<string>
 }
 
@@ -37,14 +42,14 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
   const whole = await simulateFromCheckpoint(plan, setup, twin, [], {
     atRest(state, { calls }) {
       const { knowledge: cache } = state
-      if (cache) checkpoints.push(createCheckpoint({ ...state, knowledge: cache }, calls, refs))
+      if (cache) checkpoints.push(createSimulationCheckpoint({ ...state, knowledge: cache }, calls, refs))
       if (checkpoints.length > MAX_CHECKPOINTS) checkpoints = checkpoints.filter((_, i) => i % 2 === 0)
       faultFreeHashes.push(hashIdleState(plan, state))
       return false
     },
   })
   if (whole.run.outcome !== 'done') {
-    const { step, why } = findStoppingPoint(whole)
+    const { step, why } = findWhereAndWhyRunStopped(whole)
     throw new Error(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
   }
   const expectedState = normalizeSimulation(whole.simulation)
@@ -64,7 +69,7 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
           if (!areAllFaultsInjected) return false
           const stateHash = hashIdleState(plan, state)
           const known = outcomes.get(stateHash)
-          // Stop early if this state's outcome is known. A known failure counts only if no further resume will follow.
+          // Reuse the outcome of an earlier test that reached the same state. Reuse a failure only in the last resume.
           if (known && (hasRunFinished(known.end) || part === faults.length)) {
             found.known = known
             return true
@@ -78,7 +83,7 @@ export async function createTrials(plan: Plan, setup: SimulationSetup, twin: Twi
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
       for (const { stateHash, part } of visited)
         if (part === result.part) outcomes.set(stateHash, { end, secrets })
-      // Parts of this run were skipped by using snapshots. Check each part for leaks of the other parts' secrets too.
+      // The start and end of this run were reused from earlier tests, so search the output for their secrets too.
       const secretsOfSkippedEnd = [...secrets].filter(secret => !result.secrets.has(secret))
       const newSecrets = [...secrets].filter(secret => !whole.secrets.has(secret))
       return {

@@ -5,10 +5,10 @@ export interface Fence {
 }
 
 /**
- * A request about a host's lock (lease). Each new lease gets the next sequence number (`epoch`).
- * - look: reads the newest lease.
- * - take: acquires a new lease if the newest epoch is still `over` (0 if there was no lease).
- * - beat, end: sends a heartbeat for lease `epoch`, or releases it, if that lease is still the newest.
+ * A request to read or change a host's lock (lease). Locks are numbered by `epoch`, starting at 1.
+ * - look: reads the newest lock.
+ * - take: acquires the lock, but only if the newest epoch still equals `over` (0 if never locked).
+ * - beat: sends a heartbeat. end: releases the lock. Both apply only if `epoch` is still the newest.
  * `record` and `audit` are single lines of JSON.
  */
 export type LeaseAction =
@@ -29,19 +29,19 @@ export interface LeaseStatus {
   readonly nonce: string
   /** Seconds since the last heartbeat, by the host's clock. Undefined if the host has rebooted since. */
   readonly ageSeconds: number | undefined
-  /** The host's uptime. Set only after a reboot, when the lease is known to be at least this old. */
+  /** The host's uptime, which is the lock's minimum age. Set only if the host rebooted after the last heartbeat. */
   readonly upSeconds?: number
   /** One line of JSON that describes the lease holder. Empty for epoch 0. */
   readonly record: string
   /** One line of JSON that says how the lease ended. Absent until the lease is released. */
   readonly ended?: string
   readonly writeError?: string
-  /** True if the lease request was sent twice because the connection dropped. The first may have succeeded. */
+  /** True if the lock request was resent after a lost connection, so the host may have received it twice. */
   readonly again?: true
 }
 
 /**
- * An operation on the run records that a host stores, from which a run can be resumed on another machine.
+ * A file operation on a host's copy of a run's journal. The copy lets another machine resume the run.
  * - put: appends if the file has exactly `offset` bytes, and always returns the file size as text.
  * - new: creates or truncates the file.
  * - get: reads up to 1,000,000 bytes from `offset`.

@@ -1,6 +1,6 @@
 import type ssh2 from 'ssh2'
 
-/** Excludes SHA-1, CBC and Diffie-Hellman groups below 2048 bits, which ssh2 offers by default. */
+/** The allowed SSH algorithms: ssh2's defaults without SHA-1, CBC and Diffie-Hellman groups below 2048 bits. */
 const MODERN_ALGORITHMS = {
   kex: [
     'curve25519-sha256',

@@ -41,7 +41,7 @@ function cleanUpOnSignal(signal: 'SIGINT' | 'SIGTERM'): void {
 /** macOS limits socket paths to 103 bytes, and `ssh` appends 17 characters while it creates its socket. */
 const MAX_BASE_PATH_LENGTH = 65
 
-function createTempFolder(
+function createUsableTempFolder(
   bases: readonly (string | undefined)[],
   isUsable: (folder: string) => boolean,
 ): string | undefined {
@@ -53,7 +53,7 @@ function createTempFolder(
       if (isUsable(folder)) return folder
       rmSync(folder, { recursive: true, force: true })
     } catch {
-      // The base folder is missing, full or not writable. Try the next.
+      // The temporary folder cannot be created here (parent missing, full or read-only). Try the next location.
     }
   }
   return undefined
@@ -82,7 +82,7 @@ function installAskpassProgram(folder: string): string | undefined {
   // The temporary folder is often mounted noexec. In that case, put the askpass program in another folder.
   return isExecutable(folder)
     ? undefined
-    : createTempFolder([...standardTempFolders(), homeFolder(process.env), '/dev/shm'], isExecutable)
+    : createUsableTempFolder([...standardTempFolders(), homeFolder(process.env), '/dev/shm'], isExecutable)
 }
 
 /** Creates a private temporary folder for the sockets that pass passwords to `ssh` without writing them to disk. */
@@ -90,7 +90,7 @@ export function createPrivateFolder(temporary = tmpdir()): PrivateFolder {
   const shortBases = [temporary, ...standardTempFolders()].filter(
     base => base !== undefined && base.length <= MAX_BASE_PATH_LENGTH,
   )
-  const folder = createTempFolder(shortBases, () => true) ?? mkdtempSync(join(temporary, 'rb-'))
+  const folder = createUsableTempFolder(shortBases, () => true) ?? mkdtempSync(join(temporary, 'rb-'))
   const executableFolder = installAskpassProgram(folder)
   const program = join(executableFolder ?? folder, 'askpass')
   const remove = (): void => {

@@ -20,16 +20,15 @@ export interface AuthAttempt {
 
 export interface AuthAttempts {
   readonly attempts: readonly AuthAttempt[]
-  /** Keys that exist but cannot be used, each with the reason. */
+  /** SSH keys that exist but cannot be used, each with the reason. */
   readonly unusable: readonly string[]
   /** Number of encrypted keys that were skipped to avoid asking the user for a passphrase. */
   readonly locked: number
 }
 
 /**
- * Lists the authentication attempts for a host, in order:
- * 1. Keys: the playbook's `identityFile` if set, else `options.privateKeys`, else the agent and key files.
- * 2. The password, if set, both as password and as keyboard-interactive authentication.
+ * Lists the SSH login attempts for a host: first the keys, then the password (also as keyboard-interactive).
+ * The keys come from the playbook's `identityFile`, else `options.privateKeys`, else the ssh-agent and key files.
  * @param mayPrompt also ask for passphrases of keys that the playbook does not name
  */
 export async function listAuthAttempts(
@@ -58,7 +57,7 @@ export async function listAuthAttempts(
     const path = expandHome(file, home)
     const keyAgent = agent === undefined ? undefined : await agentLimitedToKey(path, agent, ssh2Module)
     if (keyAgent !== undefined) {
-      // Unless IdentitiesOnly is set, all keys of the ssh-agent are offered anyway, so do not add this key again.
+      // The ssh-agent already offers this key, unless the SSH option IdentitiesOnly is set.
       if (!route.identitiesOnly) return
       addAgent(`${file} (held by the agent)`, keyAgent)
     } else {
@@ -120,7 +119,7 @@ async function agentPreferringKeys(
   socket: string,
   ssh2Module: Ssh2,
 ): Promise<ssh2.BaseAgent> {
-  const preferredKeys = await Promise.all(paths.map(path => readPublicKey(path, ssh2Module)))
+  const preferredKeys = await Promise.all(paths.map(path => readPublicKeyOfIdentityFile(path, ssh2Module)))
   const rankOf = (key: unknown): number => {
     const rank = isParsedKey(key)
       ? preferredKeys.findIndex(publicKey => publicKey?.equals(key.getPublicSSH()))
@@ -135,16 +134,16 @@ async function agentPreferringKeys(
 }
 
 /** Reads the public key from FILE.pub, or else from the unencrypted header of an OpenSSH private key. */
-async function readPublicKey(path: string, ssh2Module: Ssh2): Promise<Buffer | undefined> {
+async function readPublicKeyOfIdentityFile(path: string, ssh2Module: Ssh2): Promise<Buffer | undefined> {
   const readOrEmpty = async (file: string): Promise<string> => readFile(file).then(decodeText, () => '')
   const publicKeyText = await readOrEmpty(path.endsWith('.pub') ? path : `${path}.pub`)
   const key = ssh2Module.utils.parseKey(publicKeyText.trim())
   if (!(key instanceof Error)) return key.getPublicSSH()
   const [, base64 = ''] = /BEGIN OPENSSH PRIVATE KEY-----([^-]+)/.exec(await readOrEmpty(path)) ?? []
-  return extractPublicKey(Buffer.from(base64, 'base64'))
+  return extractPublicKeyFromOpenSshPrivateKey(Buffer.from(base64, 'base64'))
 }
 
-function extractPublicKey(privateKey: Buffer): Buffer | undefined {
+function extractPublicKeyFromOpenSshPrivateKey(privateKey: Buffer): Buffer | undefined {
   const uint32Bytes = 4
   const skipField = (offset: number): number =>
     offset + uint32Bytes <= privateKey.length
@@ -166,7 +165,7 @@ async function agentLimitedToKey(
   socket: string,
   ssh2Module: Ssh2,
 ): Promise<ssh2.BaseAgent | undefined> {
-  const publicKey = await readPublicKey(path, ssh2Module)
+  const publicKey = await readPublicKeyOfIdentityFile(path, ssh2Module)
   if (publicKey === undefined) return undefined
   const agent = ssh2Module.createAgent(socket)
   const keys = await new Promise<readonly ssh2.ParsedKey[]>(resolve => {
@@ -263,7 +262,7 @@ export function createAuthSequence(
       if (methods !== null) offered = methods
       if (partial === true) wantsMore = true
       if (lastAttempt !== undefined && methods !== null && partial !== true) {
-        // If the server does not offer this login method yet, retry it later. The server may want the password first.
+        // Requeue a login method that the server does not offer yet: the server may require another method first.
         if (!methods.includes(lastAttempt.method)) remaining.unshift(lastAttempt)
         else if (lastAttempt.method !== 'publickey') refused.add('password').add('keyboard-interactive')
       }

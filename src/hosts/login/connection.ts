@@ -18,7 +18,7 @@ import {
 } from './refusal.ts'
 import { Unreachable } from '../session.ts'
 import { openShell, type Shell, ShellLost } from '../protocol/shell.ts'
-import { answerSudoPrompt, shellStartCommand } from './sudo.ts'
+import { answerSudoPrompt, buildShellCommand } from './sudo.ts'
 import type { HostKeyRejection, HostKeyStore } from './trust.ts'
 import type { SshRoute } from './route.ts'
 import { errorMessage, toError } from '../errors.ts'
@@ -156,7 +156,7 @@ async function logIn(
       },
       authHandler: auth.handler as unknown as ssh2.AuthHandlerMiddleware,
     })
-    // Capture the server's greeting only after ssh2 is listening, because a 'data' listener starts the stream.
+    // Attach this listener after ssh2's own. Otherwise the socket would start flowing and ssh2 would miss data.
     socket.once('data', (chunk: Buffer) => (greeting = chunk.toString('latin1', 0, 200)))
   })
 }
@@ -227,7 +227,7 @@ function openClientShell(
     }
     client.once('close', onClose)
     try {
-      client.exec(shellStartCommand(host.sudo), onChannel)
+      client.exec(buildShellCommand(host.sudo), onChannel)
     } catch {
       // ssh2's exec() throws if the connection has just closed. Handle that like a normal close.
       onClose()

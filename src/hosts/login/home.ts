@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
-/** Returns the user's home folder from /etc/passwd, or undefined if the user has no entry (common in containers). */
+/** Returns the home folder from the passwd file, or undefined if the user has no entry (common in containers). */
 function getAccountHomeFolder(): string | undefined {
   try {
     return keepIfAbsolute(userInfo().homedir)
@@ -32,7 +32,7 @@ export function userFolder(
   return configured ?? (home && join(home, `.${kind}`))
 }
 
-/** Like OpenSSH, prefers the home folder in /etc/passwd over $HOME. The two differ in GitHub's container jobs. */
+/** Returns the home folder for SSH. Like OpenSSH, prefers the passwd entry: $HOME differs in GitHub containers. */
 export function sshHome(env: NodeJS.ProcessEnv, getAccountHome = getAccountHomeFolder): string {
   const homes = [getAccountHome(), keepIfAbsolute(env['HOME'])].filter(home => home !== undefined)
   return homes.find(home => existsSync(join(home, '.ssh'))) ?? homes[0] ?? '/'

@@ -69,8 +69,8 @@ export function verifyHostKey(
   const unmarked = lines.filter(line => line.marker === undefined)
   if (unmarked.some(line => line.key === base64Key)) return { ok: true }
   if (unmarked.length > 0) return { ok: false, why: 'changed', expected: unmarked }
-  // Like OpenSSH, fall back to the host's known_hosts entries for port 22.
-  // Unlike OpenSSH, also reject a key that is revoked for port 22, or `accept-new` would trust it as a new key.
+  // For a non-standard port, also check the host's known_hosts entries for port 22, as OpenSSH does.
+  // A key that is revoked there is rejected (unlike in OpenSSH), so that `accept-new` cannot trust it as new.
   const onDefaultPort = port === 22 ? undefined : verifyHostKey(knownHosts, address, 22, key)
   if (onDefaultPort?.ok === true || onDefaultPort?.why === 'revoked') return onDefaultPort
   const authority = lines.filter(line => line.marker === 'cert-authority')

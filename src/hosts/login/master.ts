@@ -13,7 +13,7 @@ import { ChannelRefused } from '../protocol/pool.ts'
 import { checkPinnedHostKey } from './pins.ts'
 import { openShell, type Shell, type ShellChannel, ShellLost } from '../protocol/shell.ts'
 import type { SshConfig } from './sshConfig.ts'
-import { answerSudoPrompt, shellStartCommand } from './sudo.ts'
+import { answerSudoPrompt, buildShellCommand } from './sudo.ts'
 import { expandHome, stripIpv6Brackets } from './route.ts'
 
 /** How long an idle ControlMaster process stays alive if runbook is killed with SIGKILL. */
@@ -71,7 +71,7 @@ export async function openControlMaster(
   }
 
   const shell = (): Promise<Shell> => {
-    const channel = spawnChannel(program, [...sessionArgs, '-T', 'master', shellStartCommand(host.sudo)])
+    const channel = spawnAsStream(program, [...sessionArgs, '-T', 'master', buildShellCommand(host.sudo)])
     return openShellOnChannel(channel, { ...host, user }, sudoPassword, options, stderr => {
       if (/refused by peer|open failed/i.test(stderr)) return new ChannelRefused(stderr)
       if (!isAlive()) closed = true
@@ -85,7 +85,7 @@ export async function openControlMaster(
   return {
     shell,
     forward: (to, port) =>
-      Promise.resolve(spawnChannel(program, [...sessionArgs, '-W', `[${to}]:${port}`, 'master'])),
+      Promise.resolve(spawnAsStream(program, [...sessionArgs, '-W', `[${to}]:${port}`, 'master'])),
     proxyCommand: [program, ...sessionArgs, '-W', '[%h]:%p', 'master'].map(quote).join(' '),
     closed: () => closed,
     close,
@@ -219,8 +219,8 @@ function buildMasterArgs(
 }
 
 /**
- * Returns the passphrase or password for a prompt of `ssh`, or undefined. Jump hosts prompt through the same program,
- * so the password is returned only if the prompt is for this host.
+ * Answers a passphrase or password prompt from `ssh`. Returns undefined for a password prompt that may come from a jump
+ * host, so that this host's password is never sent to another host.
  */
 async function answerSshPrompt(
   prompt: string,
@@ -239,7 +239,7 @@ async function answerSshPrompt(
   return options.secret(host.password.secret)
 }
 
-function spawnChannel(program: string, args: readonly string[]): ShellChannel {
+function spawnAsStream(program: string, args: readonly string[]): ShellChannel {
   const child = spawn(program, args, { stdio: 'pipe', detached: true })
   child.stdin.on('error', () => undefined)
   const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })

@@ -12,7 +12,7 @@ export interface SshOptions {
   readonly openssh?: { readonly program?: string; readonly file?: string }
   /** The SSH host keys seen when the plan was made. Each host must present the same key again. */
   readonly pins?: PinnedHostKeys
-  /** Defaults to the known_hosts files in OpenSSH's configuration. New host keys are appended to the first file. */
+  /** The known_hosts files to read. Defaults to those in OpenSSH's configuration. New keys go into the first file. */
   readonly knownHostsFiles?: readonly string[]
   /** Additional known_hosts lines, passed as text. */
   readonly knownHosts?: string
@@ -23,7 +23,7 @@ export interface SshOptions {
   /** How long to keep reconnecting after a lost connection. Defaults to 60. */
   readonly reconnectSeconds?: number
   readonly host: (name: HostName) => Host | undefined
-  /** Reads OpenSSH's configuration. If absent, that configuration is ignored. */
+  /** Function that reads the user's OpenSSH configuration. Without it, only the playbook's SSH settings apply. */
   readonly config?: ReadSshConfig
   /** For each host, the SSH settings that are not set in the playbook and may be taken from the OpenSSH config. */
   readonly open?: { readonly [host: HostName]: readonly UnsetSshField[] }
@@ -35,7 +35,7 @@ export interface SshOptions {
   readonly passphrase?: (identityFile: string) => Promise<string | undefined>
   /** Path of the ssh-agent socket, or false for no agent. Defaults to OpenSSH's configuration, or else SSH_AUTH_SOCK. */
   readonly agent?: string | false
-  /** Private keys, as text, that replace the agent and ~/.ssh for hosts without an `identityFile`. */
+  /** Private keys as text. For hosts without an `identityFile`, these replace the ssh-agent and key files. */
   readonly privateKeys?: readonly string[]
   readonly home?: string
   /** Replaces `net.connect`, for tests and proxies. */

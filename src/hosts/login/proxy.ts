@@ -14,7 +14,7 @@ const MAX_STDERR_CHARS = 1000
 /** Starts a ProxyCommand through the user's shell, as OpenSSH does. Closing the stream kills the command. */
 export function startProxyCommand(command: string, env: NodeJS.ProcessEnv = process.env): ProxyProcess {
   const shell = env['SHELL']?.startsWith('/') === true ? env['SHELL'] : '/bin/sh'
-  // A separate process group can be killed as a whole and does not receive Ctrl-C from the terminal.
+  // Run the command in its own process group, so that Ctrl-C does not reach it and its children can be killed too.
   const child = spawn(shell, ['-c', `exec ${command}`], { stdio: 'pipe', detached: true, env })
   let stderr = ''
   child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-MAX_STDERR_CHARS)))

@@ -18,7 +18,7 @@ export interface ConnectAttempt {
   readonly offered: readonly string[]
   /** True if the server accepted one authentication method and requires a second. */
   readonly wantsMore?: boolean
-  /** Keys that could not be used, each with the reason. */
+  /** SSH keys that could not be used, each with the reason. */
   readonly unusable: readonly string[]
   /** The first bytes that the server sent. */
   readonly greeting?: string

@@ -47,7 +47,7 @@ export async function resolveRoute(host: Host, options: SshOptions, home: string
   const hostAddress = stripIpv6Brackets(host.address)
   const unsetFields = options.open?.[host.name] ?? []
   const config = await readHostSshConfig(host, options)
-  if (config !== undefined) assertConfigSupported(host, config)
+  if (config !== undefined) assertSshConfigSupported(host, config)
   const address = config?.hostname ?? hostAddress
   const user = (unsetFields.includes('user') ? config?.user : undefined) ?? host.user
   const port = (unsetFields.includes('port') ? config?.port : undefined) ?? host.port
@@ -84,7 +84,7 @@ export async function resolveRoute(host: Host, options: SshOptions, home: string
     hostKeys: options.hostKeys ?? config?.hostKeys ?? 'strict',
     identities,
     identitiesOnly: host.identityFile !== undefined || config?.identitiesOnly === true,
-    agent: resolveAgentSocket(options, config, expand, home),
+    agent: resolveSshAgentSocketPath(options, config, expand, home),
     ...(proxy !== undefined && { proxy }),
     ...(config?.family !== undefined && { family: config.family }),
     ...(config?.bindAddress !== undefined && { bindAddress: config.bindAddress }),
@@ -119,7 +119,7 @@ export function expandHome(file: string, home: string): string {
   return file.startsWith('~/') ? join(home, file.slice(2)) : file
 }
 
-function assertConfigSupported(host: Host, config: SshConfig): void {
+function assertSshConfigSupported(host: Host, config: SshConfig): void {
   // Ignoring KnownHostsCommand is safe, because that setting can only add trusted keys.
   const unsupported = config.unsupportedSettings.filter(setting => !setting.startsWith('KnownHostsCommand'))
   if (unsupported.length === 0) return
@@ -131,7 +131,7 @@ function assertConfigSupported(host: Host, config: SshConfig): void {
   )
 }
 
-function resolveAgentSocket(
+function resolveSshAgentSocketPath(
   options: SshOptions,
   config: SshConfig | undefined,
   expand: (text: string) => string[],

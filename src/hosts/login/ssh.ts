@@ -19,9 +19,9 @@ import { errorMessage } from '../errors.ts'
 import { resultWithinTimeout } from '../timeout.ts'
 
 /**
- * Creates the function that opens SSH sessions. All sessions of a host share one connection, which is re-established
- * when lost and closed with the last session. The host key is verified before any secret is sent. A sudo failure
- * surfaces on the first request.
+ * Creates the function that opens SSH sessions. All sessions of a host share one auto-reconnecting connection, which
+ * closes with the last session. Host keys are verified before any secret is sent.
+ * A sudo failure is thrown by a session's first request.
  */
 export function connectSsh(options: SshOptions): Connect {
   const links = new Map<string, { readonly link: HostLink; users: number }>()
@@ -107,7 +107,7 @@ function createTargetLink(target: SshTarget, jumpChain: readonly string[], share
     const name = jumpHost?.host.name ?? route.address
     if (jumpHost !== undefined) {
       jumpLink ??= acquire(jumpHost, [...jumpChain, target.key])
-      // Connect to the jump host first, or the hosts behind it could use up the limit on concurrent handshakes.
+      // Connect to the jump host first. Otherwise the hosts waiting for it could take all handshake slots and deadlock.
       await jumpLink.link.connection()
     }
     return limitHandshakes(jumpHost === undefined ? name : `through ${name}`, () =>
@@ -143,7 +143,7 @@ interface AcquiredLink {
 interface SshTarget {
   readonly key: string
   readonly host: Host
-  /** The SSH settings that a jump host's ProxyJump entry leaves unset. */
+  /** Which of user and port are missing from this jump host's entry in the ProxyJump setting. */
   readonly open?: readonly UnsetSshField[]
   /** The earlier jump hosts in the ProxyJump list, through which this jump host is reached. */
   readonly hops?: readonly JumpHop[]
@@ -214,7 +214,7 @@ async function openTunnel(
   const connection = await jump.connection()
   const opening = connection.forward(route.address, route.port)
   try {
-    // Without a timeout, the jump host would keep trying to reach the target for two minutes.
+    // Time out the tunnel request here, because the jump host would keep trying to connect for two minutes.
     const stream = await resultWithinTimeout(opening, seconds * 1000)
     if (stream !== undefined) return stream
     opening.then(lateStream => lateStream.destroy()).catch(() => undefined)
@@ -230,7 +230,7 @@ async function openTunnel(
 }
 
 function createShellStartError(host: Host, output: string): Unreachable {
-  // sudo always prints a message when it refuses. If sudo is not mentioned, a login script probably ended the shell.
+  // Blame sudo only if the output mentions it. Otherwise a login script probably ended the shell.
   if (host.sudo !== 'no' && /sudo/i.test(output)) return sudoRefusedError(host, output)
   return new Unreachable(
     host.name,

@@ -140,7 +140,7 @@ export function createSshConfigReader(
     const files = options.file === undefined ? ['~/.ssh/config', '/etc/ssh/ssh_config'] : [options.file]
     const placeholderUser = 'runbook-nobody'
     const text = [...files.map(file => `Include "${file}"`), 'Host *', `User ${placeholderUser}`].join('\n')
-    const output = await runSshWithConfigText(program, text, host)
+    const output = await querySshSettingsFromConfigText(program, text, host)
     return parseSshConfig(output?.out ?? '', host).user !== placeholderUser
   }
   return (host, settings) => {
@@ -150,7 +150,7 @@ export function createSshConfigReader(
 }
 
 /** Runs `ssh -G` on the given configuration text. Uses a pipe because there may be no writable folder. */
-function runSshWithConfigText(
+function querySshSettingsFromConfigText(
   sshProgram: string,
   configText: string,
   host: string,

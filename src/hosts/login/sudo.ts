@@ -6,10 +6,10 @@ const SUDO_PROMPT = 'runbook-sudo-password:'
 const READY_MARKER = 'runbook-sudo-ready'
 
 /**
- * Returns the command that starts `sh` on a channel, with sudo if configured. Valid in sh, bash, fish and csh. The
- * custom sudo prompt ensures that the password is sent only on request, and only once.
+ * Returns the command that starts `sh` on a host, through sudo if configured. Valid in sh, bash, fish and csh.
+ * sudo gets a unique prompt text, so that runbook can tell when the password is requested.
  */
-export function shellStartCommand(sudo: Host['sudo']): string {
+export function buildShellCommand(sudo: Host['sudo']): string {
   if (sudo === 'no') return 'exec sh'
   if (sudo === 'nopasswd') return 'exec sudo -H -n sh'
   return `exec sudo -H -S -p ${SUDO_PROMPT} sh -c 'echo ${READY_MARKER};exec sh'`

@@ -16,7 +16,7 @@ export function isConfigSameForAllHosts(sshDebugLog: string): boolean {
   }
 }
 
-/** True for host names that `ssh` uses unchanged, without normalizing them. */
+/** True for a lowercase host name or a standard IPv4 address, which `ssh` does not rewrite. */
 export function isPlainHostName(host: string): boolean {
   return /^[\d.]+$/.test(host) ? isIPv4(host) : /^[a-z0-9][a-z0-9.-]*$/.test(host)
 }
@@ -35,7 +35,8 @@ function appliesToAllHosts(line: string): boolean {
     case 'match':
     case 'hostname':
     case 'canonicalizehostname':
-    // A proxy setting does not apply equally to all hosts, because `ssh` ignores it for the proxy host itself.
+    // A proxy setting makes the config host-specific, because `ssh` skips the proxy when connecting to the proxy
+    // itself.
     case 'proxyjump':
     case 'proxycommand':
       return false

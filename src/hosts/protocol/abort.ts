@@ -3,7 +3,7 @@ import { jobFolderName } from './calls.ts'
 
 /**
  * Shell script that aborts a running job: sends SIGTERM to its process group, and SIGKILL after ten seconds.
- * It first writes the file `aborted`, which also makes the shell of a batch kill its current command.
+ * The script first creates the file `aborted`, which tells a running batch to kill its current command.
  * Arguments: job folder, audit log line, message.
  */
 const ABORT_SCRIPT = `if [ "$(id -u)" = 0 ]; then home=/var/lib/runbook log=/var/log/runbook; else home=$HOME/.runbook log=$HOME/.runbook; fi
@@ -46,7 +46,7 @@ if [ -d /run/systemd/system ]; then
 fi
 echo aborted`
 
-/** Leaves enough time for SIGTERM, the ten-second grace period and SIGKILL. */
+/** Timeout for aborting a job. Covers SIGTERM, the ten-second grace period and SIGKILL. */
 const ABORT_TIMEOUT_MS = 60_000
 
 /**
@@ -75,7 +75,7 @@ export async function abortJob(
   const line = { argv: ['sh', '-c', ABORT_SCRIPT, 'runbook-abort', ...scriptArgs], env: {} }
   const timeoutMs = ABORT_TIMEOUT_MS
   let exit = await session.exec(line, { job: abortJobName, timeoutMs, onLine: () => undefined })
-  // If the abort script could not start as a job (full disk), run it directly, which needs no disk space.
+  // A full disk prevents background jobs from starting, so fall back to running the abort script directly.
   if (exit.code === NOT_STARTED_CODE) [exit = exit] = await session.probe([line], { timeoutMs })
   const { code, stdout } = exit
   const [, state, exitCode] = /^(aborted|gone|unknown|ended)(?: (\d+))?$/m.exec(stdout) ?? []
@@ -85,7 +85,7 @@ export async function abortJob(
     : { state: state as Exclude<AbortResult['state'], 'ended'> }
 }
 
-/** Shell script that cancels an unstarted job by creating its `sup` file, which makes the job's launcher give up. */
+/** Shell script that cancels a job before it starts, by creating the file `sup` that the job needs to create itself. */
 const CANCEL_SCRIPT = `home=/var/lib/runbook
 [ "$(id -u)" = 0 ] || home=$HOME/.runbook
 set -C

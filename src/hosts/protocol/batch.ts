@@ -23,8 +23,8 @@ export interface BatchStep {
 
 /**
  * Callbacks that report the progress of each step in a batch.
- * `already` is called for a step that had nothing to do, with the outputs of its checks in `results`.
- * Its `lost` flag means that the step may have run before a reconnect.
+ * `already` reports a step that needed no change. Its `lost` argument is true after a reconnect, when the step may
+ * already have run.
  */
 export interface BatchListener {
   already(index: number, results: readonly Exit[], lost: boolean): void
@@ -37,15 +37,17 @@ export interface BatchListener {
 /** Steps that run in order until the first failure. */
 export interface Batch {
   readonly steps: readonly BatchStep[]
-  /** Names of jobs that later batches will run. The host creates their folders now, to save time later. */
+  /** Names of upcoming background jobs. The host creates their working folders in advance, to save time later. */
   readonly soon?: readonly string[]
   readonly fence?: Fence
   readonly listener: BatchListener
 }
 
 /**
- * Where a batch stopped: the index of the step, and the phase within that step.
- * - 'look', 'effect', 'goal': the checks before the change, the change itself, the checks after it
+ * Where a batch of steps stopped: the index of the step, and its phase.
+ * - 'look': the checks before the change
+ * - 'effect': the change itself
+ * - 'goal': the checks after the change
  * - 'unable': the host cannot run batches
  */
 export interface BatchStop {

@@ -2,7 +2,7 @@ import { parsePathProbe } from '../../plan/pathProbe.ts'
 import { type BatchCheck, type BatchEffect, type BatchStep, CHECK_TIMEOUT_SECONDS } from './batch.ts'
 import type { CommandLine } from '../session.ts'
 
-/** Why a step runs a check: as a precondition ('needs'), to skip finished work ('goal'), or to verify ('after'). */
+/** The purpose of a check: 'needs' is a precondition, 'goal' detects work already done, 'after' verifies a change. */
 export type CheckRole = 'needs' | 'goal' | 'after'
 
 /** The remote calls that make up a batch. The host answers with a stream of progress events, not once per call. */
@@ -30,7 +30,7 @@ export type BatchCall =
       readonly known: readonly [string, string]
       readonly line: CommandLine
     }
-  /** Separates a step's initial checks from its commands. `always` is set if the step has no success checks. */
+  /** Marks the end of a step's checks. With `always`, the step has no success checks, so its commands always run. */
   | { readonly call: 'act'; readonly always?: true }
   | { readonly call: 'effect'; readonly name: string; readonly seconds: number; readonly line: CommandLine }
   | { readonly call: 'put'; readonly path: string; readonly mode: string; readonly bytes: Uint8Array }
@@ -38,10 +38,10 @@ export type BatchCall =
 
 /**
  * The progress events that a host prints while it runs a batch of steps:
- * - `there`, `seen`, `noted`: a check passed. The check's stdout follows `seen`, and its stderr follows `noted`.
- * - `already`, `begun`, `done`: a step had nothing to do, started, or finished.
+ * - `there`, `seen`, `noted`: a check passed (`seen` carries its stdout, `noted` its stderr).
+ * - `already`, `begun`, `done`: a step needed no change, started, or finished.
  * - `out`, `err`, `ended`: the output and exit of one command.
- * - `halt`, `fenced`, `unable`: the batch stopped, because of a failed check, a lost lock, or an unsupported host.
+ * - `halt`: a check failed. `fenced`: the run lost its lock. `unable`: the host cannot run batches.
  */
 export type BatchEventWord =
   | 'there'
@@ -68,17 +68,17 @@ export function buildBatchCalls(
     { call: 'batch', names: [...names, ...upcomingJobs] },
     ...steps.flatMap(({ needs, goal, effects }): readonly BatchCall[] => [
       { call: 'step' },
-      ...needs.map(check => checkToRemoteCall('needs', check)),
-      ...goal.map(check => checkToRemoteCall('goal', check)),
+      ...needs.map(check => encodeCheckAsRemoteCall('needs', check)),
+      ...goal.map(check => encodeCheckAsRemoteCall('goal', check)),
       { call: 'act', ...(goal.length === 0 && { always: true }) },
       ...effects.map(toEffectCall),
-      ...goal.map(check => checkToRemoteCall('after', check)),
+      ...goal.map(check => encodeCheckAsRemoteCall('after', check)),
     ]),
     { call: 'over' },
   ]
 }
 
-function checkToRemoteCall(role: CheckRole, { line, check }: BatchCheck): BatchCall {
+function encodeCheckAsRemoteCall(role: CheckRole, { line, check }: BatchCheck): BatchCall {
   const pathQuery = parsePathProbe(line.argv)
   const resultPatterns = { holds: check.holds, known: check.known }
   if (pathQuery === undefined) {

@@ -13,7 +13,10 @@ export type AgentCall =
   | BatchCall
   /** Initializes the remote shell. `env` overrides the login environment for all commands. */
   | { readonly call: 'hello'; readonly nonce: string; readonly env?: CommandLine['env'] }
-  /** Runs a read-only command. 'joint' combines several queries; 'fallback' runs only if that combined call failed. */
+  /**
+   * Runs a read-only command: a single query ('probe'), several merged into one ('joint'), or a query that runs only if
+   * the merged one failed ('fallback').
+   */
   | {
       readonly call: 'probe' | 'joint' | 'fallback'
       readonly id: number
@@ -25,7 +28,7 @@ export type AgentCall =
       readonly call: 'paths'
       readonly id: number
       readonly seconds: number
-      /** Number of paths, from the start of `paths`, for which the host also computes a checksum. */
+      /** The host computes checksums for this many of the first entries in `paths`. */
       readonly files: number
       readonly paths: readonly string[]
     }
@@ -51,7 +54,7 @@ export type AgentCall =
   | { readonly call: 'close'; readonly id: number; readonly size: number }
   /** Defines additional shell functions on the host. */
   | { readonly call: 'more'; readonly text: string }
-  /** Makes the host reject the calls that follow in this message if the run no longer holds the host's lock. */
+  /** Checks that this run still holds the host's lock. If not, the host rejects the remaining calls of the message. */
   | { readonly call: 'fence'; readonly epoch: number; readonly nonce: string }
   | { readonly call: 'lease'; readonly id: number; readonly act: LeaseAction }
   | { readonly call: 'audit'; readonly id: number; readonly lines: number }
@@ -137,11 +140,11 @@ function callArguments(call: AgentCall): (string | number)[] {
     case 'fence':
       return [call.epoch, validateNonce(call.nonce)]
     case 'lease':
-      return [call.id, call.act.verb, ...encodeLeaseAction(call.act)]
+      return [call.id, call.act.verb, ...encodeLockRequestArgs(call.act)]
     case 'audit':
       return [call.id, 'audit', call.lines]
     case 'keep':
-      return [call.id, call.act.verb, ...encodeRunStoreAction(call.act)]
+      return [call.id, call.act.verb, ...encodeRunFileRequestArgs(call.act)]
     case 'read':
       return [call.id, call.path, call.from, call.blocks]
     case 'take':
@@ -149,7 +152,7 @@ function callArguments(call: AgentCall): (string | number)[] {
   }
 }
 
-function encodeLeaseAction(action: LeaseAction): (string | number)[] {
+function encodeLockRequestArgs(action: LeaseAction): (string | number)[] {
   switch (action.verb) {
     case 'look':
       return []
@@ -169,7 +172,7 @@ function encodeLeaseAction(action: LeaseAction): (string | number)[] {
 
 const RUN_FILE_PATH = /^[A-Za-z0-9][A-Za-z0-9._-]*\/[a-z]+\.[a-z]+$/
 
-function encodeRunStoreAction(action: RunStoreAction): (string | number)[] {
+function encodeRunFileRequestArgs(action: RunStoreAction): (string | number)[] {
   if (action.verb === 'list') return ['-']
   if (!RUN_FILE_PATH.test(action.path))
     throw new RangeError(`invalid path for a stored run record: ${JSON.stringify(action.path)}`)

@@ -39,13 +39,13 @@ export function combineHttpQueries(lines: readonly CommandLine[]): readonly Comb
   })
 }
 
-/** Splits the output of a combined curl call into one result per query, or undefined if the query must be rerun. */
+/** Splits the output of a multi-URL curl call into a result per query. An unanswered query gets undefined. */
 export function splitCombinedCurlResult(
   { urls, members }: CombinedCurlRequest,
   exit: Exit,
 ): readonly (Exit | undefined)[] {
   // curl's exit code is that of the last URL. A failure of an earlier URL shows only on stderr.
-  const responses = exit.code === 0 && exit.stderr === '' ? parseResponses(urls, exit.stdout) : undefined
+  const responses = exit.code === 0 && exit.stderr === '' ? parseCurlResponses(urls, exit.stdout) : undefined
   return members.map(({ shortcut }) => {
     const queryResponses = shortcut?.urls.flatMap(url => responses?.get(url) ?? []) ?? []
     return queryResponses.length === shortcut?.urls.length
@@ -55,7 +55,7 @@ export function splitCombinedCurlResult(
 }
 
 /** Returns the responses by URL, up to the first one that is incomplete. */
-function parseResponses(urls: readonly string[], curlOutput: string): ReadonlyMap<string, HttpResponse> {
+function parseCurlResponses(urls: readonly string[], curlOutput: string): ReadonlyMap<string, HttpResponse> {
   const responses = new Map<string, HttpResponse>()
   let offset = 0
   for (const url of urls) {

@@ -9,8 +9,9 @@ export interface HostLink {
   /** Returns the current connection, connecting first if needed. @throws Unreachable */
   connection(): Promise<SshConnection>
   /**
-   * Runs the task on a remote shell, and runs it again if the connection is lost, so the task must be idempotent.
-   * The task can call `progress()` to reset the retry limit. A `brief` task may share its shell with other tasks.
+   * Runs the task on a remote shell, and retries it after a lost connection, so the task must be idempotent.
+   * Calling `progress()` resets the retry limit.
+   * @param brief true for a quick task, which may share a shell with other tasks
    */
   use<T>(
     task: (shell: Shell, pool: ShellPool, progress: () => void) => Promise<T>,
@@ -103,8 +104,8 @@ export function createHostLink(
           losses += 1
           hasAnswered ||= error.greeted
           const isPastDeadline = performance.now() - lastProgressMs > options.reconnectSeconds * 1000
-          // A shell that fails to start is fatal, unless one started earlier: then the host is probably just
-          // overloaded.
+          // Give up if the remote shell repeatedly fails to start. If a shell worked earlier, the host is probably just
+          // overloaded, so keep trying until the deadline.
           const isRefused = !error.greeted && !connection.closed()
           if (isRefused && losses > 1 && (!hasAnswered || isPastDeadline)) throw options.refused(error.noise)
           if (!hasAnswered && losses > 1 && isPastDeadline)

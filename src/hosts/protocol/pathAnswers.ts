@@ -11,14 +11,14 @@ export interface PathQuery {
 export const MAX_PATHS_PER_CALL = 1_000
 const PLAIN_ABSOLUTE_PATH = /^\/[\w@%+=:,./ -]*$/
 
-/** Returns undefined if the command is not a path query, or if the path has characters that `stat` would escape. */
+/** Parses a command that inspects one path, so that many can share one `stat` call. Skips paths `stat` escapes. */
 export function toCombinablePathQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
   const query = parsePathProbe(argv)
   const hasNoInput = stdin === undefined && Object.keys(env).length === 0
   return hasNoInput && query !== undefined && PLAIN_ABSOLUTE_PATH.test(query.path) ? query : undefined
 }
 
-/** Splits the output of `stat` and `sha256sum` into one result per query, or undefined if the query must be rerun. */
+/** Splits the output of `stat` and `sha256sum` into a result per path. A path without a clear result gets undefined. */
 export function splitPathResults(
   queries: readonly PathQuery[],
   { stdout, stderr }: Pick<Exit, 'stdout' | 'stderr'>,

@@ -30,7 +30,7 @@ interface Waiter {
 /** Opening a shell costs the host about ten processes, so short tasks wait this long for an existing shell. */
 const BRIEF_TASK_WAIT_MS = 2000
 
-/** Stays below sshd's default limit of 10 sessions per connection, because sessions that are closing count too. */
+/** Maximum number of shells per connection. Below sshd's default limit of 10, which also counts closing sessions. */
 export const MAX_SHELLS = 8
 
 /** Opens shells on demand, up to `maxShells`, and keeps them open. Lowers the limit if the server refuses a channel. */
@@ -65,7 +65,8 @@ export function createShellPool(open: () => Promise<Shell>, maxShells = MAX_SHEL
         shell => {
           opening -= 1
           all.add(shell)
-          // Put the new shell at the front. The pool takes shells from the end, so fully started shells are used first.
+          // Put the new shell last in line (shells are taken from the array's end), because it may still be starting
+          // up.
           free.unshift(shell)
           dispatch()
         },

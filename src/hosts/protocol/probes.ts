@@ -57,8 +57,8 @@ export async function runProbes(
   return lines.map(line => results.get(line) ?? repeated.get(line) ?? UNANSWERED)
 }
 
-/** Runs a command that blocks until an event occurs on the host. Returns 'failed' if no shell can be spared for it. */
-export async function runLongPoll(
+/** Runs a command that blocks until an event occurs on the host. Returns 'failed' if SSH sessions are too scarce. */
+export async function runLongPollIfEnoughShells(
   link: HostLink,
   line: CommandLine,
   timeoutMs: number,
@@ -99,7 +99,7 @@ function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): rea
       const query = toCombinablePathQuery(line)
       return query === undefined ? [] : [{ ...query, line }]
     })
-    // Sort the paths that need a checksum to the front, as the remote shell function expects.
+    // List the paths that need a checksum first, because the host computes checksums only for the first N paths.
     .sort((query, other) => Number(other.asks === 'file') - Number(query.asks === 'file'))
   if (queries.length < 2) return []
   return Array.from({ length: Math.ceil(queries.length / MAX_PATHS_PER_CALL) }, (_, i) => {
@@ -115,7 +115,7 @@ function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): rea
   })
 }
 
-/** Runs queries in parallel on the idle shells, or on one shell if the host's lock must be read before them. */
+/** Runs queries in parallel on the idle shells. Uses one shell if the caller also reads the lock, to keep the order. */
 async function spreadOverShells(
   link: HostLink,
   groups: readonly CallGroup[],
@@ -148,7 +148,7 @@ async function sendProbes(
   if (calls.length === 0) return []
   const leaseCalls: readonly AgentCall[] =
     onLease === undefined ? [] : [{ call: 'lease', id: calls.length, act: { verb: 'look' } }]
-  // Extend the timeout for each combined curl call, so that a slow one leaves the other commands their full time.
+  // Add extra time for each curl call that serves several queries, so that it cannot use up other commands' time.
   const jointMs = calls.filter(({ call }) => call === 'joint').length * SHORTCUT_SECONDS * 1000
   return link.use(async shell => {
     const outputs = calls.map(() => ({ out: createOutputBuffer(), err: createOutputBuffer() }))

@@ -1,7 +1,7 @@
 import { sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import type { Shell } from './shell.ts'
 
-/** Uses two clocks, because the monotonic clock stops during suspend and the wall clock can be set back. */
+/** A time on two clocks, because the monotonic clock stops during suspend and the wall clock can be set back. */
 export interface Timestamp {
   readonly wallMs: number
   readonly awakeMs: number
@@ -15,7 +15,7 @@ export function currentTimestamp(): Timestamp {
  * True unless the host's uptime proves that it has not rebooted since the command was sent.
  * After a reboot, resending is unsafe, because the host may have forgotten that it already started the command.
  */
-export async function mayHaveRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
+export async function hostMayHaveRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
   const now = currentTimestamp()
   const elapsedMs = Math.max(now.wallMs - sent.wallMs, now.awakeMs - sent.awakeMs)
   const line = { argv: ['cat', '/proc/uptime'], env: {} }

@@ -4,12 +4,12 @@ import type { Session } from '../session.ts'
 import { type AgentCall, BLOCK_BYTES, DATA_BYTES, fenceCalls } from './calls.ts'
 import { createOutputBuffer } from './collect.ts'
 import type { HostLink } from './link.ts'
-import { runLongPoll, runProbes } from './probes.ts'
+import { runLongPollIfEnoughShells, runProbes } from './probes.ts'
 import { sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { runJob } from './runJob.ts'
 import { sendBatch } from './sendBatch.ts'
 
-/** A file transfer times out after a minute, plus the time that its size takes at 100 kB/s. */
+/** A file transfer times out after one minute, plus one second per 100 kB. */
 const transferTimeoutMs = (bytes: number): number => 60_000 + bytes / 100
 
 /** Creates a session that runs commands through a host's pool of remote shells. */
@@ -21,7 +21,7 @@ export function createRemoteSession(
   const probe: Session['probe'] = (lines, options) => runProbes(link, lines, options)
   return {
     probe,
-    hold: (line, timeoutMs) => runLongPoll(link, line, timeoutMs),
+    hold: (line, timeoutMs) => runLongPollIfEnoughShells(link, line, timeoutMs),
     exec: (line, options) => runJob({ link, host, probe }, line, options),
     write: (path, content, mode, fence) => writeRemoteFile(link, path, content, mode, fence, host),
     batch: batch => sendBatch(link, batch, host),

@@ -6,13 +6,13 @@ import { type AgentCall, fenceCalls, jobFolderName } from './calls.ts'
 import { createOutputBuffer, createLineSplitter } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { appendNote, ceilToSeconds, RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
-import { type Timestamp, mayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
+import { type Timestamp, hostMayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
 import type { OutputSink } from './shell.ts'
 
 /** The first polls of a job come quickly, so that short commands finish with little delay. */
 const FIRST_POLL_SECONDS = [0.005, 0.01, 0.02, 0.04, 0.08, 0.15, 0.3]
 const POLL_SECONDS = 0.25
-/** Longer than the 50 seconds that a hung systemd can delay a job before the job is started without systemd. */
+/** Timeout for starting a job. Allows for a hung systemd, which delays the start by up to 50 seconds. */
 const JOB_START_TIMEOUT_MS = 60_000
 
 const NOTES = {
@@ -60,7 +60,7 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
         return { ...finish(TIMED_OUT, `stopped after ${seconds} s, its time limit`), timedOut: true }
       case 'aborted':
         return {
-          ...finish(undefined, await readAbortReason(target, options.job)),
+          ...finish(undefined, await readJobAbortReason(target, options.job)),
           aborted: true,
           ...(job.pollCount === 1 && { atOnce: true }),
         }
@@ -100,7 +100,11 @@ async function pollJob(
   const isFirst = job.pollCount === 0
   let startError = ''
   const status = await link.use(async (shell, pool, progress) => {
-    if (!isStarted && job.firstSentAt !== undefined && (await mayHaveRebootedSince(shell, job.firstSentAt)))
+    if (
+      !isStarted &&
+      job.firstSentAt !== undefined &&
+      (await hostMayHaveRebootedSince(shell, job.firstSentAt))
+    )
       return ['restarted']
     job.firstSentAt ??= currentTimestamp()
     // When reattaching to a job, do not wait on the first poll, which only has to find out whether the job exists.
@@ -155,7 +159,7 @@ export function createJobOutput(onLine: ExecOptions['onLine']) {
   }
 }
 
-async function readAbortReason({ probe }: JobHost, job: string): Promise<string> {
+async function readJobAbortReason({ probe }: JobHost, job: string): Promise<string> {
   const script =
     'home=/var/lib/runbook; [ "$(id -u)" = 0 ] || home=$HOME/.runbook; cat "$home/jobs/$1/aborted"'
   const line: CommandLine = { argv: ['sh', '-c', script, 'runbook-aborted', jobFolderName(job)], env: {} }

@@ -4,7 +4,7 @@ import { type BatchCall, buildBatchCalls, type BatchEventWord } from './batchCal
 import { createOutputBuffer } from './collect.ts'
 import { Fenced } from '../agent/lease.ts'
 import type { HostLink } from './link.ts'
-import { type Timestamp, mayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
+import { type Timestamp, hostMayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
 import { NOT_STARTED_CODE, TIMED_OUT } from '../session.ts'
 import type { BatchReceiver } from './shell.ts'
 import { RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
@@ -21,11 +21,11 @@ export async function sendBatch(link: HostLink, batch: Batch, host: string): Pro
   let firstUnfinished = 0
   let lastStarted = -1
   let firstSentAt: Timestamp | undefined
-  /** Index of the last step that timed out. If the same step times out again, the batch ends: the disk may be hung. */
+  /** Index of the last step that timed out. A second timeout of that step ends the batch, as the disk may be hung. */
   let timedOutStep: number | undefined
   return link.use(async (shell, _, progress) => {
     const lost = firstSentAt !== undefined
-    if (firstSentAt !== undefined && (await mayHaveRebootedSince(shell, firstSentAt)))
+    if (firstSentAt !== undefined && (await hostMayHaveRebootedSince(shell, firstSentAt)))
       return { index: firstUnfinished, at: 'look', lost: true }
     firstSentAt ??= currentTimestamp()
     const calls = buildBatchCalls(steps.slice(firstUnfinished), soon)
@@ -96,7 +96,7 @@ function createBatchParser(steps: readonly BatchStep[], first: number, listener:
   const createOutput = () => createJobOutput((stream, text) => listener.line(step, stream, text))
   let output = createOutput()
   let notes = createOutputBuffer()
-  /** Receives the output bytes that follow the most recent event. */
+  /** Handler for the command output that the host sends after its latest progress event. */
   let onBytes: (bytes: Uint8Array) => void = () => undefined
   const nextStep = (): void => {
     step += 1
@@ -136,7 +136,7 @@ function createBatchParser(steps: readonly BatchStep[], first: number, listener:
           onBytes = bytes => output.add(word === 'out' ? 'out' : 'err', bytes)
           return
         case 'ended': {
-          const exit = toCommandResult(output, state, code, steps[step]?.effects[effect])
+          const exit = convertJobStateToExitResult(output, state, code, steps[step]?.effects[effect])
           output = createOutput()
           listener.ended(step, effect, exit)
           effect += 1
@@ -160,7 +160,7 @@ function createBatchParser(steps: readonly BatchStep[], first: number, listener:
   }
 }
 
-function toCommandResult(
+function convertJobStateToExitResult(
   { finish }: ReturnType<typeof createJobOutput>,
   state: string,
   exitCode: string,

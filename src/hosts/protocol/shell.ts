@@ -43,7 +43,7 @@ export interface BatchReceiver {
 export type OutputSink = (id: number, stream: 'out' | 'err', bytes: Uint8Array) => void
 
 export interface Shell {
-  /** Sends remote calls and awaits the replies to the `wanted` ids. A timeout closes the shell and returns 'late'. */
+  /** Sends calls and awaits the replies for the ids in `wanted`. A timeout closes the shell and returns 'late'. */
   ask(
     calls: readonly AgentCall[],
     wanted: readonly number[],
@@ -115,7 +115,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
         } else if (word === 'w') {
           const isOver = id === 'over'
           current = isOver ? undefined : 'told'
-          if (isOver) markCallEnded(message, stream, 'batch')
+          if (isOver) endCallAndSettle(message, stream, 'batch')
           else message?.teller?.tell([id, ...rest])
         } else if (word === 'b') {
           current = Number(id)
@@ -132,7 +132,7 @@ export function openShell(channel: ShellChannel, nonce: string, env: CommandLine
           current = undefined
           const other = stream === 'out' ? 'err' : 'out'
           if (message?.missing[other].has(Number(id)) === false) message.ends.set(Number(id), rest)
-          markCallEnded(message, stream, Number(id))
+          endCallAndSettle(message, stream, Number(id))
         }
       }
     })
@@ -210,7 +210,11 @@ function scriptsNeededBy({ call }: AgentCall): number {
   return ['batch', 'step', 'there', 'see', 'glance', 'act', 'effect', 'put', 'over'].includes(call) ? 1 : 2
 }
 
-function markCallEnded(message: PendingMessage | undefined, stream: Stream, callId: number | 'batch'): void {
+function endCallAndSettle(
+  message: PendingMessage | undefined,
+  stream: Stream,
+  callId: number | 'batch',
+): void {
   if (message === undefined) return
   const { missing: unfinishedCalls } = message
   unfinishedCalls[stream].delete(callId)
