@@ -8,14 +8,14 @@ import type * as startModule from './start.ts'
 /** File name of the bundled JavaScript chunk that contains start.ts. The build script defines this constant. */
 declare const START: string
 
-function runCommandLine(argv: readonly string[]): void {
-  const chunks = createChunkLoader(import.meta.dirname, getV8CodeCachePath(argv[0], process.env))
-  const { start } = chunks.load(START) as typeof startModule
+function loadAndRunCli(argv: readonly string[]): void {
+  const chunkLoader = createChunkLoader(import.meta.dirname, getV8CodeCachePath(argv[0], process.env))
+  const { start } = chunkLoader.load(START) as typeof startModule
   // If the event loop drains before the command has returned an exit code, report a failure.
   process.once('beforeExit', () => (process.exitCode ??= 1))
   void start(argv).then(code => {
     process.exitCode = code
-    if (code === 0) chunks.saveCache()
+    if (code === 0) chunkLoader.saveCache()
   })
 }
 
@@ -26,4 +26,4 @@ function runSshPasswordHelper(): void {
 }
 
 if (isSea() && process.argv[2] === ASKPASS_FLAG) runSshPasswordHelper()
-else runCommandLine(process.argv.slice(2))
+else loadAndRunCli(process.argv.slice(2))

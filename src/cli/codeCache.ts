@@ -17,10 +17,10 @@ import { pathToFileURL } from 'node:url'
 import { Script } from 'node:vm'
 import { userFolder } from '../hosts/login/home.ts'
 
-/** Loads the chunks of the bundle on demand, using a cache of V8's compiled code. */
+/** Loads runbook's bundled JavaScript files (chunks) on demand, using a cache of V8's compiled code. */
 export interface ChunkLoader {
   readonly load: (name: string) => unknown
-  /** Saves V8's compiled code of the loaded chunks for the next start. Holds no secrets, and ignores write errors. */
+  /** Caches V8's compiled code, which contains no secrets, to speed up the next start. Ignores write errors. */
   readonly saveCache: () => void
 }
 

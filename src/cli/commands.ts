@@ -37,7 +37,7 @@ export async function runCommand(
             ...positional,
             demandOption: entry.usage.includes(`<${name}>`),
           })
-        // yargs treats a variadic argument as a repeated flag, and would otherwise keep only the last value.
+        // For a command that takes a list of arguments, make yargs keep all values instead of only the last.
         if (entry.usage.endsWith('..]')) builder.parserConfiguration({ 'duplicate-arguments-array': true })
         return builder
           .options(

@@ -30,7 +30,6 @@ const GLOBAL_FLAGS = [
 ]
 const NO_COMPLETION: Completion = { words: [] }
 
-/** Returns the completion candidates for a command line that ends at the cursor. */
 export function completeCommandLine(line: string, listIdsIn: ListIds): Completion {
   const typed = splitShellWords(line)
   const [, commandName = '', ...rest] = typed

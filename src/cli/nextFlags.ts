@@ -1,7 +1,7 @@
 import { quote } from '../plan/quote.ts'
 
 export interface PlanScopeFlags {
-  /** Also removes cluster members that are no longer in the playbook. */
+  /** If true, the plan also removes cluster members that are no longer in the playbook. */
   readonly prune?: boolean
   /** Comma-separated hosts and sites to skip. */
   readonly without?: string

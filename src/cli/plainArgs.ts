@@ -30,7 +30,7 @@ export function parseSimpleArgs(
   if (given === undefined) return undefined
   const args: { [name: string]: unknown } = {}
   for (const [name, flag] of verbFlags) {
-    const value = convertFlagValue(given.values[name], flag)
+    const value = convertSimpleFlagValue(given.values[name], flag)
     if (value === NEEDS_FULL_PARSER) return undefined
     if (value !== undefined)
       args[name.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())] = value
@@ -72,7 +72,7 @@ function tryParseArgs(args: readonly string[], verbFlags: readonly (readonly [st
 
 const NEEDS_FULL_PARSER = Symbol('needs yargs')
 
-function convertFlagValue(rawValue: string | boolean | undefined, flag: Flag): unknown {
+function convertSimpleFlagValue(rawValue: string | boolean | undefined, flag: Flag): unknown {
   if (rawValue === undefined) return flag.default
   if (flag.choices !== undefined && !flag.choices.includes(String(rawValue))) return NEEDS_FULL_PARSER
   if (flag.type !== 'number') return rawValue

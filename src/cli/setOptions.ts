@@ -1,10 +1,10 @@
 import { COMMANDS_WITH_SET } from '../workflow/terminal/setValues.ts'
 import { Quit } from '../workflow/terminal/exit.ts'
 
-/** Commands for which `--set NAME` without `=` names a backup set. */
+/** Commands in which `--set NAME` selects a backup by name, unlike `--set NAME=VALUE`, which sets an input. */
 const BACKUP_SET_COMMANDS = ['backup', 'restore']
 
-function findCommandWithSetFlag(argv: readonly string[]): string | undefined {
+function findCommandAcceptingSetFlag(argv: readonly string[]): string | undefined {
   const commandIndex = argv.findIndex(arg => arg === 'drill' || COMMANDS_WITH_SET.includes(arg))
   const [command = '', subcommand = ''] = commandIndex < 0 ? [] : argv.slice(commandIndex)
   const fullName = command === 'drill' ? `drill ${subcommand}` : command
@@ -19,7 +19,7 @@ export function extractSetOptions(argv: readonly string[]): {
   readonly words: readonly string[]
   readonly set: readonly string[]
 } {
-  const verb = findCommandWithSetFlag(argv)
+  const verb = findCommandAcceptingSetFlag(argv)
   if (verb === undefined) return { words: argv, set: [] }
   const [words, set]: [string[], string[]] = [[], []]
   for (let i = 0; i < argv.length; i++) {

@@ -7,7 +7,7 @@ import { parseSimpleArgs } from './plainArgs.ts'
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function start(argv: readonly string[]): Promise<number> {
-  tolerateOutputErrors()
+  handleStdoutAndStderrErrors()
   handleSignalsAsPid1()
   // Handle uncaught errors here, because Node would print them without masking secrets.
   process.on('uncaughtException', error => {
@@ -72,13 +72,13 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
 function isLocalFileError(error: unknown): boolean {
   const { code = '', path, syscall = '' } = (error ?? {}) as NodeJS.ErrnoException
   if (/^(ENOSPC|EDQUOT|EROFS|EMFILE|ENFILE)$/.test(code) || syscall === 'uv_cwd') return true
-  // Socket and signal errors use codes like EACCES too, so a file error must also have a path or a file system call.
+  // Check that the error concerns a file, because socket and signal errors also use codes such as EACCES.
   const isFile = path !== undefined || /^(f?sync|fdatasync|ftruncate|fchmod|futime)$/.test(syscall)
   return isFile && /^(EACCES|EPERM|EIO|ENOTDIR|EISDIR|ELOOP|ENAMETOOLONG)$/.test(code)
 }
 
 /** Keeps the command running if stdout or stderr fails, for example on a closed pipe or a full disk. */
-function tolerateOutputErrors(): void {
+function handleStdoutAndStderrErrors(): void {
   process.stderr.on('error', () => undefined)
   let isReported = false
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {

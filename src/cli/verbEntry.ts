@@ -24,6 +24,5 @@ export interface VerbEntry {
   readonly requiredArguments?: string
   /** Imports the handler lazily, to keep startup fast. */
   readonly load: () => Promise<Verb>
-  /** Subcommands. */
   readonly subcommands?: readonly VerbEntry[]
 }

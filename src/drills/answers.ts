@@ -59,7 +59,7 @@ const placeholderValues: { readonly [type: string]: Json } = {
 }
 
 /** Builds placeholder answers for a planned or simulated drill: always yes, after the phase's planned duration. */
-export function buildPlaceholderAnswers(drill: Drill): Answers {
+export function buildSimulatedOperatorAnswers(drill: Drill): Answers {
   return new Map(
     drill.phases
       .filter(phase => needsHumanAnswer(phase, 'rehearse'))
@@ -87,7 +87,7 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
   const missing = requiredIds.filter(id => !answers.has(id))
   for (const phase of drill.phases) {
     const prepared = answers.get(phase.id)
-    const problem = prepared === undefined ? undefined : findAnswerTypeMismatch(phase, prepared.answer)
+    const problem = prepared === undefined ? undefined : describeAnswerTypeMismatch(phase, prepared.answer)
     if (problem !== undefined) throw new Quit('invalid', `the answer to '${phase.id}' ${problem}`)
     const exclusionMessage = prepared === undefined ? undefined : checkExcludedPerson(drill, prepared.by)
     if (exclusionMessage !== undefined) throw new Quit('refused', exclusionMessage)
@@ -155,7 +155,7 @@ function checkExcludedPerson({ excluded: excludedPeople }: Drill, by: string): s
   return excludedPeople.includes(by) ? `${by} may not help in this drill (roles.excluded)` : undefined
 }
 
-function findAnswerTypeMismatch(phase: Phase, answer: Json): string | undefined {
+function describeAnswerTypeMismatch(phase: Phase, answer: Json): string | undefined {
   if (phase.kind !== 'manual') return undefined
   const fields = isObject(answer) ? answer : {}
   for (const [name, type] of Object.entries(phase.expect)) {

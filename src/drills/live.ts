@@ -11,7 +11,7 @@ import { requireLockForChanges } from '../run/lease.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { indexFactDefinitions } from '../workflow/reach/connect.ts'
 import { type DrillSegment, runDrillSegment } from './runSegment.ts'
-import { usesBackups } from './load.ts'
+import { doesDrillUseBackups } from './load.ts'
 
 /** Interval for renewing the host locks. Well below the time after which a lock counts as abandoned. */
 const HEARTBEAT_MS = 20_000
@@ -29,13 +29,13 @@ export async function runDrillWithLocks(
   io: Io,
 ): Promise<DrillOutcome> {
   const { playbook, drill } = job.validDrill
-  const backupSpec = usesBackups(drill) ? playbook.topology.backup : undefined
+  const backupSpec = doesDrillUseBackups(drill) ? playbook.topology.backup : undefined
   const {
     world: base,
     sessions,
     seen,
   } = await readHosts(playbook, products, 'change', io, undefined, backupSpec)
-  // Add the host queries (facts) of all recovery procedures, because a normal `apply` does not load them.
+  // A drill may run any recovery procedure, so add the queries with which those procedures inspect hosts.
   const world = {
     ...base,
     facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]),

@@ -23,7 +23,7 @@ export interface ValidDrill {
 /** Names of the recovery procedures that the `recover` and `failback` phases of a drill may run. */
 export const recipeNames: readonly string[] = ['apply', 'undo', ...recipes.map(({ name }) => name)]
 
-export function usesBackups({ phases }: Drill): boolean {
+export function doesDrillUseBackups({ phases }: Drill): boolean {
   return phases.some(
     phase =>
       phase.kind === 'backup' || ('recipe' in phase && findRecipeByName(phase.recipe)?.restores === true),
@@ -54,7 +54,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   rememberSetValues(path, file, validPlaybook.set)
   const { drill, findings } = resolveDrill(parsed.file, validPlaybook.topology, recipeNames)
   printAndCheck([...parsed.diagnostics, ...parsed.locateFindings(findings)])
-  if (usesBackups(drill)) requireBackupSpec(validPlaybook)
+  if (doesDrillUseBackups(drill)) requireBackupSpec(validPlaybook)
   if (mode !== undefined && !drillModes.some(validMode => validMode === mode))
     throw new Quit('usage', `'${mode}' is not a drill mode`, `one of ${drillModes.join(', ')}`)
   return {

@@ -20,8 +20,8 @@ export function countDaysSinceLastCompletedDrill(
   return lastCompleted === undefined ? undefined : (nowMs - Date.parse(lastCompleted.endedAt)) / 86_400_000
 }
 
-/** Builds the reports of the drills that ran on these hosts. Matches by address, as clusters may share drill names. */
-export function buildReportsOfDrillsOnHosts(
+/** Builds the reports of the drills that ran on these hosts. Compares host addresses, as drill names are not unique. */
+export function buildDrillReportsForCluster(
   hosts: Plan['hosts'],
   drills: readonly SavedDrill[],
 ): readonly DrillReport[] {
@@ -53,7 +53,7 @@ export function findOverdueDrills(
       return [{ name: file.name, path, everyDays: Number.parseInt(file.cadence, 10) }]
     })
   if (scheduled.length === 0) return []
-  const reports = buildReportsOfDrillsOnHosts(hosts, readAllDrills(resolve(io.cwd, drillsDir), io.err))
+  const reports = buildDrillReportsForCluster(hosts, readAllDrills(resolve(io.cwd, drillsDir), io.err))
   return scheduled
     .flatMap(({ name, path, everyDays }) => {
       const days = countDaysSinceLastCompletedDrill(name, reports, ['isolated', 'live'], io.clock.now())

@@ -80,7 +80,7 @@ export async function buildPhasePlan(
   }
   const recipeProducts = findRecipeByName(recipe)?.products(lost) ?? products
   if (findRecipeByName(recipe)?.restores !== true) return planRecovery(recipeProducts)
-  // Plan once without the backup, to confirm that the data is really lost before the slow backup check.
+  // Verifying a backup is slow, so first plan the recovery without one, to confirm that the data is really lost.
   await planRecovery(recipeProducts, 'RB0866')
   const spec = requireBackupSpec(playbook)
   const store = world.openStore?.(spec.store, sessions)

@@ -13,7 +13,7 @@ import {
   createSeededRandom,
   createSimulatedHosts,
 } from '../workflow/review/rehearsal.ts'
-import { buildPlaceholderAnswers } from './answers.ts'
+import { buildSimulatedOperatorAnswers } from './answers.ts'
 import { createSimulatedWorld, runDrillSegment } from './runSegment.ts'
 import type { ValidDrill } from './load.ts'
 import { getObservedFaults, listActiveFaults, readHostFaults } from './engine/watch.ts'
@@ -93,7 +93,7 @@ async function simulateDrill(
   const world = createSimulatedWorld(loaded.playbook, structuredClone(before))
   const { hosts, connect } = world
   const drill = { ...loaded.drill, mode: 'rehearse' as const }
-  const answers = buildPlaceholderAnswers(drill)
+  const answers = buildSimulatedOperatorAnswers(drill)
   const events: Event[] = []
   const plans = new Map<string, Plan>()
   let outcome: DrillOutcome = 'stopped'

@@ -39,9 +39,9 @@ export function buildSavedDrillReport({ at: location, record, journal }: SavedDr
   const earlierIds = listDrillIds(dirname(location.folder)).filter(
     id => id < location.id && parseDrillName(id) === parseDrillName(location.id),
   )
-  const { note } = journal
+  const { note: warning } = journal
   return buildDrillReport(
-    { ...record, journal: journalSha256, ...(note !== undefined && { note }) },
+    { ...record, journal: journalSha256, ...(warning !== undefined && { note: warning }) },
     journal.events,
     earlierIds.at(-1),
   )
@@ -57,7 +57,7 @@ export function renderSavedDrill(saved: SavedDrill, format: ReportFormat): strin
   return render(buildSavedDrillReport(saved), saved.journal.events)
 }
 
-export function writeReports(
+export function writeDrillReports(
   { folder, id }: DrillFolder,
   io: Pick<Io, 'outPaint'>,
 ): { readonly files: readonly string[]; readonly summary: string } {

@@ -94,7 +94,6 @@ export async function runDrillSegment(
   })
 }
 
-/** Lists the quorums to monitor during a drill, with their members as declared in the playbook. */
 function listQuorumsToMonitor({ topology, digest }: ValidPlaybook): readonly Quorum[] {
   const { quorums } = compilePlan(topology, digest, products, new Map())
   const declaredProducts = products.filter(product => product.wanted(topology))

@@ -12,7 +12,7 @@ const NAMESPACE = 'runbook-drill'
 const MANIFEST = 'manifest.sha256'
 
 /** Signs a manifest of the drill's files. The manifest uses the sha256sum format, so it can be checked without runbook. */
-export function signReport(drill: DrillFolder, key: string, io: Io): number {
+export function signDrillFiles(drill: DrillFolder, key: string, io: Io): number {
   const text = buildChecksumManifest(drill)
   const signature = signText(text, key, NAMESPACE, io)
   const [manifest, signaturePath] = [join(drill.folder, MANIFEST), join(drill.folder, `${MANIFEST}.sig`)]

@@ -25,13 +25,13 @@ const sharedSessionsError = (): Quit =>
  * Detects a connection pooler, which would break advisory locks.
  * @throws Quit unless each connection keeps its own PostgreSQL session
  */
-export async function requireOwnSessions(url: string): Promise<void> {
+export async function requireNoConnectionPooler(url: string): Promise<void> {
   const connections = [createDatabaseConnection(url), createDatabaseConnection(url)]
   const backends = new Set<unknown>()
   const pairings = new Set<string>()
   try {
     for (const connection of connections) await connection.connect()
-    // Alternate between the connections. Behind a pooler, they would share or swap PostgreSQL backend processes.
+    // Query both connections in turn to detect a connection pooler, which would share or swap their server processes.
     for (const index of [0, 1, 0, 0, 1, 1, 0, 1]) {
       const backendPid = await readBackendPid(connections[index] as Database)
       backends.add(backendPid)
@@ -49,7 +49,7 @@ async function readBackendPid(connection: Database): Promise<unknown> {
   return (await connection.query('SELECT pg_backend_pid() AS pid')).rows[0]?.['pid']
 }
 
-/** Takes the advisory lock that shows that this worker is alive. TCP keepalives detect a vanished machine within a minute. */
+/** Takes the PostgreSQL lock that marks this worker as alive. If its machine dies, the lock is freed within a minute. */
 export async function holdWorkerLock(url: string, workerId: string): Promise<WorkerLock> {
   const connection = createDatabaseConnection(url)
   try {
@@ -57,7 +57,7 @@ export async function holdWorkerLock(url: string, workerId: string): Promise<Wor
     await connection.query(
       'SET tcp_keepalives_idle = 20; SET tcp_keepalives_interval = 10; SET tcp_keepalives_count = 4',
     )
-    // Retry, because another worker's liveness check or this worker's own lost connection may briefly hold the lock.
+    // Retry until the lock is free. This worker's previous connection, or another worker testing it, may hold it briefly.
     while (!(await tryWorkerLock(connection, workerId))) await sleep(POLL_INTERVAL_MS / 10)
     return { connection, backendPid: await readBackendPid(connection) }
   } catch (error) {
@@ -97,7 +97,7 @@ export async function watchWorkers(
       await checkOtherWorkers(lock.connection, workerId, missedPolls, DBOS, log)
     } catch (error) {
       if (error instanceof Quit || isPermanentFailure(error)) throw error
-      // The database is unreachable. DBOS already logs the error, so just reconnect.
+      // The database is unreachable, which the workflow engine already logs. Close the connection so that it is reopened.
       await lock?.connection.end().catch(() => undefined)
       lock = undefined
       missedPolls.clear()

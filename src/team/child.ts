@@ -53,7 +53,7 @@ export async function spawnProgram(
 ): Promise<ChildResult> {
   const { env, input = '', timeoutMs } = options
   if (isStopping) await new Promise(() => undefined)
-  // Use a separate process group, so that Ctrl-C reaches the child only once, forwarded by the worker.
+  // Give the child its own process group. Otherwise Ctrl-C would reach it twice: from the terminal and from the worker.
   const child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: true })
   runningChildren.add(child)
   const timer = timeoutMs === undefined ? undefined : setTimeout(() => killProcessGroup(child), timeoutMs)
@@ -77,7 +77,7 @@ export async function spawnProgram(
   return { ...end, ...output }
 }
 
-/** Kills the whole process group, because a grandchild would keep the output open. */
+/** Kills a child process and its descendants, because a surviving descendant would keep the output pipes open. */
 function killProcessGroup({ pid }: ChildProcess): void {
   try {
     if (pid !== undefined) process.kill(-pid, 'SIGKILL')
@@ -86,7 +86,7 @@ function killProcessGroup({ pid }: ChildProcess): void {
   }
 }
 
-/** Sends SIGTERM to all children and waits for them to release their hosts and exit. */
+/** Sends SIGTERM to all children and waits for them to release their host locks and exit. */
 export async function stopAllChildren(): Promise<void> {
   isStopping = true
   const exitPromises = [...runningChildren].map(child => new Promise(resolve => child.once('close', resolve)))

@@ -6,7 +6,7 @@ export type NextDueTime = (afterMs: number) => number
 /** Parses a crontab time in UTC, with an optional field for seconds in front. @throws Error if it is invalid */
 export function parseCron(expression: string): NextDueTime {
   const CronMatcher = loadCronMatcher()
-  const matchers = splitCronByDayFields(expression).map(part => new CronMatcher(part, 'UTC'))
+  const matchers = splitCronIntoMonthDayAndWeekday(expression).map(part => new CronMatcher(part, 'UTC'))
   return afterMs => Math.min(...matchers.map(matcher => matcher.nextWakeupTime(afterMs).getTime()))
 }
 
@@ -14,7 +14,7 @@ export function parseCron(expression: string): NextDueTime {
  * In cron, a day matches if either its day of month or its weekday does. The cron library requires both, so an
  * expression that restricts both fields is split in two.
  */
-function splitCronByDayFields(expression: string): readonly string[] {
+function splitCronIntoMonthDayAndWeekday(expression: string): readonly string[] {
   const fields = expression.trim().split(/\s+/)
   const [dayOfMonth = '*', month = '*', weekday = '*'] = fields.slice(-3)
   if (fields.length < 5 || /^[*?]/.test(dayOfMonth) || /^[*?]/.test(weekday)) return [expression]
@@ -22,7 +22,7 @@ function splitCronByDayFields(expression: string): readonly string[] {
   return [`${time} ${dayOfMonth} ${month} *`, `${time} * ${month} ${weekday}`]
 }
 
-/** Finds a schedule's most recent due time. Searches backwards, because a long downtime may span millions of them. */
+/** Finds a schedule's most recent due time. Searches backwards from now, as millions may have been missed. */
 export function findLastDueTime(
   nextDueTime: NextDueTime,
   sinceMs: number,

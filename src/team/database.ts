@@ -66,7 +66,7 @@ async function configuredDatabaseUrl(databaseFlag: string | undefined, io: Io): 
   return url
 }
 
-/** PostgreSQL's clients also take `password` and `sslpassword` as query parameters. */
+/** True if a PostgreSQL URL contains a password, either after the user name or as a query parameter. */
 function hasPassword({ password, searchParams }: URL): boolean {
   return password !== '' || searchParams.has('password') || searchParams.has('sslpassword')
 }

@@ -85,7 +85,7 @@ function createPostgresClient(kind: 'Client' | 'Pool', url: string): DatabaseCon
   }
   const limits = { connectionTimeoutMillis: TIMEOUT_MS, query_timeout: TIMEOUT_MS, max: 1 }
   const client = new pg[kind]({ connectionString: url, keepAlive: true, ...limits })
-  // Without an error listener, a lost connection would crash the process. The next query reports the error.
+  // Ignore connection errors here, so that they do not crash the process. The next database query reports them.
   client.on('error', () => undefined)
   return client
 }

@@ -7,7 +7,11 @@ const REFRESH_INTERVAL_MS = 15_000
 const MAX_CHANGES_COUNTED = 100
 
 /** Periodically rewrites the Prometheus metrics file. Leaves the file unchanged while the database is unreachable. */
-export async function writeMetrics(url: string, path: string, io: Pick<Io, 'err'>): Promise<never> {
+export async function refreshMetricsFileForever(
+  url: string,
+  path: string,
+  io: Pick<Io, 'err'>,
+): Promise<never> {
   for (let lastError = ''; ;) {
     try {
       const text = await TeamClient.use(url, async client =>

@@ -23,7 +23,7 @@ export interface LocalPostgres {
   readonly stop: string
 }
 
-/** The account that runs the server, because PostgreSQL refuses to run as root. */
+/** The system account that runs PostgreSQL when runbook runs as root, because PostgreSQL refuses to run as root. */
 interface PostgresUser {
   readonly uid: number
   readonly gid: number
@@ -72,7 +72,7 @@ export async function startLocalPostgres(folder: string): Promise<LocalPostgres>
   return { url, stop: `${as}${join(bin, 'pg_ctl')} -D ${data} stop` }
 }
 
-/** Initializes the data in a temporary folder and then renames it, because another worker may be doing the same. */
+/** Creates PostgreSQL's data folder under a temporary name and then renames it, in case another worker does the same. */
 async function initDataFolder(folder: string, data: string, user: PostgresUser | undefined): Promise<void> {
   const bin = findPostgresBinFolder()
   const staging = mkdtempSync(join(folder, 'new-'))

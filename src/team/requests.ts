@@ -60,7 +60,7 @@ export class TeamClient {
   static async open(url: string): Promise<TeamClient> {
     const { DBOSClient } = loadDbos()
     const database = createDatabasePool(url)
-    await requireTables(database)
+    await requireWorkflowTables(database)
     const ignoreLog = (): void => undefined
     const silent = { info: ignoreLog, debug: ignoreLog, warn: ignoreLog, error: ignoreLog }
     const client = await DBOSClient.create({
@@ -155,7 +155,7 @@ export class TeamClient {
     const plan = lastStepOutput(steps, workflowNames.plan) as PlanResult | undefined
     const missing = lastStepOutput(steps, workflowNames.approvals) as StageResult | null | undefined
     const result = getResultIfFinished(workflow)
-    // Ignore approvals that arrived after a worker last checked them, because they are not verified yet.
+    // Ignore approvals that arrived after the worker's last signature check, because they are not verified yet.
     const lastCheckIndex = steps.findLastIndex(({ name }) => name === workflowNames.approvals)
     const counted = steps.slice(0, lastCheckIndex)
     const approvals = counted.flatMap(({ output }, i) => {
@@ -190,7 +190,6 @@ export class TeamClient {
   }
 }
 
-/** Derives the stage of an unfinished change from its last completed step. */
 function deriveChangeStage({ status }: StoredWorkflow, steps: readonly StoredStep[]): ChangeStage {
   const lastStep = steps.findLast(({ name }) => !name.startsWith('DBOS.'))
   if (lastStep === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
@@ -203,8 +202,8 @@ function deriveChangeStage({ status }: StoredWorkflow, steps: readonly StoredSte
 type StoredWorkflow = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
 type StoredStep = NonNullable<Awaited<ReturnType<DBOSClient['listWorkflowSteps']>>>[number]
 
-/** Fails fast if the database or its tables are missing. DBOS itself would wait forever. */
-async function requireTables(database: Database): Promise<void> {
+/** Throws if the team database or its tables are missing, because the workflow engine (DBOS) would wait forever. */
+async function requireWorkflowTables(database: Database): Promise<void> {
   try {
     await database.query('SELECT FROM dbos.workflow_status LIMIT 0')
   } catch (error) {

@@ -13,7 +13,7 @@ import { runOrResume, toPathArgument, ensureWorkflowFolder } from './stages.ts'
 
 export interface ScheduleResult {
   readonly code: number
-  /** Problems that the scheduled task found. Compared with the previous run's texts to detect new problems. */
+  /** Problems that the scheduled task found. The team is notified when this list changes between runs. */
   readonly wrong: readonly string[]
   readonly said: string
   /** The cluster's state as seen by a scheduled drift check. Absent if planning failed. */
@@ -61,7 +61,7 @@ async function runTask(
       if (!existsSync(path)) return toScheduleResult(child)
       const plan = readFileSync(path, 'utf8')
       return {
-        ...toScheduleResult(child, child.code === exits.changes ? listDriftedSteps(plan) : []),
+        ...toScheduleResult(child, child.code === exits.changes ? describePendingSteps(plan) : []),
         cluster: {
           ...describeCluster(plan),
           ...(child.code !== exits.ok && { plan: renderShortPlan(plan) }),
@@ -72,7 +72,7 @@ async function runTask(
       const dirFlag = `--drills-dir=${folder}`
       const child = await spawnRunbook(['drill', 'run', target, '--mode=readiness', '--yes', dirFlag], io.cwd)
       const { out } = await spawnRunbook(['drill', 'report', '--format=json', dirFlag], io.cwd)
-      return toScheduleResult(child, listFailedGuards(out))
+      return toScheduleResult(child, listUnmetDrillPreconditions(out))
     }
     case 'drills': {
       const child = await spawnRunbook(['drill', 'check', target], io.cwd)
@@ -104,7 +104,7 @@ function describeCluster(planJson: string): NonNullable<ScheduleResult['cluster'
   return { name: plan.name, groups: computeQuorumMargins(plan.quorums, new Map(Object.entries(facts))) }
 }
 
-function listDriftedSteps(planJson: string): readonly string[] {
+function describePendingSteps(planJson: string): readonly string[] {
   const { plan, facts } = readSavedPlan(planJson)
   const titles = new Map(plan.steps.map(step => [step.id, step.title]))
   return forecastPlan(plan, new Map(Object.entries(facts))).flatMap(({ step, will: forecast }) =>
@@ -114,7 +114,7 @@ function listDriftedSteps(planJson: string): readonly string[] {
   )
 }
 
-function listFailedGuards(drillReportJson: string): readonly string[] {
+function listUnmetDrillPreconditions(drillReportJson: string): readonly string[] {
   try {
     const { guards } = JSON.parse(drillReportJson) as DrillReport
     return guards.flatMap(({ guard, ok }) =>
@@ -130,5 +130,6 @@ export function haveProblemsChanged(
   current: ScheduleResult,
   previous: Pick<ScheduleResult, 'wrong'> | undefined,
 ): boolean {
-  return JSON.stringify(current.wrong) !== JSON.stringify(previous?.wrong ?? [])
+  const [problems, previousProblems] = [current.wrong, previous?.wrong ?? []]
+  return JSON.stringify(problems) !== JSON.stringify(previousProblems)
 }

@@ -13,7 +13,7 @@ import { type ChildResult, formatOutputTail, spawnRunbook } from './child.ts'
 export const TEAM_DIR = '.runbook/team'
 
 const LOCK_WAIT_MS = 3_600_000
-/** How long to wait for host locks held by a run of the same change, which a dead worker may have left running. */
+/** How long to wait for hosts that are still locked by a dead worker's attempt to apply the same change request. */
 const OWN_RUN_WAIT_MS = 86_400_000
 /** How often to restart a runbook process that keeps getting killed, for example for lack of memory. */
 const MAX_KILLS = 20
@@ -47,7 +47,7 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
       const path = join(folderOf(id), 'planned.json')
       rmSync(path, { force: true })
       const result = await spawnRunbook(
-        ['plan', file, ...planFlags(request), '--detailed-exitcode', `--out=${path}`],
+        ['plan', file, ...buildPlanFlags(request), '--detailed-exitcode', `--out=${path}`],
         io.cwd,
       )
       const { code } = result
@@ -75,7 +75,7 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
   }
 }
 
-/** Removes the plan preview from the output of `runbook apply`, since it says "nothing was changed" and would mislead. */
+/** Removes the plan preview from the output of `runbook apply`. Its "nothing was changed" is untrue after the run. */
 function dropPlanHeader(out: string, digest: string): string {
   return out.replace(new RegExp(`^(?:.*\\n)*?plan ${digest.slice(0, 12)}, .*\\n`), '')
 }
@@ -113,7 +113,7 @@ function checkApprovals(
   }
 }
 
-/** Converts a user error into a stage result. Any other error is a bug and is rethrown. */
+/** Converts a user error into the failed result of a change request's stage. Any other error is a bug and is rethrown. */
 function quitToResult(error: unknown): StageResult {
   if (!(error instanceof Quit)) throw error
   return { code: exits[error.exit], said: `${error.message}\n` }
@@ -135,7 +135,7 @@ export function requirePathInside(file: string, cwd: string): string {
   return relativePath
 }
 
-function planFlags({ prune, without, only }: ChangeRequest): readonly string[] {
+function buildPlanFlags({ prune, without, only }: ChangeRequest): readonly string[] {
   return [
     ...(prune === true ? ['--prune'] : []),
     ...(without === undefined ? [] : [`--without=${without}`]),
@@ -145,10 +145,10 @@ function planFlags({ prune, without, only }: ChangeRequest): readonly string[] {
 
 /** A runbook command that changes hosts and must be started at most once. */
 interface ResumableCommand {
-  /** Folder for the journals of this command only, so that any run found there is an earlier attempt of the command. */
+  /** Folder for run journals. No other command uses it, so any run found there is an earlier attempt of this command. */
   readonly runsDir: string
   readonly file: string
-  /** Hash of the saved plan. Host locks store this hash, which reveals a run of the plan started on another machine. */
+  /** Hash of the saved plan. Compared with the hash in host locks, to detect that another machine started the plan. */
   readonly digest?: string
   readonly startArgs: readonly string[]
 }
@@ -161,18 +161,22 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
   const dir = `--runs-dir=${command.runsDir}`
   const startMs = performance.now()
   for (let kills = 0; ;) {
-    const run = pruneAndFindNewestRun(command.runsDir)
+    const run = findNewestRunDeletingIncomplete(command.runsDir)
     const { host, failure } = run === undefined ? await findHostLockedByPlan(command, io.cwd) : {}
     if (failure !== undefined) return failure
     const isBegun = run !== undefined || host !== undefined
-    const args = startOrResumeArgs(command, run, host)
+    const args = buildStartResumeOrAbandonArgs(command, run, host)
     const result = await spawnRunbook([...args, dir], io.cwd)
     const isAbandoned = args[0] === 'abandon' && result.code === exits.ok
     const isWaiting =
       result.code === exits.locked && performance.now() - startMs < (isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS)
     if (result.isKilled) kills += 1
     // If a process left over from a dead worker has just started the same run, loop again to resume that run.
-    if (result.code === exits.stale && !isBegun && pruneAndFindNewestRun(command.runsDir)?.isBegun === true)
+    if (
+      result.code === exits.stale &&
+      !isBegun &&
+      findNewestRunDeletingIncomplete(command.runsDir)?.isBegun === true
+    )
       continue
     if (isAbandoned || (result.isKilled && kills < MAX_KILLS)) continue
     // If the plan became outdated in mid-run, report a failure, because half-done work must not be replanned automatically.
@@ -181,7 +185,7 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
   }
 }
 
-function startOrResumeArgs(
+function buildStartResumeOrAbandonArgs(
   command: ResumableCommand,
   run: RunFolder | undefined,
   lockedHost: string | undefined,
@@ -197,12 +201,12 @@ interface RunFolder {
 }
 
 /** Returns the newest run in the folder, and deletes any newer run folders that were never completely created. */
-function pruneAndFindNewestRun(runsDir: string): RunFolder | undefined {
+function findNewestRunDeletingIncomplete(runsDir: string): RunFolder | undefined {
   if (!existsSync(runsDir)) return undefined
   for (const id of readdirSync(runsDir).sort().reverse()) {
     if (existsSync(join(runsDir, id, 'journal.jsonl'))) return { id, isBegun: true }
     if (existsSync(join(runsDir, id, 'run.json'))) return { id, isBegun: false }
-    // The run was killed while its folder was being created, before contacting any host.
+    // Delete the incomplete run folder. This is safe, because its run was killed before it contacted any host.
     rmSync(join(runsDir, id), { recursive: true, force: true })
   }
   return undefined

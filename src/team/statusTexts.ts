@@ -1,7 +1,7 @@
 import { exits } from '../workflow/terminal/exit.ts'
 import type { TeamChange } from './requests.ts'
 
-export function describeStage({ stage, missing: missingApprovals, code, digest }: TeamChange): string {
+export function describeChangeStage({ stage, missing: missingApprovals, code, digest }: TeamChange): string {
   const plan = digest === undefined ? '' : ` plan ${digest.slice(0, 12)}`
   switch (stage) {
     case 'waiting':

@@ -21,8 +21,8 @@ export async function readTimetable(database: Database): Promise<Timetable | und
   return row === undefined ? undefined : (JSON.parse(String(row['content'])) as Timetable)
 }
 
-/** Creates the shared timetable, importing the schedules that older versions of runbook stored in DBOS. */
-export async function createTimetable(database: Database, { DBOS }: Dbos): Promise<void> {
+/** Creates the team's list of schedules, importing any that older runbook versions stored in the workflow engine. */
+export async function initTimetableFromLegacySchedules(database: Database, { DBOS }: Dbos): Promise<void> {
   const legacySchedules = await DBOS.listSchedules()
   const schedules = legacySchedules.map(({ context, lastFiredAt }) => ({
     ...(context as Schedule),
@@ -47,7 +47,7 @@ export async function mergeSchedulesIntoDatabase(
       'UPDATE runbook.timetable SET content = $1 WHERE content = $2 RETURNING id',
       [JSON.stringify(timetable), JSON.stringify(stored)],
     )
-    // If no row was updated, another worker changed the timetable concurrently.
+    // Finish if the update succeeded. Otherwise another worker changed the schedules meanwhile, so merge again.
     if (rows.length > 0) return logMessages
   }
 }

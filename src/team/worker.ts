@@ -5,11 +5,11 @@ import { isSea } from 'node:sea'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { exits, Quit } from '../workflow/terminal/exit.ts'
 import type { Io } from '../workflow/terminal/io.ts'
-import { holdWorkerLock, requireOwnSessions, watchWorkers } from './alive.ts'
+import { holdWorkerLock, requireNoConnectionPooler, watchWorkers } from './alive.ts'
 import { createChangeWorkflow } from './change.ts'
 import { stopAllChildren } from './child.ts'
 import { createDatabaseConnection, createDatabasePool, type Database, type Dbos, loadDbos } from './dbos.ts'
-import { writeMetrics } from './metrics.ts'
+import { refreshMetricsFileForever } from './metrics.ts'
 import { DBOS_APPLICATION, workflowNames } from './names.ts'
 import { enqueueNotice, sendDueNotices } from './notices.ts'
 import { type NoticeTargets, openNoticeTargets } from './noticeTargets.ts'
@@ -18,7 +18,7 @@ import { createScheduleStarter, createScheduleWorkflow } from './scheduler.ts'
 import { findBranchCommit, readTeamSettings, TEAM_FILE, type TeamSettings } from './settings.ts'
 import { createChangeStages, TEAM_DIR } from './stages.ts'
 import { createTables, isPermanentFailure } from './tables.ts'
-import { createTimetable, mergeSchedulesIntoDatabase } from './timetable.ts'
+import { initTimetableFromLegacySchedules, mergeSchedulesIntoDatabase } from './timetable.ts'
 
 /** The version of the stored workflow format. Workers ignore workflows of other versions. */
 const WORKFLOW_VERSION = '1'
@@ -41,7 +41,7 @@ interface Configuration {
 export async function runWorker(url: string, branch: string, io: Io): Promise<never> {
   const sdk = loadDbos()
   requireUsableWorkerFolder(io.cwd)
-  const configuration = await readConfiguration(branch, io)
+  const configuration = await readWorkerConfiguration(branch, io)
   if (configuration.commit === undefined && branch !== 'HEAD')
     throw new Quit(
       'usage',
@@ -49,7 +49,7 @@ export async function runWorker(url: string, branch: string, io: Io): Promise<ne
       'fetch it first, with `git fetch`',
     )
   await createDatabaseIfMissing(url)
-  await requireOwnSessions(url)
+  await requireNoConnectionPooler(url)
   const stopped = new Promise<void>(resolve => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => resolve())
   })
@@ -98,13 +98,13 @@ async function processChangesAndSchedules(
     systemDatabaseUrl: url,
     applicationVersion: WORKFLOW_VERSION,
     executorID: workerId,
-    logger: createWarningLogger(io.err),
+    logger: createDatabaseWarningLogger(io.err),
   })
   const lock = await holdWorkerLock(url, workerId)
   await launchDbos(url, sdk)
   await publishSchedules(database, initial, io)
   if (initial.settings?.metrics !== undefined)
-    void writeMetrics(url, resolve(io.cwd, initial.settings.metrics), io)
+    void refreshMetricsFileForever(url, resolve(io.cwd, initial.settings.metrics), io)
   io.err(`worker ${workerId} is ready; press Ctrl-C to stop it\n`)
   return Promise.race([
     watchWorkers(url, workerId, lock, sdk, io.err),
@@ -148,13 +148,13 @@ function requireUsableWorkerFolder(cwd: string): void {
   }
 }
 
-async function readConfiguration(branch: string, io: Io): Promise<Configuration> {
+async function readWorkerConfiguration(branch: string, io: Io): Promise<Configuration> {
   const commit = findBranchCommit(branch, io.cwd)
   const settings = readTeamSettings(branch, io)
   return { commit, settings, targets: await openNoticeTargets(settings ?? {}, io) }
 }
 
-/** Invalid settings are only reported, so that one bad commit to team.yml does not stop every worker. */
+/** Reloads team.yml after a new commit. An invalid file is only reported, so that it cannot stop every worker. */
 async function reloadSettingsOnNewCommit(
   branch: string,
   current: Configuration,
@@ -164,7 +164,7 @@ async function reloadSettingsOnNewCommit(
   const commit = findBranchCommit(branch, io.cwd)
   if (commit === undefined || commit === current.commit) return current
   try {
-    return await readConfiguration(branch, io)
+    return await readWorkerConfiguration(branch, io)
   } catch (error) {
     if (!(error instanceof Quit)) throw error
     const subject = `${TEAM_FILE} of commit ${commit.slice(0, 12)} is refused; the earlier settings stay`
@@ -180,17 +180,17 @@ async function publishSchedules(database: Database, { settings }: Configuration,
     io.err(`${logMessage}\n`)
 }
 
-/** Creates the tables and starts DBOS. A lock prevents two workers from creating the tables at the same time. */
+/** Creates the database tables and starts the workflow engine (DBOS), under a lock so that workers do not race. */
 async function launchDbos(url: string, sdk: Dbos): Promise<void> {
   const connection = createDatabaseConnection(url)
   await connection.connect()
   try {
-    // Poll for the lock instead of blocking. A blocked query would deadlock with the lock holder's CREATE INDEX.
+    // Poll for the database setup lock, because a blocking wait would deadlock with another worker's CREATE INDEX.
     while (!(await trySetupLock(connection))) await sleep(200)
     await createTables(connection)
     await sdk.DBOS.launch()
     await sdk.DBOS.registerQueue(workflowNames.changes, { partitionConcurrency: 1 })
-    await createTimetable(connection, sdk)
+    await initTimetableFromLegacySchedules(connection, sdk)
   } finally {
     await connection.end()
   }
@@ -211,13 +211,13 @@ async function createDatabaseIfMissing(url: string): Promise<void> {
     const { rows } = await connection.query('SELECT 1 FROM pg_database WHERE datname = $1', [name])
     if (rows.length === 0) await connection.query(`CREATE DATABASE "${name.replaceAll('"', '""')}"`)
   } catch {
-    // The database may already exist, or permission may be missing. Connecting later reports any real problem.
+    // Ignore a failure to create the database: it may already exist, and connecting to it reports any real problem.
   } finally {
     await connection.end()
   }
 }
 
-function createWarningLogger(log: (text: string) => void) {
+function createDatabaseWarningLogger(log: (text: string) => void) {
   const logEntry = (entry: unknown): void => {
     log(`database: ${entry instanceof Error ? entry.message : String(entry)}\n`)
   }

@@ -14,7 +14,7 @@ import {
   getTimeField,
   type JsonObject,
   type PullRequest,
-  readAccount,
+  toReviewAccount,
 } from './forge.ts'
 
 const VERSION = 'api-version=7.1'
@@ -48,7 +48,7 @@ export function createAzureForge(job: CiJob): Forge {
         return {
           id: `${getStringField(thread, 'id')}/comments/${getStringField(firstComment, 'id')}`,
           body: getStringField(firstComment, 'content'),
-          // Prefer the time of the last content change, because a "like" also changes lastUpdatedDate.
+          // Use the time of the comment's last text edit, because Azure DevOps also changes lastUpdatedDate on a "like".
           editedMs:
             getTimeField(firstComment, 'lastContentUpdatedDate') ||
             getTimeField(firstComment, 'lastUpdatedDate'),
@@ -151,5 +151,9 @@ function isVoteThreadOfReviewer(thread: JsonObject, reviewerId: string): boolean
  */
 function readIdentity(identity: unknown): Account {
   const isService = /^(svc|aadsp)\./.test(getStringField(identity, 'descriptor'))
-  return readAccount(identity, ['uniqueName', 'id'], getField(identity, 'isContainer') !== true && !isService)
+  return toReviewAccount(
+    identity,
+    ['uniqueName', 'id'],
+    getField(identity, 'isContainer') !== true && !isService,
+  )
 }

@@ -6,7 +6,7 @@ import {
   type CiJob,
   type Account,
   type CallApi,
-  collect,
+  collectIntoArray,
   findHeadCommitAtTime,
   findLatestTime,
   getField,
@@ -14,7 +14,7 @@ import {
   isSameCommit,
   type JsonObject,
   type PullRequest,
-  readAccount,
+  toReviewAccount,
   readPages,
   requireEnvVars,
   filterObjects,
@@ -116,7 +116,7 @@ async function findPullRequest(
   const number = getStringField(listed, 'id')
   // Bitbucket's list of pull requests omits the reviewers, so fetch the full pull request.
   const pull = await callApi('GET', `${base}/pullrequests/${number}`)
-  const activity = await collect(
+  const activity = await collectIntoArray(
     readPaginatedItems(callApi, `${base}/pullrequests/${number}/activity?pagelen=50`),
   )
   const pushes = activity.map(({ update }) => ({
@@ -142,5 +142,5 @@ async function findPullRequest(
 
 /** Reads a Bitbucket account. The nickname is ignored, because anybody can choose the nickname of somebody else. */
 function readUser(user: unknown): Account {
-  return readAccount(user, ['account_id', 'uuid'], getField(user, 'type') === 'user')
+  return toReviewAccount(user, ['account_id', 'uuid'], getField(user, 'type') === 'user')
 }

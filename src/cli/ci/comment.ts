@@ -34,7 +34,7 @@ export function adaptMarkdownToForge(forge: Forge, text: string): string {
  * warnings), because `runbook apply` renders it again to check that the reviewers saw the same plan.
  */
 export function renderApprovableComment(forge: Forge, saved: SavedPlan, fullCommit: string): string {
-  // Normalize the key order, which differs between a saved plan and a fresh one and would change the rendered text.
+  // Serialize and re-read the plan, so that its key order, and thus the rendered text, is always the same.
   const {
     paces: _paces,
     rehearsed: _rehearsed,
@@ -58,13 +58,13 @@ export function readApprovalLine(
   return commit === undefined || digest === undefined ? undefined : { commit, digest }
 }
 
-/** Ignores line endings and trailing spaces, which code hosting services may change when they store a comment. */
+/** True if a comment begins with the text, ignoring line-end whitespace, which code hosting services may change. */
 export function beginsWithText(body: string, expected: string): boolean {
   const normalize = (text: string): string => text.replace(/[ \t\r]+$/gm, '')
   return normalize(body).startsWith(normalize(expected))
 }
 
-export function renderWarnings({ findings }: SavedPlan): string {
+export function renderPlanWarnings({ findings }: SavedPlan): string {
   const warnings = findings.map(({ finding }) => finding).filter(({ severity }) => severity === 'warning')
   if (warnings.length === 0) return ''
   const lines = warnings

@@ -56,9 +56,9 @@ export interface CheckResult {
 /** Client for the current pull request on a code hosting service ("forge") such as GitHub or GitLab. */
 export interface Forge {
   readonly name: 'github' | 'gitlab' | 'bitbucket' | 'azure' | 'gitea'
-  /** Maximum comment length in characters, somewhat below the service's limit. */
+  /** Maximum length of a pull request comment in characters, somewhat below the hosting service's limit. */
   readonly commentBudget: number
-  /** True if the service renders `<details>` and hides HTML comments. */
+  /** True if the code hosting service renders HTML in pull request comments, such as `<details>`. */
   readonly rendersHtml: boolean
   /** Escapes lines of a comment that the hosting service would run as slash commands, as GitLab does. */
   escapeCommands?(text: string): string
@@ -87,7 +87,7 @@ export type CallApi = (
   isRepeatable?: boolean,
 ) => Promise<unknown>
 
-/** Thrown if the job has no token or the token lacks permission, as in pull requests from forks. */
+/** Thrown if the CI job has no API token or the token lacks permission, as in pull requests from forks. */
 export class NotAllowed extends Quit {}
 /** Thrown if the outcome of a request is unknown, after a timeout or a server error. */
 export class Unanswered extends Quit {}
@@ -130,7 +130,7 @@ export function createApiClient(
       send,
     ).catch((error: unknown) => {
       throw createError(
-        error instanceof Error ? `${error.message}${formatRootCause(error)}` : String(error),
+        error instanceof Error ? `${error.message}${formatRootCauseSuffix(error)}` : String(error),
         Unanswered,
       )
     })
@@ -158,7 +158,7 @@ export function createIsTokenOwnerCheck(
 ): (author: unknown, resultIfUnknown: boolean) => Promise<boolean> {
   let tokenAccountId: Promise<string> | undefined
   return async (author, resultIfUnknown) => {
-    // Some code hosting services do not let a CI job's token look up its own account.
+    // Look up the API token's account once. Some code hosting services refuse this, which leaves the id empty.
     tokenAccountId ??= callApi('GET', tokenAccountUrl).then(
       response => getStringField(response, ...accountPath, idField),
       () => '',
@@ -187,15 +187,14 @@ export async function* readPages(
   )
 }
 
-export async function collect<Item>(items: AsyncIterable<Item>): Promise<readonly Item[]> {
+export async function collectIntoArray<Item>(items: AsyncIterable<Item>): Promise<readonly Item[]> {
   const collected: Item[] = []
   for await (const item of items) collected.push(item)
   return collected
 }
 
-/** Reads a whole list from the API of GitHub or GitLab, which page their lists alike. */
 export function readAllPages(callApi: CallApi, url: string): Promise<readonly JsonObject[]> {
-  return collect(readPages(page => callApi('GET', `${url}?per_page=100&page=${page}`)))
+  return collectIntoArray(readPages(page => callApi('GET', `${url}?per_page=100&page=${page}`)))
 }
 
 /** Returns the newest timestamp that the records have at a JSON path, or NaN if there are no records. */
@@ -217,7 +216,7 @@ export function isSameCommit(a: string, b: string): boolean {
   return Math.min(a.length, b.length) >= 12 && (a.startsWith(b) || b.startsWith(a))
 }
 
-function formatRootCause(error: Error): string {
+function formatRootCauseSuffix(error: Error): string {
   let reason = error
   while (reason.cause instanceof Error) reason = reason.cause
   return reason === error ? '' : ` (${reason.message})`
@@ -247,7 +246,7 @@ export function getTimeField(value: unknown, ...path: readonly string[]): number
   return Date.parse(getStringField(value, ...path))
 }
 
-export function readAccount(user: unknown, nameFields: readonly string[], isPerson: boolean): Account {
+export function toReviewAccount(user: unknown, nameFields: readonly string[], isPerson: boolean): Account {
   const names = nameFields
     .map(field => getField(user, field))
     .filter(name => typeof name === 'string' || typeof name === 'number')

@@ -11,7 +11,7 @@ import {
   getTimeField,
   type JsonObject,
   type PullRequest,
-  readAccount,
+  toReviewAccount,
   readPages,
   requireEnvVars,
   getStringField,
@@ -100,7 +100,7 @@ function createIssueCommentApi(
       const url = `${base}/issues/${pullNumber}/comments?${pageSize}`
       for await (const comment of readPages(page => callApi('GET', `${url}&page=${page}`))) {
         const body = getStringField(comment, 'body')
-        // GitHub's job token cannot look up its own account, so accept any bot as the author. Gitea has no bot accounts.
+        // If the API token's account is unknown, as in GitHub Actions, treat any bot as runbook's own account.
         const isBot = getStringField(comment, 'user', 'type') !== 'User'
         if (body.startsWith(marker) && (await isOwnComment(comment['user'], isBot)))
           return { id: getStringField(comment, 'id'), body, editedMs: getTimeField(comment, 'updated_at') }
@@ -137,7 +137,7 @@ async function findPullRequest(
   )
   if (pull === undefined) return undefined
   const number = getStringField(pull, 'number')
-  // Reviews come in chronological order. A later verdict replaces an earlier one; a mere comment does not.
+  // Keep each reviewer's latest verdict, ignoring comment-only reviews. GitHub lists reviews oldest first.
   const verdicts = new Map<string, JsonObject>()
   for (const review of await list(`pulls/${number}/reviews`))
     if (review['state'] !== 'COMMENTED' && review['state'] !== 'PENDING')
@@ -158,7 +158,7 @@ async function findPullRequest(
 }
 
 function readUser(user: unknown): Account {
-  return readAccount(user, ['login', 'id'], getField(user, 'type') === 'User')
+  return toReviewAccount(user, ['login', 'id'], getField(user, 'type') === 'User')
 }
 
 function requirePullNumber(env: NodeJS.ProcessEnv): string {
@@ -173,14 +173,13 @@ function requirePullNumber(env: NodeJS.ProcessEnv): string {
   )
 }
 
-/** Returns the head commit of the pull request. GITHUB_SHA would be a temporary merge commit. */
+/** Returns the head commit of the pull request. GITHUB_SHA is not used, because it names a temporary merge commit. */
 export function getGithubPullRequestHead(env: NodeJS.ProcessEnv): string | undefined {
   const sha = getStringField(readPullRequestEvent(env), 'head', 'sha')
   return sha === '' ? env['GITHUB_SHA'] : sha
 }
 
-/** True for pull requests from forks or from Dependabot, whose jobs get no secrets. */
-export function isGithubPullRequestFromFork(env: NodeJS.ProcessEnv): boolean {
+export function isGithubForkOrDependabotPullRequest(env: NodeJS.ProcessEnv): boolean {
   const head = getField(readPullRequestEvent(env), 'head')
   const sourceRepository = getStringField(head, 'repo', 'full_name')
   return (

@@ -10,7 +10,7 @@ import {
   getField,
   getTimeField,
   type PullRequest,
-  readAccount,
+  toReviewAccount,
   readPages,
   requireEnvVars,
   filterObjects,
@@ -23,7 +23,7 @@ export function createGitlabForge(job: CiJob): Forge {
   const { env } = job
   const [api, project, token] = requireEnvVars(env, 'CI_API_V4_URL', 'CI_PROJECT_ID', 'GITLAB_TOKEN')
   const base = `${api}/projects/${encodeURIComponent(project)}`
-  // A fork's pipeline runs in the fork, but the merge request belongs to the target project.
+  // Use the merge request's target project, which is not the pipeline's project if the request comes from a fork.
   const target = env['CI_MERGE_REQUEST_PROJECT_ID'] || project
   const notes = (number = requireEnvVars(env, 'CI_MERGE_REQUEST_IID')[0]): string =>
     `${api}/projects/${encodeURIComponent(target)}/merge_requests/${number}/notes`
@@ -33,7 +33,7 @@ export function createGitlabForge(job: CiJob): Forge {
     name: 'gitlab',
     commentBudget: 900_000,
     rendersHtml: true,
-    // GitLab runs comment lines that start with a slash as commands, in older versions even inside code blocks.
+    // Indent lines that start with a slash, or GitLab would run them as commands (older versions even in code blocks).
     // https://docs.gitlab.com/user/project/quick_actions/
     escapeCommands: text => text.replace(/^\//gm, ' /'),
     async find(marker, pullNumber) {
@@ -114,5 +114,5 @@ async function findMergeRequest(
 /** GitLab's API lists do not mark bots, so token and service accounts are recognized by their user names. */
 function readUser(user: unknown): Account {
   const isBot = /^((project|group)_\d+_bot|service_account_)/.test(getStringField(user, 'username'))
-  return readAccount(user, ['username', 'id'], !isBot)
+  return toReviewAccount(user, ['username', 'id'], !isBot)
 }

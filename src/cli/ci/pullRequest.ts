@@ -5,7 +5,7 @@ import type { Forge, CiJob } from './forge.ts'
 import {
   createGiteaForge,
   createGithubForge,
-  isGithubPullRequestFromFork,
+  isGithubForkOrDependabotPullRequest,
   getGithubPullRequestHead,
 } from './github.ts'
 import { createGitlabForge } from './gitlab.ts'
@@ -69,7 +69,7 @@ export function getPushedCommit(env: NodeJS.ProcessEnv): string | undefined {
 export function isPullRequestFromFork(env: NodeJS.ProcessEnv): boolean {
   const { CI_MERGE_REQUEST_PROJECT_ID: targetProject, CI_MERGE_REQUEST_SOURCE_PROJECT_ID: sourceProject } =
     env
-  if (isEnvFlagSet(env, 'GITHUB_ACTIONS')) return isGithubPullRequestFromFork(env)
+  if (isEnvFlagSet(env, 'GITHUB_ACTIONS')) return isGithubForkOrDependabotPullRequest(env)
   return (
     env['SYSTEM_PULLREQUEST_ISFORK']?.toLowerCase() === 'true' ||
     (targetProject !== undefined && sourceProject !== undefined && targetProject !== sourceProject)

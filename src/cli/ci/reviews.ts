@@ -57,7 +57,7 @@ export async function requireReviewsOrSignatures(
 ): Promise<void> {
   if (listPendingSteps(getPlanReport(saved)).length === 0) return
   const change = await readReviewedChange(required, playbook, saved, io).catch((error: unknown) => {
-    // Ignore a rejected API request if the team approves plans only with SSH signatures, which need no API token.
+    // If the team approves plans only with SSH signatures, reviews are not needed, so ignore a rejected API request.
     if (
       !(error instanceof Quit) ||
       error.exit !== 'unreachable' ||
@@ -135,7 +135,7 @@ async function readReviewedChange(
 }
 
 /**
- * Reads the versions of the approval rules from before the merge.
+ * Reads the versions of the approval rules from before the pull request was merged.
  * @throws Quit if the checkout lacks the history, or if the pull request itself added the rules
  */
 function readEarlierRules(
@@ -162,7 +162,7 @@ function readEarlierRules(
     '--',
     RULES_FILE,
   ])
-  // Drop the newest commit, which holds the current approval rules. The caller checks those rules itself.
+  // Leave out the newest commit, because the caller already checks its version of the approval rules.
   const commits = [base, ...(laterCommits.match(/\w+/g) ?? [])].slice(0, -1)
   return new Map(
     commits.map(version => {

@@ -115,7 +115,7 @@ function createUnknownToolError(name: string): Quit {
 }
 
 function validateToolArguments(
-  { name, parameters, requiredParameters: requiredParameters = [] }: Tool,
+  { name, parameters, requiredParameters = [] }: Tool,
   args: { readonly [key: string]: unknown },
   served: readonly ServedPlaybook[],
 ): ToolArguments {

@@ -17,7 +17,6 @@ import { validate } from '../verbs/validate.ts'
 
 export type ToolArguments = { readonly [name: string]: string }
 
-/** A read-only tool that the MCP server offers. */
 export interface Tool {
   readonly name: string
   readonly description: string

@@ -28,7 +28,8 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
     `${runFolder.id} is given up; ${freedHosts === 1 ? '1 host it held is' : `${freedHosts} hosts it held are`} free\n`,
   )
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
-  const scopeFlags = origin.by === undefined ? formatScopeFlags(getScopeFlags(plan)) : ''
+  const wasStartedByApply = origin.by === undefined
+  const scopeFlags = wasStartedByApply ? formatScopeFlags(getScopeFlags(plan)) : ''
   io.err(`next: runbook plan ${quote(origin.named)}${scopeFlags}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

@@ -52,7 +52,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
         const session = await sessions.to(command.host)
         const result = await abortJob(session, command.job, `${at.id}.abort-${newNonce()}`, record)
         if (result === undefined) code = exits.inDoubt
-        io.out(`${command.step.id} on ${command.host}: ${describeAbortResult(result)}\n`)
+        io.out(`${command.step.id} on ${command.host}: ${describeAbortedJobState(result)}\n`)
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         code = exits.unreachable
@@ -66,7 +66,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
   return code
 }
 
-function describeAbortResult(result: Awaited<ReturnType<typeof abortJob>>): string {
+function describeAbortedJobState(result: Awaited<ReturnType<typeof abortJob>>): string {
   switch (result?.state) {
     case 'aborted':
       return 'killed with its process group; its step may be half done (in doubt)'

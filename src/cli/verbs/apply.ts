@@ -20,7 +20,7 @@ export interface ApplyArgs extends RunArgs, PlanScopeFlags {
   readonly file: string
   readonly yes: boolean
   readonly plan?: string
-  /** If the saved plan is stale, shows the difference and asks to apply the current plan instead. */
+  /** If the saved plan is out of date, `apply` shows the difference and offers to run a new plan instead. */
   readonly replan?: boolean
   /** Git branch to read the approval rules from. */
   readonly approvalsFrom?: string
@@ -71,7 +71,7 @@ export async function apply(args: ApplyArgs, io: Io): Promise<number> {
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }
-  // A saved plan or an `--only` selection runs exactly as given, without first starting a stopped cluster.
+  // `apply` normally starts a stopped cluster first. Skip that for a saved plan or `--only`, which must run as given.
   if (saved !== undefined || only !== undefined) return (await planAndRun(request, args, io)).code
   return startClusterThenRun(request, args, io)
 }

@@ -49,14 +49,15 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     playbook,
     products: createBackupProducts(playbook, setName),
     by: { verb: 'backup', set: setName },
-    // Skip unreachable hosts that no backup step needs, so that a dead swarm worker does not block a nightly backup.
+    // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
     skipsUnneededHosts: true,
     rewordFinding: finding => (finding.code === 'RB0860' ? { ...finding, help } : finding),
     requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
   }
   const { code, steps } = await planAndRun(request, args, io)
   if (code !== exits.ok || args.dryRun) return code
-  if (isNew && steps === 0) throw createSetNameTakenError(setName, 'was made before, according to the hosts')
+  if (isNew && steps === 0)
+    throw createBackupNameTakenError(setName, 'was made before, according to the hosts')
   await pruneBackups(args.file, setName, io)
   return code
 }
@@ -72,13 +73,13 @@ async function requireUnusedBackupName(setName: string, file: string, io: Io): P
   const { store, sessions } = await openBackups(file, io)
   try {
     if ((await quitOnStoreError(store.folders())).includes(setName))
-      throw createSetNameTakenError(setName, 'already exists')
+      throw createBackupNameTakenError(setName, 'already exists')
   } finally {
     await sessions.closeAll()
   }
 }
 
-function createSetNameTakenError(setName: string, conflict: string): Quit {
+function createBackupNameTakenError(setName: string, conflict: string): Quit {
   return new Quit(
     'usage',
     `backup set ${setName} ${conflict}; no backup was made`,

@@ -21,7 +21,7 @@ export interface BundleArgs {
   readonly file: string
   /** Output folder. Defaults to the playbook's `bundle` setting, or `bundle` next to the playbook. */
   readonly out?: string
-  /** Playbook that describes the hosts' current state. All intermediate upgrade versions are downloaded too. */
+  /** Playbook that describes the hosts' current state, so that the bundle includes every version an upgrade needs. */
   readonly after?: string
   /** Snapshot that describes the hosts' current state, as an alternative to `after`. */
   readonly from?: string
@@ -62,7 +62,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
     return exits.ok
   }
   const emptyHostFacts = surveyOffline(topology, playbook.digest, products).facts
-  const wanted = [emptyHostFacts, ...(await loadCurrentFacts(playbook, args, io))].flatMap(facts =>
+  const wanted = [emptyHostFacts, ...(await loadAssumedHostFacts(playbook, args, io))].flatMap(facts =>
     listNeededReleases(topology, facts),
   )
   const releases = new Map(wanted.map(({ host: _host, ...item }): [string, Release] => [item.image, item]))
@@ -90,7 +90,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   return exits.ok
 }
 
-async function loadCurrentFacts(
+async function loadAssumedHostFacts(
   playbook: ValidPlaybook,
   { after: appliedPlaybook, from: snapshotFile }: BundleArgs,
   io: Io,

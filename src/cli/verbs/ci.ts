@@ -17,7 +17,7 @@ import {
   formatHiddenCommentMarker,
   readApprovalLine,
   renderApprovableComment,
-  renderWarnings,
+  renderPlanWarnings,
 } from '../ci/comment.ts'
 import { type Forge, isSameCommit, NotAllowed, Unanswered, type CheckResult } from '../ci/forge.ts'
 import { getPushedCommit, detectForge, isPullRequestFromFork } from '../ci/pullRequest.ts'
@@ -32,7 +32,7 @@ export interface CiArgs {
   readonly plan: string
   /** Saved plan of the previous push, for comparison. */
   readonly previous?: string
-  /** Saved plan of the base branch. Steps that appear in both plans are reported as drift. */
+  /** Saved plan of the pull request's base branch. Steps already pending there are reported as drift. */
   readonly base?: string
   readonly failOn: 'error' | 'irreversible' | 'interrupts' | 'changes'
   /** URL of the full plan, shown when the plan has to be truncated. */
@@ -47,22 +47,23 @@ const MAX_ANNOTATIONS = 10
 
 /** Publishes a saved plan as a pull request comment, job summary or check. Contacts no host. */
 export async function ci(args: CiArgs, io: Io): Promise<number> {
-  const loaded = loadSavedPlan(args.plan, io)
+  const loadedPlan = loadSavedPlan(args.plan, io)
   const baseFindings =
     args.base === undefined ? [] : loadSavedPlan(args.base, io).findings.map(({ finding }) => finding)
-  const saved = { ...loaded, findings: markInheritedFindings(loaded.findings, baseFindings) }
-  if (args.what === 'comment') return publishComment(args, saved, io)
+  const saved = { ...loadedPlan, findings: markInheritedFindings(loadedPlan.findings, baseFindings) }
+  if (args.what === 'comment') return publishCommentIfPermitted(args, saved, io)
   if (args.what === 'summary') return writeJobSummary(args, saved, io)
   return publishCheck(args, saved, io)
 }
 
-async function publishComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
+async function publishCommentIfPermitted(args: CiArgs, saved: SavedPlan, io: Io): Promise<number> {
   try {
     return await upsertComment(args, saved, io)
   } catch (error) {
-    // Fail if the API token is missing, unless the pull request is from a fork, where CI jobs never get one.
-    if (!(error instanceof NotAllowed) || (error.exit === 'usage' && !isPullRequestFromFork(io.env)))
-      throw error
+    if (!(error instanceof NotAllowed)) throw error
+    const isTokenMissing = error.exit === 'usage'
+    // A missing API token is an error, except in pull requests from forks, whose CI jobs never get one.
+    if (isTokenMissing && !isPullRequestFromFork(io.env)) throw error
     reportMissingPermission('comment', error, io)
     return exits.ok
   }
@@ -77,7 +78,7 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   }
   const forge = detectForge(io)
   const marker = formatHiddenCommentMarker(forge, saved)
-  // runbook finds its own comment by a hidden first line. Also try that line in the format of older releases.
+  // The hidden first line by which older runbook releases identified their pull request comment.
   const legacyMarker = formatHiddenCommentMarker(forge, saved, (_, sanitized) => sanitized)
   const existingComment =
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
@@ -89,13 +90,13 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   const body = renderComment(args, saved, forge, existingComment?.body ?? '', io)
   if (existingComment?.body.trim() === body.trim())
     io.err(`the comment at ${forge.name} is already up to date\n`)
-  else if (existingComment === undefined) await createCommentOnce(forge, marker, body)
+  else if (existingComment === undefined) await postCommentWithoutDuplicate(forge, marker, body)
   else await forge.update(existingComment, body)
   io.err(`${existingComment === undefined ? 'commented' : 'comment kept up to date'} at ${forge.name}\n`)
   return exits.ok
 }
 
-/** Keeps the current text of the pull request comment if the plan is unchanged, because an edit would void the reviews. */
+/** Renders the pull request comment. Reuses the old text if the plan is unchanged, as an edit would void approvals. */
 function renderComment(
   args: CiArgs,
   savedPlan: SavedPlan,
@@ -104,11 +105,15 @@ function renderComment(
   io: Io,
 ): string {
   const commit = getPushedCommit(io.env)
-  if (commit !== undefined && forge.findPullRequest !== undefined && isApprovableByReviews(savedPlan, io)) {
+  if (
+    commit !== undefined &&
+    forge.findPullRequest !== undefined &&
+    canApprovePlanByPullRequestReview(savedPlan, io)
+  ) {
     const approvableText = renderApprovableComment(forge, savedPlan, commit)
     return beginsWithText(currentText, approvableText)
       ? currentText
-      : approvableText + adaptMarkdownToForge(forge, renderWarnings(savedPlan))
+      : approvableText + adaptMarkdownToForge(forge, renderPlanWarnings(savedPlan))
   }
   if (savedPlan.level !== 'live' && isSameCommit(readApprovalLine(currentText)?.commit ?? '', commit ?? ''))
     return currentText
@@ -122,19 +127,19 @@ function renderComment(
  * True if this plan can be approved by reviewing its pull request. Used only to choose the format of the pull request
  * comment.
  */
-function isApprovableByReviews(saved: SavedPlan, io: Io): boolean {
+function canApprovePlanByPullRequestReview(saved: SavedPlan, io: Io): boolean {
   const file = join(dirname(saved.playbook), RULES_FILE)
   const path = resolve(io.cwd, file)
   return (
     saved.level === 'live' &&
-    !hasErrors(saved) &&
+    !hasPlanOrRehearsalErrors(saved) &&
     listPendingSteps(getPlanReport(saved)).length > 0 &&
     existsSync(path) &&
     hasForgeAccounts(parseApprovalRules(decodeText(readFileSync(path)), file))
   )
 }
 
-function hasErrors({ findings, rehearsed: rehearsal }: SavedPlan): boolean {
+function hasPlanOrRehearsalErrors({ findings, rehearsed: rehearsal }: SavedPlan): boolean {
   return (
     findings.some(({ finding }) => finding.severity === 'error') ||
     (rehearsal !== undefined && !isRehearsalClean(rehearsal))
@@ -142,7 +147,7 @@ function hasErrors({ findings, rehearsed: rehearsal }: SavedPlan): boolean {
 }
 
 /** Posts a comment. If the outcome is unknown, checks whether the comment exists before retrying, to avoid a duplicate. */
-async function createCommentOnce(forge: Forge, marker: string, body: string): Promise<void> {
+async function postCommentWithoutDuplicate(forge: Forge, marker: string, body: string): Promise<void> {
   try {
     await forge.create(body)
   } catch (error) {
@@ -184,7 +189,11 @@ async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<num
     changes: pendingSteps.length > 0,
   }[args.failOn]
   const state =
-    hasErrors(saved) || meetsFailThreshold ? 'failure' : pendingSteps.length === 0 ? 'neutral' : 'success'
+    hasPlanOrRehearsalErrors(saved) || meetsFailThreshold
+      ? 'failure'
+      : pendingSteps.length === 0
+        ? 'neutral'
+        : 'success'
   const title = `${report.plan.name}: ${formatPlanHeadline(report)}`
   const options = buildMarkdownOptions(args, saved, io)
   const verdict: CheckResult = {
@@ -217,7 +226,7 @@ function buildMarkdownOptions(args: CiArgs, saved: SavedPlan, io: Io): MarkdownO
     saved: args.plan.split('/').at(-1) ?? args.plan,
     ...(saved.seen !== undefined && { age: formatAge(saved.seen.at, io.clock.now()) }),
     ...(previous !== undefined && { previous: previous.plan }),
-    ...(base !== undefined && { drift: findStepsAlsoPendingOnBase(saved, base) }),
+    ...(base !== undefined && { drift: findStepsAlsoPendingOnBaseBranch(saved, base) }),
     ...(link !== undefined && { link }),
   }
 }
@@ -229,7 +238,7 @@ function findJobSummaryUrl(env: Io['env']): string | undefined {
 }
 
 /** Returns the steps that are also pending on the base branch, meaning that the pull request did not cause them. */
-function findStepsAlsoPendingOnBase(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
+function findStepsAlsoPendingOnBaseBranch(saved: SavedPlan, base: SavedPlan): readonly StepId[] {
   const baseDigests = new Map(listPendingSteps(getPlanReport(base)).map(step => [step.id, digest(step)]))
   return listPendingSteps(getPlanReport(saved))
     .filter(step => baseDigests.get(step.id) === digest(step))

@@ -28,7 +28,7 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
       'usage',
       'a mirror needs no garbage collection: it deletes cached images itself after a week',
     )
-  // All registry hosts must be reachable, because a skipped host could accept pushes during collection and lose them.
+  // No registry host may be skipped, because images pushed to it during garbage collection could be lost.
   const request: PlanRequest = {
     playbook,
     products: collectProducts,

@@ -33,7 +33,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const cleanUp = (): void => {
     if (args.keep === undefined) rmSync(folder, { recursive: true, force: true })
   }
-  // Clean up after Ctrl-C or a closed output pipe too.
+  // Exit on a closed output pipe or Ctrl-C, so that the exit handler cleans up after the demo.
   process.stdout.once('error', () => process.exit())
   process.once('exit', cleanUp).once('SIGINT', () => {
     // While `apply` is running, its own SIGINT handler stops the run cleanly, so do not exit here.

@@ -27,7 +27,7 @@ import {
 } from '../../drills/folder.ts'
 import { runDrillWithLocks } from '../../drills/live.ts'
 import { loadValidDrill, type ValidDrill } from '../../drills/load.ts'
-import { writeReports } from '../../drills/reports.ts'
+import { writeDrillReports } from '../../drills/reports.ts'
 import { runTabletopDrill } from '../../drills/tabletop.ts'
 import type { PhasePlan } from '../../drills/engine/context.ts'
 
@@ -75,7 +75,10 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
 export async function drillResume(args: DrillArgs & { readonly drill?: string }, io: Io): Promise<number> {
   const { at, record, journal: past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
   if (args.drill === undefined)
-    requireUnambiguousDrill({ at, record }, readAllDrills(resolve(io.cwd, args.drillsDir), io.err))
+    requireNoUnfinishedDrillOfOtherPlaybook(
+      { at, record },
+      readAllDrills(resolve(io.cwd, args.drillsDir), io.err),
+    )
   const state = computeDrillState(past.events)
   if (state.ended === 'done') {
     io.out(`${at.id} is done already\n`)
@@ -86,7 +89,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
       'refused',
       `${at.id} was aborted on purpose, so it cannot be resumed`,
       // If injected faults may still be active on the hosts, first suggest `runbook drill stop` to undo them.
-      `${state.ended === undefined || state.faults.length > 0 ? `runbook drill stop ${record.file} undoes what is still on; then ` : ''}runbook recover ${record.playbook} says what is left to repair; runbook drill run ${record.file} begins anew`,
+      `${state.ended === undefined || state.faults.length > 0 ? `runbook drill stop ${record.file} undoes the active faults; then ` : ''}runbook recover ${record.playbook} says what is left to repair; runbook drill run ${record.file} begins anew`,
     )
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
     throw new Quit(
@@ -120,8 +123,8 @@ class DrillContinuedElsewhere extends Quit {
   }
 }
 
-/** Throws if other clusters also have unfinished drills, because resuming the wrong drill would break hosts. */
-function requireUnambiguousDrill(
+/** Throws if another playbook also has an unfinished drill, because the user might mean to resume that drill. */
+function requireNoUnfinishedDrillOfOtherPlaybook(
   newest: Pick<SavedDrill, 'at' | 'record'>,
   drills: readonly SavedDrill[],
 ): void {
@@ -209,7 +212,7 @@ async function executeDrill(
     journal.close()
     if (events.length === 0) removeUnstartedDrill(drillFolder)
   }
-  const reports = writeReports(drillFolder, io)
+  const reports = writeDrillReports(drillFolder, io)
   const missed = evaluateObjectives(computeDrillMetrics(events, drill), drill).filter(
     verdict => verdict.met === false,
   )
@@ -275,7 +278,7 @@ async function confirmDrill({ drill, path, playbook }: ValidDrill, io: Io): Prom
       `runbook drill run ${quote(path)} --yes, or --mode rehearse`,
     )
   io.err(
-    `${drill.title}, on ${playbook.topology.name}, for real:\n${faultList}\n${questionCount} questions will be asked\n`,
+    `${drill.title}, on ${playbook.topology.name}, will inject these faults on real hosts:\n${faultList}\n${questionCount} questions will be asked\n`,
   )
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
   if (answer !== playbook.topology.name)

@@ -3,7 +3,7 @@ import type { Plan } from '../../plan/step.ts'
 import type { Drill } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
 import { buildDrillPlanReport, renderDrillPlan } from '../../drills/report/planText.ts'
-import { needsHumanAnswer, buildPlaceholderAnswers } from '../../drills/answers.ts'
+import { needsHumanAnswer, buildSimulatedOperatorAnswers } from '../../drills/answers.ts'
 import { rehearseDrill } from '../../drills/runSegment.ts'
 import { loadValidDrill } from '../../drills/load.ts'
 import { exits } from '../../workflow/terminal/exit.ts'
@@ -21,7 +21,7 @@ export async function drillPlan(
   await rehearseDrill({
     validDrill: { ...loaded, drill: simulated },
     id: 'plan',
-    answers: buildPlaceholderAnswers(simulated),
+    answers: buildSimulatedOperatorAnswers(simulated),
     past: [],
     emit: event => void events.push(event),
     signal: new AbortController().signal,

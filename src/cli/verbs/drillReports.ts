@@ -8,14 +8,14 @@ import type { DrillReport } from '../../drills/report/report.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { readAllDrills, readSavedDrill } from '../../drills/folder.ts'
 import { loadValidDrill } from '../../drills/load.ts'
-import { countDaysSinceLastCompletedDrill, buildReportsOfDrillsOnHosts } from '../../drills/overdue.ts'
+import { countDaysSinceLastCompletedDrill, buildDrillReportsForCluster } from '../../drills/overdue.ts'
 import {
   renderSavedDrill,
   type ReportFormat,
   buildSavedDrillReport,
-  writeReports,
+  writeDrillReports,
 } from '../../drills/reports.ts'
-import { signReport, verifyReport } from '../../drills/sign.ts'
+import { signDrillFiles, verifyReport } from '../../drills/sign.ts'
 import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
@@ -33,7 +33,7 @@ export function drillStatus(args: DrillsDirArgs & { readonly drill?: string }, i
   for (const { id, title } of record.drill.phases)
     io.out(`  ${state.done.has(id) ? 'done' : 'open'}  ${id}: ${title}\n`)
   for (const { fault, host } of state.faults) io.out(`  fault on: ${fault} on ${host}\n`)
-  // A drill that was killed while injecting faults may have left faults active that its journal does not list.
+  // Warn if the drill stopped while injecting faults, because a fault may be active without being in the journal.
   const last = journal.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
   const isInFaultPhase =
     last?.kind === 'phase-started' &&
@@ -71,8 +71,8 @@ export function drillReportVerb(args: DrillReportArgs, io: Io): number {
   if (args.sign) {
     if (args.key === undefined)
       throw new Quit('usage', 'name the SSH key to sign with: --key ~/.ssh/id_ed25519')
-    writeReports(savedDrill.at, io)
-    return signReport(savedDrill.at, args.key, io)
+    writeDrillReports(savedDrill.at, io)
+    return signDrillFiles(savedDrill.at, args.key, io)
   }
   if (args.format === 'in-toto') {
     if (args.key === undefined) throw new Quit('usage', 'name the private key to sign with: --key drill.pem')
@@ -153,7 +153,7 @@ function formatTrend(now: number | null, before: number | null | undefined): str
   return now > before ? ` (+${formatSeconds(now - before)})` : ` (-${formatSeconds(before - now)})`
 }
 
-/** Checks that each drill was completed within its configured interval. Exits with 18 if any drill is overdue. */
+/** Checks that each drill was completed within its configured interval. Exit code 18 means that a drill is overdue. */
 export async function drillCheck(
   args: DrillsDirArgs & { readonly file: string; readonly count?: string },
   io: Io,
@@ -187,7 +187,7 @@ export async function drillCheck(
       io.out(`${drill.name}: no cadence\n`)
       continue
     }
-    const reports = buildReportsOfDrillsOnHosts(playbook.topology.hosts, drills)
+    const reports = buildDrillReportsForCluster(playbook.topology.hosts, drills)
     const days = countDaysSinceLastCompletedDrill(drill.name, reports, countedModes, io.clock.now())
     const isLate = days === undefined || days > drill.cadenceDays
     if (isLate) overdueCount += 1

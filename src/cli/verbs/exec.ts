@@ -56,7 +56,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     )
   const timeoutMs = parseDurationFlag(args.timeout ?? (args.write ? '10m' : '30s'), '--timeout') * 1000
   const { topology, folder } = await loadValidPlaybook(args.playbook, io)
-  const hosts = selectHosts(args.where, topology)
+  const hosts = selectMatchingHosts(args.where, topology)
   const { ssh } = topology
   const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
   const world = connectWorld({ hosts: topology.hosts, ssh, folder, products, secret, may: 'change', io })
@@ -78,7 +78,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
           hosts,
           sessions,
           { id, lockTimeout: args.lockTimeout, io },
-          lockedSessions => runWritingCommand(command, hosts, lockedSessions, id, timeoutMs),
+          lockedSessions => runCommandAsJobOnHosts(command, hosts, lockedSessions, id, timeoutMs),
         )
       : await runReadOnlyCommand(command, hosts, sessions, timeoutMs)
     const did = args.write ? 'changed' : 'looked'
@@ -90,7 +90,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   }
 }
 
-function selectHosts(where: string, { hosts, roles }: Topology): readonly HostName[] {
+function selectMatchingHosts(where: string, { hosts, roles }: Topology): readonly HostName[] {
   const names = where.split(',').filter(name => name !== '')
   const selected = new Set<HostName>()
   for (const name of names) {
@@ -126,7 +126,7 @@ async function registerSecretsForRedaction(
     try {
       redact.add((await fetchSecrets([reference], { env: io.env, folder }))(reference))
     } catch (error) {
-      // Ignore unreadable secrets, which cannot be redacted anyway.
+      // Skip a secret that cannot be read: without its value, it cannot be masked in the output.
       if (!(error instanceof Quit)) throw error
     }
   }
@@ -168,7 +168,7 @@ function runReadOnlyCommand(
 }
 
 /** Runs a user's command on each host as a background job, which keeps running if the SSH connection is lost. */
-function runWritingCommand(
+function runCommandAsJobOnHosts(
   argv: readonly string[],
   hosts: readonly HostName[],
   sessions: Sessions,

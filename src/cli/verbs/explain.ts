@@ -19,7 +19,7 @@ export function explain(args: { readonly what: string }, io: Io): number {
   const codePage = codePages.find(candidate => candidate.code === args.what.toUpperCase())
   const stepKindPage = kindPages.find(candidate => candidate.kind === args.what)
   const factPage = factPages.find(candidate => candidate.name === args.what)
-  // A step type and a host fact can share a name, so print every page that matches.
+  // Print every matching help page, because different kinds of topic can have the same name.
   const renderedPages = [
     ...(codePage === undefined ? [] : [renderCodePage(codePage, columns)]),
     ...(stepKindPage === undefined ? [] : [renderStepKindPage(stepKindPage, columns)]),
@@ -32,10 +32,10 @@ export function explain(args: { readonly what: string }, io: Io): number {
 
 function renderCodePage(page: RulePage, width: number): string {
   const { code, title, severity, why, fix, sources } = page
-  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderAcceptHelp(page, width)}\n${renderSources(sources)}`
+  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderHowToAcceptFinding(page, width)}\n${renderSources(sources)}`
 }
 
-function renderAcceptHelp({ code, severity, acceptable }: RulePage, width: number): string {
+function renderHowToAcceptFinding({ code, severity, acceptable }: RulePage, width: number): string {
   if (severity === 'note')
     return wrapParagraphs('This finding is only a note, so it needs no `accept` entry.', width)
   if (acceptable !== true) return wrapParagraphs('This finding cannot be waived with `accept`.', width)
@@ -84,7 +84,6 @@ function renderFactPage(fact: Fact, width: number): string {
   return `${fact.name}: a question put to a host${fact.secret ? '; its answer is secret' : ''}\n\n${wrapParagraphs(fact.about, width)}\n\nAsked by\n${renderProbeCommand(fact, width)}`
 }
 
-/** Renders the command that reads a fact from a host, or a placeholder if that command depends on arguments. */
 function renderProbeCommand(fact: Fact, width: number): string {
   try {
     return wrapCommand(showCommand(fact.probe(undefined)), width - 2)

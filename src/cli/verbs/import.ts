@@ -16,7 +16,7 @@ import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 import { importInventoryFile, isInventory, readTextOrQuit } from './importInventory.ts'
 import { isAnsiblePlaybook, importAnsiblePlaybook, writeTemplates } from './importPlaybook.ts'
-import { DEFAULT_OUT, requireNewFile, writeDraft } from './init.ts'
+import { DEFAULT_OUT, requireNewFile, writeGeneratedPlaybook } from './init.ts'
 
 export interface ImportArgs {
   readonly file: string
@@ -39,7 +39,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
       `${args.file} is encrypted, and is not opened`,
       'ansible-vault view shows its text',
     )
-  // Launchpad files have an `apiVersion` key, and Chaos Toolkit experiments have a `method` key.
+  // Recognize a Chaos Toolkit experiment: it has a `method` key and, unlike a Mirantis Launchpad file, no `apiVersion`.
   if (!/^apiVersion[ \t]*:/m.test(text) && /(^|[{,\s])"?method"?[ \t]*:/m.test(text))
     return importChaosExperiment(text, args, io)
   const out = args.out ?? DEFAULT_OUT
@@ -63,7 +63,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
         }))
   if ('message' in imported)
     throw new Quit('invalid', `${args.file}:${imported.line}: ${sanitizeOutput(imported.message)}`)
-  writeDraft(imported.draft, out, io)
+  writeGeneratedPlaybook(imported.draft, out, io)
   if (plays !== undefined && 'templates' in plays)
     writeTemplates(plays.templates, dirname(resolve(io.cwd, out)), io)
   printImportReport(args.file, imported.said, io, plays && 'values and tasks')
@@ -104,17 +104,18 @@ function printImportReport(
 ): void {
   const count = (outcome: ImportReportEntry['became']): number =>
     entries.filter(entry => entry.became === outcome).length
-  for (const entry of entries) if (entry.became !== 'carried') io.out(formatReportEntry(file, entry))
+  for (const entry of entries) if (entry.became !== 'carried') io.out(formatImportReportEntry(file, entry))
   io.out(
     `${entries.length} ${noun}: ${count('carried')} carried over, ${count('changed')} converted, ${count('left')} not carried over\n`,
   )
 }
 
-function formatReportEntry(
+function formatImportReportEntry(
   importedFile: string,
   { file = importedFile, line, at: keyPath, became: outcome, text }: ImportReportEntry,
 ): string {
-  return `${file}:${line}: ${sanitizeOutput(keyPath)}: ${outcome === 'left' ? 'not carried over' : 'converted'}: ${sanitizeOutput(text)}\n`
+  const outcomeLabel = outcome === 'left' ? 'not carried over' : 'converted'
+  return `${file}:${line}: ${sanitizeOutput(keyPath)}: ${outcomeLabel}: ${sanitizeOutput(text)}\n`
 }
 
 function printDiagnostics(diagnostics: readonly Diagnostic[], file: string, io: Io): void {

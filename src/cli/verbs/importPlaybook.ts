@@ -24,7 +24,6 @@ interface PlaybookImportOptions {
   readonly from: string
 }
 
-/** Imports an Ansible playbook together with its inventory, roles and templates. */
 export function importAnsiblePlaybook(
   text: string,
   options: PlaybookImportOptions,
@@ -37,7 +36,7 @@ export function importAnsiblePlaybook(
   const hosts = inventory === undefined ? undefined : loadInventoryHosts(inventory, folder, io)
   const imported = importPlays(text, {
     name: playbookNameFromPath(path),
-    head: [options.from, ...listIgnoredSettings(folder)],
+    head: [options.from, ...listTodosForIgnoredAnsibleSettings(folder)],
     beside: createAnsibleFileLookup(folder, outputFolder),
     ...(hosts && { hosts }),
   })
@@ -54,8 +53,7 @@ export function importAnsiblePlaybook(
   return imported
 }
 
-/** Lists the settings in `ansible.cfg` that affect tasks but that the import ignores. */
-function listIgnoredSettings(folder: string): readonly string[] {
+function listTodosForIgnoredAnsibleSettings(folder: string): readonly string[] {
   return ['ansible_managed', 'hash_behaviour', 'jinja2_native', 'private_role_vars', 'become_user']
     .filter(name => readAnsibleConfigSetting(folder, name) !== undefined)
     .map(

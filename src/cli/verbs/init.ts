@@ -15,7 +15,7 @@ import { findSchemaUrl, readShippedFile } from '../../workflow/terminal/package.
 import { readHosts } from '../../workflow/reach/readHosts.ts'
 
 export interface InitArgs {
-  /** Manager to read the cluster from, as ssh://[user@]host[:port]. */
+  /** SSH URL of the swarm manager from which to read the cluster's setup: ssh://[user@]host[:port]. */
   readonly from?: string
   readonly out?: string
   readonly name?: string
@@ -65,7 +65,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
     createReadOnlyWorldFactory(folder, io),
     io,
   )
-  writeDraft(draft, out, io)
+  writeGeneratedPlaybook(draft, out, io)
   return await checkGeneratedPlaybook(out, io)
 }
 
@@ -74,8 +74,8 @@ export function requireNewFile(out: string, force: boolean, io: Io): void {
     throw new Quit('usage', `${out} is there already`, 'name another one with --out, or say --force')
 }
 
-/** Writes a generated playbook, plus a copy of the JSON schema for editors that cannot fetch it from a release. */
-export function writeDraft(draft: Draft, out: string, io: Io): void {
+/** Writes a generated playbook, plus a local copy of its JSON schema for editors that cannot download the schema. */
+export function writeGeneratedPlaybook(draft: Draft, out: string, io: Io): void {
   const path = resolve(io.cwd, out)
   const schema = join('.runbook', 'playbook.schema.json')
   try {
@@ -94,7 +94,7 @@ export function writeDraft(draft: Draft, out: string, io: Io): void {
     io.out(`  TODO ${keyPath.join('.')}: ${sanitizeOutput(text)}\n`)
 }
 
-/** Plans the generated playbook and prints any steps that would run. An accurate playbook has none. */
+/** Checks that the generated playbook matches the cluster, by printing any steps that `apply` would run. */
 async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
   const playbook = await loadValidPlaybook(out, io)
   const { seen: survey, sessions } = await readHosts(playbook, products, 'look', io)

@@ -30,7 +30,7 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
     const { seen, unreachable } = await readLeases(hosts, sessions)
     if (what === 'status') {
       if (args.json) io.out(`${JSON.stringify({ format: 'runbook.lock/1', hosts: seen })}\n`)
-      else for (const lease of groupIdenticalLeases(seen)) io.out(`${formatLease(lease)}\n`)
+      else for (const lease of mergeHostsWithSameLease(seen)) io.out(`${formatLease(lease)}\n`)
     } else await endLocks(what, seen, reason, sessions, io)
     for (const failure of unreachable)
       io.err(`host ${failure.host} could not be reached: ${sanitizeOutput(failure.message)}\n`)
@@ -40,10 +40,10 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
   }
 }
 
-function groupIdenticalLeases(leases: readonly HostLease[]): readonly HostLease[] {
+function mergeHostsWithSameLease(leases: readonly HostLease[]): readonly HostLease[] {
   const groups = new Map<string, HostLease>()
   for (const lease of leases) {
-    // Ignore the timestamps, because a run locks its hosts a few milliseconds apart.
+    // Compare host locks without their times, because one run locks its hosts a few milliseconds apart.
     const holder = { ...lease.holder, since: '', ttlSeconds: 0 }
     const identity = [lease.state, holder, lease.ageSeconds === undefined]
     const key = lease.state === 'free' ? 'free' : JSON.stringify(identity)

@@ -15,7 +15,7 @@ export async function mcp(
     servedPlaybooks.push({ file, path, digest })
   }
   const transport = new StdioServerTransport()
-  // The transport does not close by itself when the client closes stdin.
+  // Close the MCP connection when the client closes stdin, because the MCP SDK does not.
   process.stdin.once('end', () => void transport.close())
   for (const { file, digest } of servedPlaybooks)
     io.err(`serving ${file} (${digest.slice(0, 12)}), read-only\n`)

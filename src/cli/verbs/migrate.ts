@@ -29,7 +29,7 @@ import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import type { Io } from '../../workflow/terminal/io.ts'
 
 export interface MigrateArgs extends RunArgs, MigrationOptions, ClientsArgs {
-  /** Path of the playbook that describes DTR or, with `--from`, the open-source registry. */
+  /** Playbook of the DTR to migrate from. With `--from`, it is the playbook of the destination registry instead. */
   readonly file: string
   /** Destination of the migration: a registry URL, or the path of a playbook for the open-source registry. */
   readonly to?: string
@@ -43,7 +43,6 @@ export interface MigrateArgs extends RunArgs, MigrationOptions, ClientsArgs {
   readonly yes: boolean
 }
 
-/** Groups of flags of which at most one may be given. */
 const EXCLUSIVE_FLAGS = [
   ['cutover', 'back', 'clients', 'exportSettings', 'importSettings'],
   ['from', 'to'],
@@ -55,7 +54,7 @@ const EXCLUSIVE_FLAGS = [
 /** Migrates DTR's images, settings and clients to another registry, or copies images into the open-source registry. */
 export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   requireValidArgs(args, io)
-  requireConsistentFlags(args)
+  requireCompatibleMigrateFlags(args)
   const { file, to, from } = args
   const playbook = await loadValidPlaybook(file, io)
   if (from !== undefined) return takeOverFrom(from, playbook, args, io)
@@ -83,7 +82,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
     )
     return exits.ok
   }
-  const code = await copyFromDtr(destination, args, io)
+  const code = await copyImagesFromDtr(destination, args, io)
   if (!args.dryRun)
     io.err(
       `you can repeat this copy at any time, until you switch clients to the new registry with --cutover\nnext: ${command} --cutover\n`,
@@ -91,7 +90,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   return code
 }
 
-function requireConsistentFlags(args: MigrateArgs): void {
+function requireCompatibleMigrateFlags(args: MigrateArgs): void {
   for (const group of EXCLUSIVE_FLAGS) {
     const given = group.filter(name => args[name] !== undefined && args[name] !== false).map(formatFlagName)
     if (given.length > 1)
@@ -102,13 +101,18 @@ function requireConsistentFlags(args: MigrateArgs): void {
     throw new Quit('usage', `${formatFlagName(clientsOnlyFlag)} needs --clients`)
 }
 
-async function copyFromDtr(destination: Destination, args: MigrateArgs, io: Io): Promise<number> {
+async function copyImagesFromDtr(destination: Destination, args: MigrateArgs, io: Io): Promise<number> {
   const { dtrPlaybook, target, selection, openRegistry } = destination
-  const into = await loadRegistryAccess(target, dtrPlaybook, io)
+  const targetRegistry = await loadRegistryAccess(target, dtrPlaybook, io)
   const { dtr, used: imagesInUse } = await loadDtrAccess(dtrPlaybook, destination.products('copy'), io)
-  const data = await quitOnRegistryError(listUnmigratedData(dtr, io.clock))
-  const text = describeUnmigratedData(data, imagesInUse, openRegistry?.spec)
-  return compareAndCopy({ copy: dtr, into, also: imagesInUse ?? [], ...selection }, { data, text }, args, io)
+  const unmigratedData = await quitOnRegistryError(listUnmigratedData(dtr, io.clock))
+  const text = describeUnmigratedData(unmigratedData, imagesInUse, openRegistry?.spec)
+  return compareAndCopy(
+    { copy: dtr, into: targetRegistry, also: imagesInUse ?? [], ...selection },
+    { data: unmigratedData, text },
+    args,
+    io,
+  )
 }
 
 /** Copies images between any registry and the open-source registry. Needs no plan or lock, as it reconfigures no host. */

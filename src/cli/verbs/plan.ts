@@ -80,15 +80,15 @@ export async function plan(args: PlanArgs, io: Io): Promise<number> {
     )
   const { run, depend } = countForecasts(report.outlooks)
   io.err(
-    `next: ${run + depend === 0 ? `runbook status ${quote(args.file)}` : suggestNextCommand(args, saved)}\n`,
+    `next: ${run + depend === 0 ? `runbook status ${quote(args.file)}` : suggestCommandAfterPlan(args, saved)}\n`,
   )
   return args.detailedExitcode && run + depend > 0 ? exits.changes : exits.ok
 }
 
-function suggestNextCommand(args: PlanArgs, { level: planSource }: SavedPlan): string {
+function suggestCommandAfterPlan(args: PlanArgs, { level: planSource }: SavedPlan): string {
   const playbook = `${quote(args.file)}${formatScopeFlags(args)}`
   if (args.out === undefined) return `runbook apply ${playbook}`
-  // `apply` refuses an offline plan, so the plan has to be made again from the hosts.
+  // `apply` refuses a plan that was made offline, so suggest planning again against the real hosts.
   if (planSource === 'offline') return `runbook plan ${playbook} -o ${quote(args.out)}`
   // The saved plan file records flags such as `--only`, so the suggested command does not repeat them.
   return `runbook apply ${quote(args.out)}`

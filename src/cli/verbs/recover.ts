@@ -24,7 +24,7 @@ import { formatScopeFlags } from '../nextFlags.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {
-  /** Name of the recovery procedure to run. If this is a playbook path, the procedures are only listed. */
+  /** Name of the recovery procedure to run, or a playbook path to list the available procedures instead. */
   readonly scenario: string
   readonly file?: string
   /** Comma-separated hosts and sites that are lost. */
@@ -119,7 +119,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
   const playbook = await loadValidPlaybook(file, io, false, without)
-  // Bringing lost hosts back needs a different recovery procedure, so point the user to the list of procedures.
+  // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
   const help = 'when the hosts are back, runbook recover FILE shows the recipe that rejoins them'
   const request: PlanRequest = {
     playbook,
@@ -134,7 +134,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     },
     requireApproval(report, now) {
       requireApprovals({ ...args, file }, file, now, io)
-      // `--yes` is enough for a saved plan or a resumed run, because the user has already reviewed that plan.
+      // The user has already reviewed a saved plan or a resumed run, so `--yes` confirms even irreversible steps.
       const isReviewed = saved !== undefined || args.continues !== undefined
       if (args.yes && isReviewed) return undefined
       const irreversibleCount = countIrreversible(report)

@@ -19,7 +19,7 @@ export interface RehearseArgs {
   readonly file: string
   /** Playbook that describes the assumed initial state of the hosts. By default the hosts are empty. */
   readonly after?: string
-  /** Maximum number of single failures to inject. Zero means all. */
+  /** Maximum number of simulated runs with one injected failure. Zero means no limit. */
   readonly faults?: number
   readonly pairs?: number
   readonly seed: number

@@ -36,7 +36,7 @@ import type { OnFailure } from '../../workflow/terminal/options.ts'
 import { packageVersion } from '../../workflow/terminal/package.ts'
 
 export interface ResumeArgs extends DisplayFlags {
-  /** Id of the run to resume. With `--assume` this argument may be a step id, and with `--from-host` a playbook path. */
+  /** Id of the run to resume. With `--from-host`, a playbook path instead. With `--assume`, it may be a step id. */
   readonly run?: string
   readonly step?: string
   /** Outcome to assume for an interrupted step: 'done' or 'not-done', optionally prefixed with 'STEP='. */
@@ -136,7 +136,7 @@ function describeEdit({ origin, at }: StoredRun): string {
 
 /** Refuses to resume a failed run whose playbook has changed, because the old plan would ignore the edit. */
 async function refuseToResumeOutdatedPlan(storedRun: StoredRun, io: Io): Promise<never> {
-  // A host that was down when the run failed still has the run's lock, which would block the new run.
+  // Release any host locks that the failed run still holds, because they would block the next `apply`.
   await releaseRun(storedRun, 'failed', io)
   const applyCommand = formatApplyCommand(storedRun, io.cwd)
   throw new Quit(
@@ -151,7 +151,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
   const isInOriginalFolder = resolvePath(io.cwd, origin.named) === origin.playbook
   const { by } = origin
   const yes = args.yes === true
-  // Without a terminal, suggest `resume --yes`. Repeating the original command would fail on the locked hosts.
+  // If there is no terminal to confirm on, suggest `resume --yes`: the original command would fail on locked hosts.
   if (!yes && !io.interactive && by?.verb !== 'backup')
     throw new Quit(
       'usage',
@@ -172,7 +172,7 @@ async function replanRun(args: ResumeArgs, { at, plan, origin }: StoredRun, io: 
     ...(args.onFailure !== undefined && { onFailure: args.onFailure }),
   }
   const scopeFlags = getScopeFlags(plan)
-  // The user already confirmed the cluster's name when the run started.
+  // With `--yes`, do not ask the user to type the cluster's name again: they confirmed it when the run started.
   const confirmation = yes && { yesName: plan.name }
   // If a half-finished recovery or backup cannot be planned again, advise abandoning the run to unlock its hosts.
   const adviseAbandon = (verb: string) => (error: unknown) => {

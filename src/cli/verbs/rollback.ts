@@ -7,7 +7,7 @@ import type { Io } from '../../workflow/terminal/io.ts'
 /** Undoes a run's changes in reverse order, back to its last irreversible step. */
 export async function rollback(args: RollbackArgs, io: Io): Promise<number> {
   const { code, undone: undoneSteps } = await undoRun(args, io)
-  // Even with nothing to undo, the run may still hold host locks.
+  // Release the run's host locks even if there was nothing to undo.
   if (undoneSteps === 0) await releaseRun(loadRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)
   return code
 }

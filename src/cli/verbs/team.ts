@@ -4,7 +4,7 @@ import { readSavedPlan } from '../../plan/saved.ts'
 import { resolveDatabaseUrl } from '../../team/database.ts'
 import { type ChangeDetails, TeamClient, type ScheduleStatus } from '../../team/requests.ts'
 import { requirePathInside } from '../../team/stages.ts'
-import { describeStage, listSigners } from '../../team/statusTexts.ts'
+import { describeChangeStage, listSigners } from '../../team/statusTexts.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { loadValidPlaybook } from '../../workflow/reach/load.ts'
 import { type PlanDetailFlags, renderPlan, savePlanOrSnapshot } from '../../workflow/review/planFile.ts'
@@ -45,7 +45,7 @@ export async function request(
     }
     for (let printedStageText = ''; ;) {
       const change = await client.find(id)
-      const stageText = describeStage(change)
+      const stageText = describeChangeStage(change)
       if (stageText !== printedStageText) io.err(`${stageText}\n`)
       printedStageText = stageText
       if (change.code !== undefined) {
@@ -76,11 +76,13 @@ export async function list(args: DatabaseArgs & { readonly json: boolean }, io: 
   return withTeamClient(args, io, async (client, warnings) => {
     const [changes, schedules] = [await client.list(MAX_LISTED_CHANGES), await client.schedules()]
     if (args.json) {
-      io.out(formatListJson(changes, schedules, warnings))
+      io.out(formatChangesAndSchedulesJson(changes, schedules, warnings))
       return exits.ok
     }
     const lines = [
-      ...alignColumns(changes.map(change => [change.id, change.by, change.file, describeStage(change)])),
+      ...alignColumns(
+        changes.map(change => [change.id, change.by, change.file, describeChangeStage(change)]),
+      ),
       ...alignColumns(
         schedules.map(schedule => [
           schedule.name,
@@ -95,7 +97,7 @@ export async function list(args: DatabaseArgs & { readonly json: boolean }, io: 
 }
 
 /** Formats one JSON document with each change and schedule on its own line, so that the output also works with `grep`. */
-function formatListJson(
+function formatChangesAndSchedulesJson(
   changes: readonly ChangeDetails[],
   schedules: readonly ScheduleStatus[],
   warnings: readonly string[],
@@ -120,7 +122,8 @@ export async function show(
   return withTeamClient(args, io, async client => {
     const { plan, plans: _plans, said, ...change } = await client.find(args.change)
     if (args.out !== undefined) {
-      if (plan === undefined) throw new Quit('usage', `${args.change} has no plan: ${describeStage(change)}`)
+      if (plan === undefined)
+        throw new Quit('usage', `${args.change} has no plan: ${describeChangeStage(change)}`)
       savePlanOrSnapshot(args.out, plan, io)
     }
     if (args.json) {
@@ -130,7 +133,7 @@ export async function show(
     const signers = listSigners(change)
     const head = [
       `${change.id}: ${change.file}, requested by ${change.by} at ${change.at}`,
-      describeStage(change),
+      describeChangeStage(change),
       ...(signers.length === 0 ? [] : [`signatures from ${signers.join(', ')}`]),
     ]
     const parts = [

@@ -4,7 +4,7 @@ import { localUserName } from '../../hosts/login/localUser.ts'
 import { readSavedPlan, type SavedPlan } from '../../plan/saved.ts'
 import { resolveDatabaseUrl } from '../../team/database.ts'
 import { type ChangeDetails, TeamClient } from '../../team/requests.ts'
-import { describeStage } from '../../team/statusTexts.ts'
+import { describeChangeStage } from '../../team/statusTexts.ts'
 import { renderPlanText } from '../../views/text.ts'
 import { signPlan } from '../../workflow/review/approvals.ts'
 import { getPlanReport } from '../../workflow/review/planFile.ts'
@@ -35,7 +35,7 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
   return TeamClient.use(await resolveDatabaseUrl(args.database, io), async client => {
     const change = await client.find(args.change)
     if (change.stage !== 'to approve' || change.plan === undefined)
-      throw new Quit('usage', `${args.change} waits for no approval: ${describeStage(change)}`)
+      throw new Quit('usage', `${args.change} waits for no approval: ${describeChangeStage(change)}`)
     const saved = readSavedPlan(change.plan)
     const by = args.as ?? localUserName()
     await requirePlanSeen(change, saved, by, args.digest, io)
@@ -48,7 +48,7 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
       await sleep(POLL_INTERVAL_MS)
       const updatedChange = await client.find(args.change)
       if (updatedChange.counts === counts) continue
-      io.err(`${describeStage(updatedChange)}\n`)
+      io.err(`${describeChangeStage(updatedChange)}\n`)
       return exits.ok
     }
     io.err('no worker has registered the approval yet; start a worker with runbook team start\n')

@@ -26,12 +26,15 @@ export async function page(args: PageArgs, io: Io): Promise<number> {
       'name a file that ends in .html',
     )
   if (port !== undefined && (out !== undefined || !Number.isInteger(port) || port < 0 || port > 65_535))
-    throw new Quit('usage', '--listen takes a port from 0 to 65535, and cannot be combined with --out')
+    throw new Quit(
+      'usage',
+      'the option --listen takes a port from 0 to 65535, and cannot be combined with --out',
+    )
   const url = await resolveDatabaseUrl(args.database, io)
   const folders = { runsDir: resolve(io.cwd, args.runsDir), drillsDir: resolve(io.cwd, args.drillsDir) }
   const render = (): Promise<string> =>
     TeamClient.use(url, async client => renderTeamPage(await readTeamPage(client, folders, Date.now())))
-  // Render the page once even before serving it, so that a wrong database makes the command fail at once.
+  // Render the status page up front, so that the command fails immediately if the database cannot be read.
   const html = await render()
   if (port === undefined) {
     if (out === undefined) io.out(html)

@@ -49,11 +49,11 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   const oldPins = loadPins(folder)
   const fetched = pinGitSources(playbooks, source => fetchCheckout(folder, source, source.version, io))
   const allPlaybooks = [...new Set([...playbooks, ...listPlaybooks(folder)])]
-  const pins = [...fetched, ...listLockEntriesToKeep(oldPins, fetched, allPlaybooks)]
+  const pins = [...fetched, ...listOldPinsToKeep(oldPins, fetched, allPlaybooks)]
   if (fetched.length === 0) io.out('no steps come from git\n')
   const previous = fetched.flatMap(pin => {
-    const old = findReplacedLockEntry(pin, oldPins, pins)
-    io.out(`${describePin(pin)}${describeLockEntryChange(pin, old)}\n`)
+    const old = findOldPinReplacedBy(pin, oldPins, pins)
+    io.out(`${describePin(pin)}${formatPinChangeSuffix(pin, old)}\n`)
     return old === undefined ? [] : [{ ...old, version: pin.version }]
   })
   const changed = fetched.filter(
@@ -62,7 +62,7 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   const affected = allPlaybooks.filter(path =>
     listGitSources(path, pins)?.some(source => changed.some(pin => isSameSource(pin, source))),
   )
-  if (affected.length > 0) for (const pin of oldPins) restoreCheckoutOrWarn(folder, pin, io)
+  if (affected.length > 0) for (const pin of oldPins) checkOutPinnedCommitOrWarn(folder, pin, io)
   let code: number = exits.ok
   for (const path of affected)
     if (!(await showPlanChange(path, [...previous, ...oldPins], pins, io))) code = exits.invalid
@@ -90,7 +90,7 @@ function listPlaybooks(folder: string): readonly string[] {
 }
 
 /** Returns the old entries of runbook.lock to keep, because other playbooks in the folder may still need them. */
-function listLockEntriesToKeep(
+function listOldPinsToKeep(
   oldPins: readonly Pin[],
   fetchedPins: readonly Pin[],
   playbooks: readonly string[],
@@ -98,12 +98,12 @@ function listLockEntriesToKeep(
   const unfetchedPins = oldPins.filter(old => !fetchedPins.some(pin => isSameSource(pin, old)))
   const sourcesPerPlaybook = playbooks.map(path => listGitSources(path, [...fetchedPins, ...unfetchedPins]))
   const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))
-  // Keep the old entries if any playbook uses a repository that was not fetched, since it may include others.
+  // Drop the old lock file entries only if every Git repository that the playbooks include was just fetched.
   return sourcesPerPlaybook.every(sources => sources?.every(isFetched)) ? [] : unfetchedPins
 }
 
 /** Finds the old runbook.lock entry that a new entry replaces. Prefers an entry with the same tag or branch. */
-function findReplacedLockEntry(pin: Pin, oldPins: readonly Pin[], pins: readonly Pin[]): Pin | undefined {
+function findOldPinReplacedBy(pin: Pin, oldPins: readonly Pin[], pins: readonly Pin[]): Pin | undefined {
   const oldPinsOfRepository = oldPins.filter(({ git }) => git === pin.git)
   return (
     oldPinsOfRepository.find(old => isSameSource(old, pin)) ??
@@ -116,7 +116,7 @@ function describePin({ git, version, commit }: Pin): string {
   return `${git} ${version}: ${commit.slice(0, 12)}`
 }
 
-function describeLockEntryChange(pin: Pin, old: Pin | undefined): string {
+function formatPinChangeSuffix(pin: Pin, old: Pin | undefined): string {
   if (old === undefined) return ', new'
   if (old.version !== pin.version) return `, was ${old.version} at ${old.commit.slice(0, 12)}`
   return old.commit === pin.commit
@@ -124,8 +124,8 @@ function describeLockEntryChange(pin: Pin, old: Pin | undefined): string {
     : `, MOVED in the repository, previously at ${old.commit.slice(0, 12)}`
 }
 
-/** Downloads the previously locked commit to compare plans with. Only warns on failure, as the update can go on. */
-function restoreCheckoutOrWarn(folder: string, pin: Pin, io: Io): void {
+/** Downloads the commit recorded in runbook.lock, to compare the old and new plans. A failure is only a warning. */
+function checkOutPinnedCommitOrWarn(folder: string, pin: Pin, io: Io): void {
   try {
     restoreCheckout(folder, pin, io)
   } catch (error) {

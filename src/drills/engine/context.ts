@@ -39,7 +39,7 @@ export interface DrillContext {
   /** Stops the drill immediately, without undoing the faults that it injected. */
   readonly signal: AbortSignal
   readonly width: number
-  /** Hosts that no other run has locked while the drill was interrupted. They still know which drill commands ran. */
+  /** For a resumed drill: the hosts that no other run has used meanwhile, so their command records are intact. */
   readonly continued?: ReadonlySet<HostName>
   /**
    * Builds the plan of a drill phase.
@@ -106,7 +106,6 @@ export async function sleepUnlessStopped(
   }
 }
 
-/** Formats how many members of each quorum are up, as in 'db 2/3, raft 3/3'. */
 export function formatQuorumMemberCounts(groups: GroupCounts): string {
   return Object.entries(groups)
     .map(([name, { up, members }]) => `${name} ${up}/${members}`)

@@ -30,7 +30,7 @@ export interface DataLossMetrics {
   readonly unknown: number
   /** Recovery point (RPO): how many seconds of writes before the fault were lost. Null if unknown. */
   readonly rpoSeconds: number | null
-  /** True if even the oldest write is missing, so `rpoSeconds` is only a lower bound. */
+  /** True if even the drill's oldest test write was lost, so the real data loss may exceed `rpoSeconds`. */
   readonly atLeast?: true
 }
 
@@ -56,7 +56,7 @@ export interface DrillMetrics {
   readonly short?: true
 }
 
-/** Computes recovery times and data loss from the events alone, so a running drill and its saved journal agree. */
+/** Computes a drill's recovery times and data loss. Uses only its events, so the journal reproduces the results. */
 export function computeDrillMetrics(events: readonly Event[], drill: Drill): DrillMetrics {
   const phases = new Map(drill.phases.map(phase => [phase.id, phase.kind]))
   const faultAt = findFaultStartTime(events, phases)
@@ -102,7 +102,6 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
   }
 }
 
-/** Returns the time at which the drill started its first command to inject a fault. */
 function findFaultStartTime(
   events: readonly Event[],
   kindByPhase: ReadonlyMap<string, string>,
@@ -155,7 +154,7 @@ function computeServiceMetrics(
   const isAfterLastFault = ({ at }: CanaryAttempt): boolean =>
     lastFaultAt !== undefined && Date.parse(at) > Date.parse(lastFaultAt)
   const brokeAgain = afterFault.some(attempt => isAfterLastFault(attempt) && attempt.ok === false)
-  // Pulls count as recovered after several successes in a row. Other requests are sent rarely, so one is enough.
+  // Pulling counts as recovered after several successful tests in a row. Other services are tested rarely and need one.
   const minSuccesses = service === 'pull' ? goodRun : 1
   const isSuccessStreak = (attempts: readonly CanaryAttempt[]): boolean =>
     attempts.length >= minSuccesses && attempts.every(attempt => attempt.ok)
@@ -175,7 +174,7 @@ function computeServiceMetrics(
   }
 }
 
-/** Returns the longest period after the fault without a conclusive attempt, for example while the client host was down. */
+/** Returns the longest period after the fault in which no test request showed whether the registry worked. */
 function findLongestUnobservedGapMs(attempts: readonly CanaryAttempt[], faultAt: string): number {
   let observedUntilMs = Date.parse(faultAt)
   let longestGapMs = 0
@@ -187,7 +186,7 @@ function findLongestUnobservedGapMs(attempts: readonly CanaryAttempt[], faultAt:
   return longestGapMs
 }
 
-/** Each outage lasts from the start of its first failed attempt to the end of the next successful one. */
+/** Adds up a service's outages. Each lasts from its first failed test request to the end of the next successful one. */
 function sumOutageSeconds(attempts: readonly CanaryAttempt[]): number {
   let totalMs = 0
   let outageStart: string | undefined

@@ -102,7 +102,7 @@ async function executePhasePlan(phase: Phase, context: PhaseContext): Promise<vo
   })
   const faultsByStep = new Map(planned.faults.map(fault => [fault.step, fault]))
   const past = filterEventsOfRun(events, run)
-  // The drill may have been interrupted after injecting a fault but before recording it.
+  // When resuming a drill, record any fault that was injected just before the interruption but never recorded.
   for (const event of past) {
     const injected = event.kind === 'step-done' ? faultsByStep.get(event.step) : undefined
     if (injected && !events.some(other => other.kind === 'fault' && other.fault === injected.fault))
@@ -164,7 +164,8 @@ async function runUndoPhase(
   await undoActiveFaults(context, phaseName, isSelected)
   const remainingFaults = context.state().faults.filter(active => isSelected(active.host))
   const faultList = remainingFaults.map(({ fault, host }) => `${fault} on ${host}`).join(', ')
-  if (remainingFaults.length > 0) throw new PhaseEnd('failed', `not undone: ${faultList}`)
+  if (remainingFaults.length > 0)
+    throw new PhaseEnd('failed', `these faults could not be undone: ${faultList}`)
 }
 
 /** Undoes the faults that the drill injected. On an unreachable host, a local timer undoes them later. */

@@ -47,13 +47,13 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
   let canaries: RunningCanaries | undefined
   let ending: { readonly outcome: DrillOutcome; readonly detail?: string } = { outcome: 'done' }
   try {
-    await prepareTestClientsWithRetry(canaryContext, before.next.pull)
+    await prepareCanariesWithRetry(canaryContext, before.next.pull)
     canaries = startCanaries(canaryContext, before, fail)
     backgroundChecks.push(enforceAbortRules(context, recorder, startedMs, () => isOver).catch(fail))
-    if (before.done.size === 0 && !hasStartedFault(setup)) await checkPreconditions(context)
+    if (before.done.size === 0 && !hasStartedInjectingFault(setup)) await checkPreconditions(context)
     for (const phase of drill.mode === 'readiness' ? [] : drill.phases) {
       if (state().done.has(phase.id)) continue
-      await runRecordedPhase(phase, context, recorder)
+      await runPhaseAndRecordOutcome(phase, context, recorder)
       // Check the cluster in the background, because waiting for dead hosts would delay the recovery.
       backgroundChecks.push(monitor.refresh().then(() => undefined, fail))
       if (phase.checkpoint !== undefined)
@@ -61,7 +61,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
     }
     if (state().faults.length > 0) await undoActiveFaults(context, 'end')
     await monitor.refresh()
-    // Stop the test clients first, so that the list of writes to verify is complete.
+    // Stop the drill's test clients before checking for lost data, so that no test write is missed.
     await canaries.stop()
     await verifyCanaryWrites(canaryContext, state())
   } catch (error) {
@@ -126,7 +126,11 @@ async function enforceAbortRules(
   }
 }
 
-async function runRecordedPhase(phase: Phase, context: PhaseContext, recorder: DrillRecorder): Promise<void> {
+async function runPhaseAndRecordOutcome(
+  phase: Phase,
+  context: PhaseContext,
+  recorder: DrillRecorder,
+): Promise<void> {
   recorder.isInjectingFault = phase.kind === 'fault'
   if (recorder.isInjectingFault) await context.monitor.refresh()
   recorder.record({ kind: 'phase-started', phase: phase.id, title: phase.title })
@@ -136,22 +140,22 @@ async function runRecordedPhase(phase: Phase, context: PhaseContext, recorder: D
     if (!isPhaseEndError(error)) throw error
     const outcome = getPhaseOutcome(error)
     recorder.record({ kind: 'phase-ended', phase: phase.id, outcome, detail: error.message })
-    if (outcome === 'failed' && wasFaultUndoneTooEarly(phase, recorder.events))
+    if (outcome === 'failed' && wereFaultsUndoneExternallyBeforeRecovery(phase, recorder.events))
       recorder.abort('its faults were undone before the recovery')
     throw error
   }
   recorder.record({ kind: 'phase-ended', phase: phase.id, outcome: 'done' })
 }
 
-async function prepareTestClientsWithRetry(context: CanaryContext, sequence: number): Promise<void> {
+async function prepareCanariesWithRetry(context: CanaryContext, sequence: number): Promise<void> {
   for (let attempt = 0; attempt < 3; attempt += 1) {
     const job = `${context.id}.canary-prepare.${attempt}.${sequence}`
     if ((await runCanaryOnce(context.canaries.prepare, context, job))?.ok === true) return
   }
 }
 
-/** True if the drill injected a fault before it was interrupted, so its health preconditions can no longer hold. */
-function hasStartedFault({ id, drill, past }: DrillContext): boolean {
+/** True if a resumed drill had already begun to inject a fault, so the cluster cannot be expected to be healthy. */
+function hasStartedInjectingFault({ id, drill, past }: DrillContext): boolean {
   return drill.phases.some(
     phase =>
       phase.kind === 'fault' &&
@@ -160,7 +164,7 @@ function hasStartedFault({ id, drill, past }: DrillContext): boolean {
 }
 
 /** True if the injected faults were undone from outside the drill before its recovery began, which spoils the drill. */
-function wasFaultUndoneTooEarly({ id, kind }: Phase, events: readonly Event[]): boolean {
+function wereFaultsUndoneExternallyBeforeRecovery({ id, kind }: Phase, events: readonly Event[]): boolean {
   const hasRecoveryPlan = events.some(event => event.kind === 'planned' && event.phase === id)
   return (
     (kind === 'detect' || (kind === 'recover' && !hasRecoveryPlan)) &&
@@ -199,7 +203,7 @@ async function checkPreconditions({ setup, record, monitor, signal }: PhaseConte
     record({ kind: 'guard', guard, ok, detail })
     if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
   }
-  // Wait for working services even if no guard requires it, so that measurement starts from a healthy state.
+  // Always wait for the registry's services to work, so that the drill's measurements start from a healthy state.
   await servicesAreGood()
 }
 

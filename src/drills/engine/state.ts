@@ -20,9 +20,9 @@ export interface ActiveFault {
 export interface DrillState {
   readonly done: ReadonlySet<string>
   readonly faults: readonly ActiveFault[]
-  /** Hosts that a recovery removed from the cluster and that have not rejoined. They stay off when faults are undone. */
+  /** Hosts that the drill's recovery removed from the cluster. Until they rejoin, undoing a fault leaves them off. */
   readonly off: readonly HostName[]
-  /** Next sequence number for each test client. */
+  /** Sequence number of the drill's next test request to each registry service. */
   readonly next: { readonly [service in Service]: number }
   readonly written: readonly CanaryWrite[]
   /** Test writes that have already been checked for data loss. Each entry is a service name and an image tag. */

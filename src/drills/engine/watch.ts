@@ -14,7 +14,7 @@ export interface GroupCounts {
 
 /** Tracks the health of services and quorums during a drill, and how long each problem has lasted. */
 export interface DrillMonitor {
-  /** Queries the hosts for quorum members and faults. Keeps the previous counts if no host answers. */
+  /** Asks the hosts which quorum members are up and which faults are active. Keeps the old counts if none answers. */
   readonly refresh: () => Promise<GroupCounts>
   readonly memberCounts: () => GroupCounts
   readonly trackEvent: (event: DrillEvent, nowMs: number) => void
@@ -92,7 +92,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
         baseline ??= currentCounts
         record({ kind: 'quorums', groups: currentCounts })
       }
-      for (const active of activeFaults) recordFaultIfUndone(active, facts, record)
+      for (const active of activeFaults) recordUndoIfFaultIsUndone(active, facts, record)
       return currentCounts
     },
     memberCounts: () => currentCounts,
@@ -108,7 +108,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       }
       if (event.kind === 'quorums' && isFaultInjected)
         for (const [name, { up, members }] of Object.entries(event.groups)) {
-          // Expect at least as many members as before the drill, because a quorum that is entirely down reports zero.
+          // A quorum that is entirely down reports a size of zero, so use its size before the drill as the minimum.
           const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
           if (up < wanted) firstProblem ??= `${name}: ${up} of ${wanted} are up`
         }
@@ -144,7 +144,7 @@ function countGroups(quorums: readonly Quorum[], facts: Facts): GroupCounts {
   return Object.fromEntries(margins.map(([name, { up, members }]) => [name, { up, members }]))
 }
 
-function recordFaultIfUndone(
+function recordUndoIfFaultIsUndone(
   { fault, host }: ActiveFault,
   facts: Facts,
   record: MonitorContext['record'],
@@ -182,9 +182,8 @@ function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
 }
 
 export function formatAbortRule(rule: AbortRule): string {
+  const { canary: service, below: minMembersUp = 1, quorum = '', forSeconds } = rule
   const condition =
-    rule.canary === undefined
-      ? `fewer than ${rule.below ?? 1} of ${rule.quorum ?? ''} are up`
-      : `${rule.canary} fails`
-  return `${condition} for ${rule.forSeconds} s`
+    service === undefined ? `fewer than ${minMembersUp} of ${quorum} are up` : `${service} fails`
+  return `${condition} for ${forSeconds} s`
 }

@@ -36,7 +36,7 @@ export function resolveDrill(
   const hostsOf: SelectHosts = (selector, path) => {
     if (selector === undefined) return []
     checkSelectorNames(selector, path, topology, report)
-    const selected = selectHosts(selector, topology)
+    const selected = selectMatchingHosts(selector, topology)
     if (selected.length === 0 && !findings.some(finding => finding.path.join('.').startsWith(path.join('.'))))
       report(
         'RB0953',
@@ -61,7 +61,7 @@ export function resolveDrill(
       code: 'RB0956',
       severity: 'warning',
       path: ['canaries'],
-      message: `the drill's test clients run on host ${from}, which the drill breaks, so they may fail while the registry still works`,
+      message: `the drill's test clients run on host ${from}, but the drill breaks that host, so they may report an outage while the registry still works`,
       help: "set 'canaries.from' to a host that the drill does not break",
     })
   if (topology.dtr === undefined && topology.registry === undefined)
@@ -146,7 +146,7 @@ function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, rep
   reportIfUnknown('RB0952', 'site', 'site', selector.site, sites)
 }
 
-function selectHosts(
+function selectMatchingHosts(
   { host, hosts = [], role, site, last: lastCount }: Hosts,
   topology: Topology,
 ): readonly HostName[] {

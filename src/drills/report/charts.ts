@@ -52,7 +52,7 @@ export function renderCanaryChart(report: DrillReport, events: readonly Event[])
   const rows = services.map((service, i) => {
     const y = top + i * 40
     const attempts = tries.filter(attempt => attempt.service === service)
-    // Draw at most one tick per pixel and result, so that successes never hide a failure.
+    // Per pixel column of the chart, draw one tick for each distinct result, so that a success never hides a failure.
     const drawn = new Set<string>()
     const ticks = attempts.flatMap(attempt => {
       const x = Math.round(scale.x(attempt.at))

@@ -11,7 +11,6 @@ export function formatSeconds(seconds: number | null | undefined): string {
 export const formatObjectiveStatus = (met: boolean | null): string =>
   met === null ? 'unknown' : met ? 'met' : 'MISSED'
 
-/** Describes each drill mode in the terms that auditors use. */
 export const modeDescriptions: { readonly [mode in DrillReport['mode']]: string } = {
   tabletop: 'tabletop: no host was touched',
   readiness: 'readiness check: nothing was broken',
@@ -137,7 +136,7 @@ export function buildQuorumTable({ groups: { before, after } }: DrillReport): Ta
   return [['group', 'before', 'after'], rows]
 }
 
-export function buildGuardTable({ guards }: DrillReport, failedLabel: string): Table {
+export function buildPreconditionTable({ guards }: DrillReport, failedLabel: string): Table {
   const formatResult = (ok: boolean | null): string => (ok === null ? 'unknown' : ok ? 'ok' : failedLabel)
   const rows = guards.map(({ guard, ok, detail }) => [guard, formatResult(ok), detail])
   return [['guard', '', ''], rows]

@@ -4,7 +4,7 @@ import type { DrillReport } from './report.ts'
 import {
   buildFaultTable,
   buildQuorumTable,
-  buildGuardTable,
+  buildPreconditionTable,
   buildPhaseCells,
   buildStepTable,
   modeDescriptions,
@@ -47,7 +47,7 @@ export function renderDrillHtml(report: DrillReport, events: readonly Event[]): 
       report.shortcomings === undefined ? '' : renderTextTable(...buildShortcomingTable(report.shortcomings)),
     ),
     renderSection('Controls', renderComplianceControls(report)),
-    renderSection('Where this comes from', renderProvenance(report)),
+    renderSection('Where this comes from', renderDrillProvenanceTable(report)),
   ]
   return `<!doctype html>
 <html lang="en">
@@ -118,7 +118,7 @@ function renderPhaseTable(report: DrillReport): string {
 
 function renderQuorumAndGuardTables(report: DrillReport): string {
   if (Object.keys(report.groups.before).length === 0) return ''
-  const guards = report.guards.length === 0 ? '' : renderTextTable(...buildGuardTable(report, 'no'))
+  const guards = report.guards.length === 0 ? '' : renderTextTable(...buildPreconditionTable(report, 'no'))
   return `${renderTextTable(...buildQuorumTable(report))}${guards}`
 }
 
@@ -127,7 +127,7 @@ function renderComplianceControls(report: DrillReport): string {
   return `${renderTextTable(...buildControlTable(report))}<p class="dim">${CONTROLS_DISCLAIMER}</p>`
 }
 
-function renderProvenance(report: DrillReport): string {
+function renderDrillProvenanceTable(report: DrillReport): string {
   return renderTextTable(
     ['', ''],
     [

@@ -2,7 +2,7 @@ import type { DrillReport } from './report.ts'
 import {
   buildFaultTable,
   buildQuorumTable,
-  buildGuardTable,
+  buildPreconditionTable,
   buildPhaseCells,
   buildStepTable,
   modeDescriptions,
@@ -29,7 +29,7 @@ export function renderDrillMarkdown(report: DrillReport): string {
   const parts = [
     `# ${escapeReportText(report.title)}`,
     `**${escapeReportText(describeDrillResult(report))}** (${modeDescriptions[report.mode]})`,
-    renderProvenance(report),
+    renderDrillProvenanceTable(report),
     '## Objectives, set beforehand, and what was measured',
     report.objectives.length === 0
       ? 'The drill has no objectives.'
@@ -65,7 +65,9 @@ export function renderDrillMarkdown(report: DrillReport): string {
     report.faults.length === 0 ? 'None.' : renderTextTable(...buildFaultTable(report, 'NOT KNOWN')),
     '## Before and after',
     renderTextTable(...buildQuorumTable(report)),
-    ...(report.guards.length === 0 ? [] : ['## Guards', renderTextTable(...buildGuardTable(report, 'NO'))]),
+    ...(report.guards.length === 0
+      ? []
+      : ['## Guards', renderTextTable(...buildPreconditionTable(report, 'NO'))]),
     '## Findings',
     report.findings.length === 0
       ? 'None.'
@@ -81,7 +83,7 @@ export function renderDrillMarkdown(report: DrillReport): string {
   return `${parts.join('\n\n')}\n`
 }
 
-function renderProvenance(report: DrillReport): string {
+function renderDrillProvenanceTable(report: DrillReport): string {
   const roles = Object.entries(report.roles).map(([role, person]) => `${role}: ${person}`)
   const commit = report.commit === undefined ? '' : `, commit ${report.commit}`
   const rows = [

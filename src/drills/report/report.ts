@@ -96,7 +96,7 @@ export function filterByKind<K extends Event['kind']>(
   return events.filter((event): event is EventOfKind<K> => event.kind === kind)
 }
 
-/** Builds the report from the events alone, so a running drill and its saved journal give the same result. */
+/** Builds a drill's report from its recorded events, so the same report can be rebuilt later from the journal. */
 export function buildDrillReport(
   source: DrillSource,
   events: readonly Event[],
@@ -111,7 +111,7 @@ export function buildDrillReport(
   const started = filterByKind(events, 'drill-started')[0]
   const snapshots = filterByKind(events, 'quorums')
   const phases = drill.phases.map(phase => buildPhaseReport(phase, events))
-  const faults = summarizeFaults(
+  const faults = summarizeInjectedFaults(
     events,
     phases.find(({ kind, outcome }) => kind === 'recover' && outcome === 'done'),
   )
@@ -148,8 +148,8 @@ export function buildDrillReport(
     phases,
     faults,
     groups: {
-      before: formatMemberCounts(snapshots[0]?.groups),
-      after: formatMemberCounts(snapshots.at(-1)?.groups),
+      before: formatUpCountsByQuorum(snapshots[0]?.groups),
+      after: formatUpCountsByQuorum(snapshots.at(-1)?.groups),
     },
     findings: [
       ...(source.note === undefined ? [] : [`the journal is not whole: ${source.note}`]),
@@ -164,7 +164,7 @@ export function buildDrillReport(
   }
 }
 
-function formatMemberCounts(groups: EventOfKind<'quorums'>['groups'] | undefined) {
+function formatUpCountsByQuorum(groups: EventOfKind<'quorums'>['groups'] | undefined) {
   return Object.fromEntries(
     Object.entries(groups ?? {}).map(([name, { up, members }]) => [name, `${up}/${members}`]),
   )
@@ -228,19 +228,22 @@ export function filterEventsOfPhase(events: readonly Event[], phase: string): re
   })
 }
 
-function summarizeFaults(events: readonly Event[], recovery: ReportPhase | undefined): DrillReport['faults'] {
+function summarizeInjectedFaults(
+  events: readonly Event[],
+  recovery: ReportPhase | undefined,
+): DrillReport['faults'] {
   const recoveredAt = filterByKind(events, 'phase-ended').findLast(event => event.phase === recovery?.id)?.at
   return filterByKind(events, 'fault')
     .filter(event => event.state === 'on')
     .map(({ fault, host, at }) => {
-      const undone = filterByKind(events, 'fault').find(
+      const undoEvent = filterByKind(events, 'fault').find(
         event => event.fault === fault && event.state === 'undone',
       )
       const wasUndoneBeforeRecovery =
-        undone?.by !== 'drill' && undone !== undefined && undone.at < (recoveredAt ?? '')
+        undoEvent?.by !== 'drill' && undoEvent !== undefined && undoEvent.at < (recoveredAt ?? '')
       return {
         ...{ fault, host, on: at },
-        ...(undone && { undone: undone.at, by: undone.by }),
+        ...(undoEvent && { undone: undoEvent.at, by: undoEvent.by }),
         ...(wasUndoneBeforeRecovery && { early: true }),
       }
     })
@@ -270,10 +273,10 @@ function listFindings(
   for (const { id, seconds, plannedSeconds } of phases)
     if (seconds !== undefined && plannedSeconds !== undefined && seconds > plannedSeconds)
       findings.push(`phase ${id} took ${Math.round(seconds)} s, and ${plannedSeconds} s were planned`)
-  for (const { fault, host, undone, by, early } of faults) {
+  for (const { fault, host, undone: undoEvent, by, early } of faults) {
     const subject = `the fault ${fault} on ${host}`
     const undoneBy = by === 'timer' ? 'its timer' : 'a person'
-    if (undone === undefined) findings.push(`${subject} is not known to be undone`)
+    if (undoEvent === undefined) findings.push(`${subject} is not known to be undone`)
     else if (early) findings.push(`${subject} was undone by ${undoneBy} before the recovery had ended`)
   }
   for (const [i, event] of events.entries()) {

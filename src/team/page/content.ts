@@ -10,7 +10,7 @@ import { listRunIds, loadRun } from '../../workflow/runs/runFolder.ts'
 import { exits, Quit } from '../../workflow/terminal/exit.ts'
 import { isMajorityLost } from '../../plan/quorum.ts'
 import type { ChangeDetails, ScheduleStatus, TeamClient } from '../requests.ts'
-import { describeStage, listSigners } from '../statusTexts.ts'
+import { describeChangeStage, listSigners } from '../statusTexts.ts'
 
 export interface TeamPage {
   readonly at: string
@@ -121,13 +121,13 @@ function describeChange(change: ChangeDetails): Entry {
       ? 'waits for approval'
       : isFailed
         ? `failed with exit code ${code}`
-        : describeStage(change),
+        : describeChangeStage(change),
     tone: isFailed ? 'bad' : code === exits.ok ? 'good' : isWaiting ? 'warn' : 'plain',
     facts: [
       ['Change', id],
       ['Requested', `${formatTime(change.at)} by ${change.by}`],
       ['Ended', formatTime(change.endedAt)],
-      ['Approvals', isWaiting ? describeStage(change) : ''],
+      ['Approvals', isWaiting ? describeChangeStage(change) : ''],
       ['Signatures from', listSigners(change).join(', ')],
       ['To approve', isWaiting ? `runbook team approve ${id} --digest ${digest.slice(0, 12)}` : ''],
     ],

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { collect, readPages } from '../../../src/cli/ci/forge.ts'
+import { collectIntoArray, readPages } from '../../../src/cli/ci/forge.ts'
 import { requireReviewsOrSignatures } from '../../../src/cli/ci/reviews.ts'
 import { ci } from '../../../src/cli/verbs/ci.ts'
 import { digest } from '../../../src/plan/canonical.ts'
@@ -266,6 +266,8 @@ it.each([
 })
 
 it('reads a list without pages once, and refuses one without an end', async () => {
-  expect(await collect(readPages(() => Promise.resolve([{ id: 1 }])))).toEqual([{ id: 1 }])
-  await expect(collect(readPages(id => Promise.resolve([{ id }])))).rejects.toThrow('not read to its end')
+  expect(await collectIntoArray(readPages(() => Promise.resolve([{ id: 1 }])))).toEqual([{ id: 1 }])
+  await expect(collectIntoArray(readPages(id => Promise.resolve([{ id }])))).rejects.toThrow(
+    'not read to its end',
+  )
 })
